@@ -3,10 +3,12 @@
 ``quick`` and ``thorough`` draw the same examples in every run; ``nightly`` draws new ones.
 """
 
+import gc
 import os
 import signal
 import sys
 from collections import Counter
+from collections.abc import Generator
 from io import BytesIO, TextIOWrapper
 from pathlib import Path
 
@@ -42,6 +44,17 @@ providers.is_local_module_file = lambda _: False  # type: ignore[assignment,attr
 # A shell that starts us in the background has SIGINT ignored, by the commands that we start too;
 # tests send it to them.
 signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Keep the garbage collector from scanning modules and test items, which live until exit."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -143,7 +143,6 @@ class Worded(Spec):
 
 
 def test_symbols_may_have_names_of_smt_lib_keywords() -> None:
-    pytest.importorskip("cvc5")
     system = Worded().system
 
     assert {by_cvc5(smtlib(system, each)) for each in obligations(system)} == {Answer.UNSAT}

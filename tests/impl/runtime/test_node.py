@@ -162,7 +162,7 @@ class Odd:
 def test_errors_of_the_service_go_to_the_client(tmp_path: Path) -> None:
     async def talk(address: str) -> None:
         async with connect(Odd, address) as service:
-            with pytest.raises(OperationError, match="ZeroDivisionError: integer division"):
+            with pytest.raises(OperationError, match=r"ZeroDivisionError: .* by zero"):
                 await service.call(0)
             with pytest.raises(OperationError, match="UnsupportedTypeError: a value of type list"):
                 await service.call(1)

@@ -157,7 +157,6 @@ def test_json_has_everything_about_a_spec(paxiom: Run, lock: str) -> None:
 
 
 def test_further_seeds_and_cvc5_are_counted(paxiom: Run, lock: str) -> None:
-    pytest.importorskip("cvc5")
     ran = paxiom("prove", f"{lock}:Good", "--second", "--seeds", "2", "--json")
     (spec,) = json.loads(ran.out)["specs"]
 

@@ -112,7 +112,6 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
 
 @pytest.mark.thorough
 def test_json_has_every_link(paxiom: Run) -> None:
-    pytest.importorskip("cvc5")
     ran = paxiom("verify", "paxos", *SMALL[:-1], "--json")  # with cvc5, which is installed
     document = json.loads(ran.out)
     refinement, spec, axioms, abstraction = document["links"]

@@ -2,8 +2,10 @@
 
 import os
 import shutil
+import stat
 from collections.abc import Callable
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -82,18 +84,6 @@ def replace_it_by_a_folder(place: Path) -> None:
     (place / "f").mkdir(mode=0o700)
 
 
-def give_the_file_to_another_user(place: Path) -> None:
-    if os.getuid():
-        pytest.skip("only root can give files away")
-    os.chown(place / "f", 65534, 65534)
-
-
-def give_the_folder_to_another_user(place: Path) -> None:
-    if os.getuid():
-        pytest.skip("only root can give folders away")
-    os.chown(place, 65534, 65534)
-
-
 @pytest.mark.parametrize(
     "harm",
     [
@@ -106,8 +96,6 @@ def give_the_folder_to_another_user(place: Path) -> None:
         link_the_folder,
         replace_it_by_a_pipe,
         replace_it_by_a_folder,
-        give_the_file_to_another_user,
-        give_the_folder_to_another_user,
     ],
     ids=lambda harm: harm.__name__,
 )
@@ -119,6 +107,28 @@ def test_damaged_or_foreign_code_is_refused_in_one_line(
     assert cache.read(["f"]) == cache.read(["f"]) == {}
     (line,) = capsys.readouterr().err.splitlines()
     assert line.startswith("paxiom: compiling again: ")
+
+
+@pytest.mark.parametrize(
+    ("target", "name"), [(os, "fstat"), (Path, "lstat")], ids=["file", "folder"]
+)
+def test_code_that_another_user_owns_is_refused_in_one_line(
+    target: object, name: str, cache: CodeCache, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Ownership is faked, because only root can change it."""
+    real = getattr(target, name)
+
+    def foreign(file: object) -> os.stat_result:
+        fields = list(real(file))
+        fields[stat.ST_UID] += 1
+        return os.stat_result(fields)
+
+    with patch.object(target, name, foreign):
+        assert cache.read(["f"]) == cache.read(["f"]) == {}
+
+    (line,) = capsys.readouterr().err.splitlines()
+    assert line.startswith("paxiom: compiling again: ")
+    assert "another user" in line
 
 
 @pytest.mark.parametrize("variables", [{"HOME": "/dev/null"}, {"PAXIOM_CACHE": "/dev/null/cache"}])
