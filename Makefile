@@ -5,12 +5,15 @@ PYTHON ?= python3
 TESTS  ?=
 ARGS   ?=
 JOBS   ?= 2
+UV     ?= uv
 
 BIN       := .venv/bin
 INSTALLED := .venv/installed
 
 # Variables of the caller's environment that would redirect imports or packages.
 unexport PYTHONHOME PYTHONPATH VIRTUAL_ENV PIP_PREFIX PIP_TARGET
+# Without cached bytecode, every process that a test starts would compile paxiom again.
+unexport PYTHONDONTWRITEBYTECODE
 export PIP_USER := 0
 export PIP_NO_INPUT := 1
 export PIP_DISABLE_PIP_VERSION_CHECK := 1
@@ -19,14 +22,15 @@ export PIP_DEFAULT_TIMEOUT ?= 60
 
 # -qq leaves errors only. pip retries a connection, but not a download that stops half-way: hence the
 # second attempt.
-install = $(1) -m pip install -qq $(2) || { echo 'once more:'; $(1) -m pip install -qq $(2); }
+pip = $(1) -m pip install -qq --constraint .ci/constraints.txt $(2)
+install = $(pip) || { echo 'once more:'; $(pip); }
 
 .DELETE_ON_ERROR:
-.PHONY: help dev check check-deep test test-all test-slow lint types layers wheel tools bench kill-table claims \
-        mutants clean
+.PHONY: help dev check check-deep test test-thorough test-slow lint types layers wheel tools constraints \
+        bench kill-table claims mutants clean
 
 help:  ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-10s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' Makefile
 
 dev: $(INSTALLED)  ## .venv with paxiom (editable) and every tool; made by all other targets too
 
@@ -44,13 +48,17 @@ check-deep: $(INSTALLED)  ## model-check Raft at larger bounds: 90 seconds, 2 GB
 	$(call deep,--nodes 5 --terms 2 --log 1 --capacity 1)
 deep = $(BIN)/paxiom check raft $(1) $(DEEP) || test $$? -eq 3
 
-QUICK := not (thorough or slow or browser)
-test: $(INSTALLED)  ## the quick tests: a few minutes
-	$(BIN)/pytest -n $(JOBS) --dist worksteal -m '$(QUICK)' $(ARGS) $(TESTS)
+PARALLEL = -n $(JOBS) --dist worksteal
+# Lists the slowest cases over a budget in seconds. Time never fails a test.
+budget = --durations=10 --durations-min=$(1)
 
-test-all: export HYPOTHESIS_PROFILE ?= thorough
-test-all: $(INSTALLED)  ## all tests but the slow ones: half an hour
-	$(BIN)/pytest -n $(JOBS) --dist worksteal -m 'not slow' $(ARGS) $(TESTS)
+test: $(INSTALLED)  ## the quick tests: about a minute
+	$(BIN)/pytest $(PARALLEL) $(call budget,0.25) -m 'not (thorough or browser or slow)' $(ARGS) $(TESTS)
+
+test-thorough: export HYPOTHESIS_PROFILE ?= thorough
+test-thorough: $(INSTALLED)  ## the other tests that CI runs, and Hypothesis with more examples
+	$(BIN)/pytest $(PARALLEL) $(call budget,2) -m '(thorough or browser or hypothesis) and not slow' \
+	    $(ARGS) $(TESTS)
 
 test-slow: $(INSTALLED)  ## the slow tests alone: hours
 	$(BIN)/pytest -m slow $(ARGS) $(TESTS)
@@ -65,26 +73,37 @@ types: $(INSTALLED)  ## mypy --strict, on the packages and on the tests
 layers: $(INSTALLED)  ## which package may import which
 	$(BIN)/lint-imports --no-logo
 
+WHEEL_PYTHON ?= $(BIN)/python
+# Packaging, the documented commands, and the tests that detect false verdicts.
+WHEEL_TESTS := tests/test_packaging.py tests/docs/test_readme.py tests/soundness \
+               tests/model_check/explore/test_engine.py \
+               tests/model_check/explore/test_engine_random.py \
+               tests/model_check/explore/liveness/test_engine_runs.py \
+               tests/model_check/protocols/test_built_in_models.py
 # The copy contains no package folder, so the tests can import only the wheel.
-wheel: $(INSTALLED)  ## build the wheel, and test it without the source
+wheel: $(INSTALLED)  ## build the wheel, and test it without the source, on WHEEL_PYTHON
 	rm -rf build/wheel dist
 	$(BIN)/python -m build --quiet
 	$(BIN)/check-wheel-contents dist/*.whl
-	$(BIN)/python -m venv build/wheel/venv
+	$(WHEEL_PYTHON) -m venv build/wheel/venv
 	@$(call install,build/wheel/venv/bin/python,"$$(echo dist/*.whl)[test]")
 	mkdir build/wheel/copy
 	for each in tests examples benchmarks *.md pyproject.toml; do \
 	    if [ -e $$each ]; then cp -R $$each build/wheel/copy/; fi; \
 	done
 	find build/wheel/copy -name __pycache__ -prune -exec rm -rf {} +
-	cd build/wheel/copy && PAXIOM_SOURCE='$(CURDIR)' ../venv/bin/pytest -n $(JOBS) -m '$(QUICK)' $(ARGS) \
-	    $(or $(TESTS),tests/docs tests/impl tests/model_check/cli tests/model_check/view tests/test_packaging.py)
+	cd build/wheel/copy && PAXIOM_SOURCE='$(CURDIR)' ../venv/bin/pytest $(PARALLEL) -m 'not slow' \
+	    $(ARGS) $(or $(TESTS),$(WHEEL_TESTS))
 
 tools: $(INSTALLED) build/node_modules/mermaid  ## programs that some tests need; without them these are skipped
 	@$(call install,$(BIN)/python,--editable '.[cluster]')
 
 build/node_modules/mermaid:
 	npm install --silent --no-audit --no-fund --no-save --prefix build 'mermaid@11'
+
+constraints:  ## pin new dependencies in .ci/constraints.txt; ARGS=--upgrade updates all; needs uv
+	$(UV) pip compile pyproject.toml --quiet --all-extras --universal --python-version 3.11 --no-annotate \
+	    --custom-compile-command 'make constraints' --output-file .ci/constraints.txt $(ARGS)
 
 bench: $(INSTALLED)  ## the benchmarks
 	$(BIN)/python benchmarks/run.py
@@ -112,7 +131,7 @@ clean:  ## remove everything that make created
 	rm -rf .hypothesis .import_linter_cache .mypy_cache .pytest_cache .ruff_cache
 	find . -name __pycache__ -prune -exec rm -rf {} +
 
-$(INSTALLED): pyproject.toml | $(BIN)/python
+$(INSTALLED): pyproject.toml .ci/constraints.txt | $(BIN)/python
 	@echo 'installing paxiom and its tools into .venv'
 	@$(call install,$(BIN)/python,--editable '.[dev]')
 	@touch $@

@@ -8,13 +8,27 @@ permissions:
 jobs:
   all:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          # Both are on PATH; the last one is python3.
+          python-version: |
+            3.14
+            3.11
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq graphviz
+      - run: .ci/run
+  quick:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
     strategy:
+      fail-fast: false
       matrix:
-        python: ["3.11", "3.13"]  # others get other versions of NumPy
+        python: ["3.12", "3.13", "3.14"]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
           python-version: ${{ matrix.python }}
-      - run: .ci/run
+      - run: make test

@@ -1,0 +1,25 @@
+name: Slow tests
+on:
+  schedule:
+    - cron: "17 2 * * 0"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  slow:
+    runs-on: ubuntu-latest
+    timeout-minutes: 350  # GitHub ends a job after six hours; add shards if one comes close
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.11"
+      - run: make tools
+      # Without recorded durations, least_duration assigns the cases round-robin.
+      - run: >-
+          make test-slow ARGS='--durations=20 --splitting-algorithm least_duration
+          --splits ${{ strategy.job-total }} --group ${{ matrix.shard }}'
