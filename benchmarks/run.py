@@ -29,7 +29,7 @@ from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.vr.model import vr
 from paxiom.model_check.protocols.zab.model import zab
 from paxiom.model_check.targets.models import import_file
-from paxiom.spec.property import Subject, eventually
+from paxiom.spec.property import Subject, always_eventually
 
 CONSOLE = Console()
 PEERS = {
@@ -181,7 +181,7 @@ def with_symmetry() -> None:
     CONSOLE.print(shown)
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def somebody_is_done(done: tuple[bool, ...]) -> bool:
     """Some node has decided or committed."""
     return any(done)

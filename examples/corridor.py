@@ -10,12 +10,12 @@ from paxiom import (
     Protocol,
     Step,
     Subject,
+    always_eventually,
     at_dead_ends,
     broadcast,
-    eventually,
+    eventually_always,
     leads_to,
     node_ids,
-    settles,
     stays_reachable,
 )
 
@@ -44,7 +44,7 @@ def face_to_face(sides: tuple[str, str]) -> bool:
     return sides[0] == sides[1]
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def they_can_try(sides: tuple[str, str]) -> bool:
     """Again and again, they are on different sides."""
     return not face_to_face(sides)
@@ -56,7 +56,7 @@ def somebody_moves(sides: tuple[str, str]) -> bool:
     return not face_to_face(sides)
 
 
-@settles(Subject.NODES)
+@eventually_always(Subject.NODES)
 def they_pass(sides: tuple[str, str]) -> bool:
     """From some time on, they are on different sides for good."""
     return not face_to_face(sides)

@@ -26,8 +26,8 @@ from paxiom import (
     Step,
     Subject,
     always,
+    always_eventually,
     broadcast,
-    eventually,
     node_ids,
 )
 from paxiom.model_check.model.monitors import LogMonitor
@@ -333,7 +333,7 @@ def one_leads(pair: Pair) -> bool:
     return NodeState.LEADER in (node.state for node in pair)
 
 
-somebody_leads = eventually(Subject.NODE)(one_leads)
+somebody_leads = always_eventually(Subject.NODE)(one_leads)
 
 
 def in_step(*, repaired: bool = False) -> Model:

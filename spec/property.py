@@ -18,9 +18,11 @@ class Kind(Enum):
     STEP = "step"  # for every step, before and after; False is a violation
     REACHABLE = "reachable"  # in every reachable state; it must be True at least once
 
-    # Of whole runs: what must become True, and remain so or become so again.
-    EVENTUALLY = "eventually"  # in every fair run, again and again, or after a premise
-    SETTLES = "settles"  # in every fair run, from some state on for ever
+    # Temporal properties, which are checked on the complete state graph.
+    EVENTUALLY = "eventually"  # <>P
+    ALWAYS_EVENTUALLY = "always eventually"  # []<>P
+    EVENTUALLY_ALWAYS = "eventually always"  # <>[]P
+    LEADS_TO = "leads to"  # [](premise => <>P)
     STAYS_REACHABLE = "stays reachable"  # in some run from every reachable state
     DEAD_END = "dead end"  # in every state without a next step
 
@@ -28,6 +30,11 @@ class Kind(Enum):
     def of_runs(self) -> bool:
         """Whether it takes all that can follow a state to judge the state."""
         return self not in (Kind.ALWAYS, Kind.STEP, Kind.REACHABLE)
+
+    @property
+    def is_liveness(self) -> bool:
+        """Whether the property is required of fair behaviours only."""
+        return self.of_runs and self not in (Kind.STAYS_REACHABLE, Kind.DEAD_END)
 
 
 class Down(Enum):
@@ -46,6 +53,9 @@ class Subject(Enum):
     evaluated once for each two observations, whatever the other nodes do. Predicates on one or two
     nodes are evaluated only for nodes that are up. Predicates on all nodes, and on steps, receive
     None for a node that is down.
+
+    A temporal property of one or two nodes is checked separately for each node or ordered pair.
+    Being down does not satisfy it, but nothing is required of a node that stays down forever.
     """
 
     HISTORY = "history"  # predicate(history), or predicate(before, after) for a step
@@ -116,8 +126,8 @@ class Property:
     """A named predicate over observations; ``sentence`` states it in plain words.
 
     ``explain`` returns why it is false. It receives the arguments of the predicate, preceded by the
-    names of the nodes unless the subject is the history alone. ``after`` is the premise of a
-    property of whole runs: only once it was True is ``predicate`` owed.
+    names of the nodes unless the subject is the history alone. ``after`` is the premise of
+    :func:`leads_to`.
     """
 
     name: str
@@ -165,7 +175,8 @@ def _decorator(
     kind: Kind, subject: Subject, explain: Explain = None, after: Premise = None
 ) -> Callable[[Callable[..., bool]], Property]:
     if not isinstance(subject, Subject):
-        raise TypeError(f"name the subject, for example @{kind.value}(Subject.NODES)")
+        name = "at_dead_ends" if kind is Kind.DEAD_END else kind.name.lower()
+        raise TypeError(f"name the subject, for example @{name}(Subject.NODES)")
 
     def decorate(predicate: Callable[..., bool]) -> Property:
         sentence = (predicate.__doc__ or "").strip().split("\n\n")[0]
@@ -194,30 +205,78 @@ def reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
     return _decorator(Kind.REACHABLE, subject)
 
 
-# --- properties of whole runs ------------------------------------------------------------------
+# --- temporal properties -----------------------------------------------------------------------
 
 
 def eventually(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
-    """Declare a predicate that every fair run satisfies again and again.
+    """Declare ``<>P``: the predicate holds at least once in every fair behaviour.
 
-    If it remains true once it is true, as a decision does, that means: sooner or later.
+    Args:
+        subject: What the predicate receives.
+
+    Example::
+
+        @eventually(Subject.NODE)
+        def termination(decision):
+            "Every correct node decides."
+            return decision is not None
+
     """
     return _decorator(Kind.EVENTUALLY, subject)
+
+
+def always_eventually(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
+    """Declare ``[]<>P``: the predicate holds infinitely often in every fair behaviour.
+
+    Args:
+        subject: What the predicate receives.
+
+    Example::
+
+        @always_eventually(Subject.NODES)
+        def leader_is_replaced(roles):
+            "The cluster is never without a leader forever."
+            return "leader" in roles
+
+    """
+    return _decorator(Kind.ALWAYS_EVENTUALLY, subject)
+
+
+def eventually_always(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
+    """Declare ``<>[]P``: in every fair behaviour, the predicate holds from some state on.
+
+    Args:
+        subject: What the predicate receives.
+
+    Example::
+
+        @eventually_always(Subject.PAIR)
+        def convergence(one, other):
+            "Replicas converge."
+            return one == other
+
+    """
+    return _decorator(Kind.EVENTUALLY_ALWAYS, subject)
 
 
 def leads_to(
     subject: Subject, *, after: Callable[..., bool]
 ) -> Callable[[Callable[..., bool]], Property]:
-    """Declare a predicate that every fair run satisfies after each state that satisfies ``after``.
+    """Declare ``after ~> P``: whenever ``after`` holds in a fair behaviour, P holds then or later.
 
-    Both take the same arguments.
+    Args:
+        subject: What the predicate receives.
+        after: The premise, which receives the same arguments.
+
+    Example::
+
+        @leads_to(Subject.NODE, after=lambda phase: phase == "waiting")
+        def no_starvation(phase):
+            "A waiting node gets the lock."
+            return phase == "holding"
+
     """
-    return _decorator(Kind.EVENTUALLY, subject, after=after)
-
-
-def settles(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
-    """Declare a predicate that every fair run satisfies for ever, from some state on."""
-    return _decorator(Kind.SETTLES, subject)
+    return _decorator(Kind.LEADS_TO, subject, after=after)
 
 
 def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:

@@ -112,7 +112,7 @@ class Map:
 
     def endless_run(self) -> Run | None:
         """Return a shortest fair run that never decides, if there is one."""
-        return graphs.eventually(self.graph, self.undecided, self.decided).run
+        return graphs.leads_to(self.graph, self.undecided, self.decided).run
 
     @cached_property
     def can_decide(self) -> frozenset[int]:

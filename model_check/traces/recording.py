@@ -15,7 +15,7 @@ from msgspec import UNSET
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import QuorumSystem
-from paxiom.model_check.explore.liveness.loops import duties
+from paxiom.model_check.explore.liveness.loops import duties, failing_group
 from paxiom.model_check.explore.result import RAISED, Violation
 from paxiom.model_check.model.codec import Json, changes, sort_key, to_json
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
@@ -402,7 +402,10 @@ def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[Evidenc
         is_step = prop.kind is Kind.STEP
         return Evidence(of=of, value=to_json(new), before=to_json(old) if is_step else UNSET)
 
-    places, _ = _violation(model, trace, prop)
+    if prop.kind.is_liveness:
+        places = failing_group(model, trace, prop)
+    else:
+        places, _ = _violation(model, trace, prop)
     found = [
         read(
             str(model.nodes[at]),

@@ -15,7 +15,7 @@ from paxiom.spec.properties.replicated_log import (
     applied_was_requested,
     state_machine_safety,
 )
-from paxiom.spec.property import Finding, Subject, always, eventually, step
+from paxiom.spec.property import Finding, Subject, always, always_eventually, step
 
 Commands = frozenset[tuple[int, Hashable]]  # slot, command; a no-op is None
 
@@ -155,7 +155,7 @@ def decided_is_kept(before: Replica | None, after: Replica | None) -> bool:
     return before.decided <= after.decided and before.applied <= after.applied
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def a_leader_applies_its_proposals(replicas: tuple[Replica | None, ...]) -> bool:
     """Some node leads, and has applied all that it proposed."""
     leading = ((each, each.leading) for each in replicas if each)

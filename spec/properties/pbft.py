@@ -12,7 +12,7 @@ from paxiom.spec.properties.replicated_log import (
     some_commit,
     state_machine_safety,
 )
-from paxiom.spec.property import Subject, always, eventually
+from paxiom.spec.property import Subject, always, always_eventually
 
 Executed = tuple[Hashable, ...]
 
@@ -30,7 +30,7 @@ def executed_once(executed: Executed) -> bool:
     return len(set(executed)) == len(executed)
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def some_result_is_accepted(replicas: Sequence[Executed | None]) -> bool:
     """A client accepts a result: more than a third of the replicas have executed its request."""
     executed = Counter(request for each in replicas for request in each or ())

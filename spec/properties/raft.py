@@ -26,7 +26,7 @@ from paxiom.spec.properties.replicated_log import (
     monotone_term,
     state_machine_safety,
 )
-from paxiom.spec.property import Finding, Subject, always, eventually, step
+from paxiom.spec.property import Finding, Subject, always, always_eventually, step
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,7 +157,7 @@ SAFETY = (
 )
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def a_leader_sees_all_catch_up(replicas: tuple[Replica | None, ...]) -> bool:
     """Some node leads, and knows that all others store its whole log."""
     return any(

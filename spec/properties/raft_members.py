@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from paxiom.spec.properties import raft
 from paxiom.spec.properties.replicated_log import Committed, History, Names, durability, has
-from paxiom.spec.property import Finding, Subject, always, eventually, step
+from paxiom.spec.property import Finding, Subject, always, always_eventually, step
 
 Voters = tuple[frozenset[Hashable], ...]  # a majority of each set is needed
 
@@ -91,7 +91,7 @@ def goes_by_its_log(copy: Copy) -> bool:
     return copy.asks == copy.voters
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def a_change_ends(replicas: tuple[Replica | None, ...]) -> bool:
     """Some voter leads, has committed its whole log, and needs one majority."""
     return any(

@@ -11,7 +11,15 @@ from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
 from typing import ClassVar
 
-from paxiom.spec.property import Finding, Subject, always, eventually, reachable, settles, step
+from paxiom.spec.property import (
+    Finding,
+    Subject,
+    always,
+    always_eventually,
+    eventually_always,
+    reachable,
+    step,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +139,7 @@ def first_difference(one: Log, other: Log) -> int:
 # --- what must happen at last -------------------------------------------------------------------
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def a_leader_commits_its_log(replicas: tuple[Replica | None, ...]) -> bool:
     """Some node leads, and has committed its whole log."""
     return any(each and each.leads and each.commit == len(each.log) for each in replicas)
@@ -163,7 +171,7 @@ def a_leader_keeps_its_term(
     )
 
 
-@settles(Subject.NODES)
+@eventually_always(Subject.NODES)
 def one_leader_stays(replicas: tuple[Replica | None, ...]) -> bool:
     """From some time on, a node leads in the latest term, for good."""
     latest = max((each.term for each in replicas if each), default=0)
@@ -177,7 +185,7 @@ def terms_stay_together(replicas: tuple[Replica | None, ...]) -> bool:
     return 2 * sum(each is None or each.term >= latest - 1 for each in replicas) > len(replicas)
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def somebody_leads(replicas: tuple[Replica | None, ...]) -> bool:
     """Some node leads."""
     return any(replica is not None and replica.leads for replica in replicas)

@@ -30,7 +30,7 @@ from paxiom.spec.properties.replicated_log import (
     state_machine_safety,
 )
 from paxiom.spec.properties.replicated_log import History as Past
-from paxiom.spec.property import Finding, Subject, always, eventually, reachable, step
+from paxiom.spec.property import Finding, Subject, always, always_eventually, reachable, step
 
 
 @dataclass(frozen=True, slots=True)
@@ -268,7 +268,7 @@ def history_carried_over(replica: Replica) -> bool:
     return replica.leads and _inherited(replica) > 0
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def an_epoch_begins(replicas: tuple[Replica | None, ...]) -> bool:
     """A majority has joined an epoch, whose primary has delivered all that precedes it."""
     joined = Counter(each.term for each in replicas if each)

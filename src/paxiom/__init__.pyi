@@ -46,7 +46,8 @@ from .spec.property import (
     eventually as eventually,
     leads_to as leads_to,
     reachable as reachable,
-    settles as settles,
+    always_eventually as always_eventually,
+    eventually_always as eventually_always,
     stays_reachable as stays_reachable,
     step as step,
 )

@@ -6,7 +6,7 @@ the other once waits for ever if the answer is lost.
 
 FOR_EVER = '''
 from dataclasses import dataclass
-from paxiom import Bound, Model, Network, Protocol, Send, Step, Subject, eventually, node_ids
+from paxiom import Bound, Model, Network, Protocol, Send, Step, Subject, always_eventually, node_ids
 
 A, B = NODES = node_ids(2)
 
@@ -96,7 +96,7 @@ class Tired(Protocol):
     def fire(self, state, timer):
         return Step("sitting")
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def somebody_goes(states):
     """Somebody goes first."""
     return "gone" in states

@@ -96,7 +96,7 @@ def is_violated(
     for states, some in lasting(graph):
         if not states <= reached or not is_fair(graph, states, some):
             continue
-        if question == "settles":
+        if question == "eventually_always":
             wrong = bool(states - goal)
         else:
             wrong = not states & goal and any(
@@ -129,6 +129,6 @@ def is_fair_violation(model: Model, violation: Violation) -> bool:
             return False
     if prop.kind is PropertyKind.DEAD_END:
         return not any(possible) and not satisfied(model, worlds[-1], prop)
-    if prop.kind is PropertyKind.SETTLES:
+    if prop.kind is PropertyKind.EVENTUALLY_ALWAYS:
         return loop[0] == loop[-1] and not all(satisfied(model, each, prop) for each in loop)
     return loop[0] == loop[-1]

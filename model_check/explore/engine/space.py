@@ -23,6 +23,7 @@ AT_ONCE = 1 << 17  # states visited before somebody may interrupt
 GOAL, START, HITS, MISSES, STARTS_BEYOND = map(
     int, (kernel.GOAL, kernel.START, kernel.HITS, kernel.MISSES, kernel.STARTS_BEYOND)
 )
+EXEMPT = 2 * int(kernel.WAITING)  # a behaviour may stay here; the kernel ignores this bit
 OUTSIDE, DONE = int(kernel.OUTSIDE), int(kernel.DONE)
 TO_GOAL, BEYOND, FAIR = map(int, (kernel.TO_GOAL, kernel.BEYOND, kernel.FAIR))
 STRENGTH = {None: 0, Fairness.WEAK: int(kernel.WEAK), Fairness.STRONG: int(kernel.STRONG)}
@@ -133,9 +134,14 @@ class Space:
         return self.path(_back_from(state, spreading.before))
 
     @cached_property
+    def initial(self) -> int:
+        """The number of the initial state."""
+        return _first(self, np.ones(self.count, np.bool_))
+
+    @cached_property
     def _from_the_initial_state(self) -> "_Spreading":
         known = np.zeros(self.count, np.uint8)
-        known[_first(self, np.ones(self.count, np.bool_))] = START
+        known[self.initial] = START
         return self._begin(known)
 
     def path(self, states: list[int]) -> Path:
@@ -172,7 +178,9 @@ class Space:
 
         self._finish(work)
         self._has_fair_runs |= bool(walk.io[kernel.IO_FAIR])
-        return Walked(walk.mark[:-1], int(walk.io[kernel.IO_OWED]))
+        marks = walk.mark[:-1]
+        exempt = np.count_nonzero(marks[known & EXEMPT != 0])
+        return Walked(marks, int(walk.io[kernel.IO_OWED] - exempt))
 
     def has_fair_runs(self) -> bool:
         """Whether any fair run stays within the bounds."""
@@ -244,7 +252,7 @@ class Walked:
     """What a walk has found."""
 
     marks: Marks
-    owed: int  # states visited
+    owed: int  # states visited that are not EXEMPT
 
     def having(self, bits: int) -> Flags:
         """Tell which of the states visited have any of these marks."""
@@ -273,13 +281,13 @@ class _Component:
 # --- properties --------------------------------------------------------------------------------
 
 
-def eventually(space: Space, known: Known) -> Answer:
-    """Answer whether every fair run comes to a GOAL after each START.
+def leads_to(space: Space, known: Known) -> Answer:
+    """Check that after each START, every fair behaviour reaches a GOAL or stays EXEMPT.
 
     A run that leaves the bounds ends OUTSIDE; the kind of its last step is still to be chosen.
     """
     walked = space.walk(known)
-    if (lasting := walked.having(FAIR)).any():
+    if (lasting := walked.having(FAIR) & (known & EXEMPT == 0)).any():
         return Answer(Verdict.VIOLATED, walked.owed, _loop(space, known, walked, lasting))
     if (exits := known & STARTS_BEYOND != 0).any():
         return Answer(Verdict.OPEN, walked.owed, _exit(space, exits))
@@ -291,9 +299,9 @@ def eventually(space: Space, known: Known) -> Answer:
     return Answer(Verdict.HOLDS, walked.owed)
 
 
-def settles(space: Space, known: Known) -> Answer:
+def eventually_always(space: Space, known: Known) -> Answer:
     """Answer whether every fair run stays within GOAL from some state on."""
-    owing = known & GOAL == 0
+    owing = known & (GOAL | EXEMPT) == 0
     owed = int(np.count_nonzero(owing))
     everywhere = np.full(space.count, START, np.uint8)
     walked = space.walk(everywhere)
@@ -305,17 +313,17 @@ def settles(space: Space, known: Known) -> Answer:
 
 
 def stays_reachable(space: Space, known: Known) -> Answer:
-    """Answer whether some run leads from every reachable state to a GOAL."""
+    """Check that a GOAL is reachable from every START."""
     walked = space.walk(known)
     sure, perhaps = walked.having(TO_GOAL), walked.having(TO_GOAL | BEYOND)
     for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.OPEN, sure)):
-        if (stuck := (walked.marks != OUTSIDE) & ~leading).any():
+        if (stuck := (known & (GOAL | START) == START) & ~leading).any():
             state = _first(space, stuck)
             run = Run(space.path_to(state), None, state)
-            if verdict is Verdict.OPEN and (exits := known & MISSES != 0).any():
+            if verdict is Verdict.OPEN and (exits := known & STARTS_BEYOND != 0).any():
                 run = min(run, _exit(space, exits), key=len)
             return Answer(verdict, walked.owed, run)
-    if (exits := known & MISSES != 0).any():
+    if (exits := known & STARTS_BEYOND != 0).any():
         return Answer(Verdict.OPEN, walked.owed, _exit(space, exits))
     return Answer(Verdict.HOLDS, walked.owed)
 

@@ -1,6 +1,6 @@
 """Properties of whole runs, asked of all states that a search has visited."""
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable
 from dataclasses import replace
 from functools import cached_property
 
@@ -12,14 +12,23 @@ from paxiom.model_check.explore.engine.kernel import loops, maps
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
 from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.search import Search
-from paxiom.model_check.explore.engine.space import GOAL, OUTSIDE, START, Known, Space, StoppedError
+from paxiom.model_check.explore.engine.space import (
+    EXEMPT,
+    GOAL,
+    OUTSIDE,
+    START,
+    Known,
+    Space,
+    StoppedError,
+)
 from paxiom.model_check.explore.engine.tracing import world_of
 from paxiom.model_check.explore.liveness.graph import Answer, Run
 from paxiom.model_check.explore.liveness.questions import (
+    Labels,
     concluded,
-    is_goal,
-    is_start,
+    groups_of,
     kind_of,
+    labels_of,
     steps_from,
     trace_of,
     worst,
@@ -92,16 +101,19 @@ class _Judge:
 
     def answer(self, prop: Property) -> Answer:
         """Ask about each group of nodes that ``prop`` is about; return the worst answer."""
-        groups = prop.subject.groups(len(self.model.nodes))
+        groups = groups_of(self.model, prop)
         return worst([self._answer(prop, group) for group in groups])
 
     def _answer(self, prop: Property, group: tuple[int, ...]) -> Answer:
         known = self._known(prop, group)
         match prop.kind:
             case Kind.EVENTUALLY:
-                answer = spaces.eventually(self.space, known)
-            case Kind.SETTLES:
-                answer = spaces.settles(self.space, known)
+                known[self.space.initial] |= START
+                answer = spaces.leads_to(self.space, known)
+            case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
+                answer = spaces.leads_to(self.space, known)
+            case Kind.EVENTUALLY_ALWAYS:
+                answer = spaces.eventually_always(self.space, known)
             case Kind.STAYS_REACHABLE:
                 answer = spaces.stays_reachable(self.space, known)
             case _:
@@ -114,7 +126,7 @@ class _Judge:
         """Evaluate a property once for each observation of a group; return what states satisfy."""
         tables, store, space = self.tables, self.search.store, self.space
         places = [*group, *([tables.history_slot] if prop.subject.reads_history else [])]
-        goal, start, trie = is_goal(prop), is_start(prop), Trie()
+        trie = Trie()
         root = trie.new_root()
         known, asked = np.zeros(space.count, np.uint8), np.empty(len(places), np.uint32)
         at = 0
@@ -139,7 +151,8 @@ class _Judge:
             if at < end:
                 seen = [tables.observations[each] for each in asked.tolist()]
                 about = tuple(seen[: len(group)]), seen[-1] if len(seen) > len(group) else None
-                answer = GOAL * goal(*about) | START * start(*about)
+                labels = labels_of(prop, *about)
+                answer = GOAL * labels.goal | START * labels.start | EXEMPT * labels.down
                 trie.put([[root, *asked.tolist()]], [answer])
             elif reason := space.interrupted():
                 raise StoppedError(reason)
@@ -148,7 +161,7 @@ class _Judge:
     def _at_dead_ends(self, known: Known) -> Answer:
         """Answer whether every state without a next step is a GOAL."""
         space = self.space
-        meant = np.split(known & GOAL, space.first[1:-1])
+        meant = np.split(known & (GOAL | EXEMPT), space.first[1:-1])
         count, nearest = self.search.dead_ends(meant)
         if nearest is None:
             return Answer(Verdict.HOLDS, count)
@@ -165,19 +178,18 @@ class _Judge:
 
     def _leaving(self, run: Run, prop: Property, group: tuple[int, ...]) -> Run:
         """Choose the last step of a run that leaves the bounds while something is owed."""
-        goal, start = is_goal(prop), is_start(prop)
 
-        def about(world: World) -> tuple[tuple[Hashable, ...], Hashable]:
+        def labels(world: World) -> Labels:
             seen = tuple(observation(self.model, world.locals[at]) for at in group)
-            return seen, world.history
+            return labels_of(prop, seen, world.history)
 
         state = run.stem[-1][0]
         steps = [
             (step, after)
             for step, after in steps_from(self.states, self.world(state))
-            if step.cut and (prop.kind is Kind.SETTLES or not goal(*about(after)))
+            if step.cut and (prop.kind is Kind.EVENTUALLY_ALWAYS or not labels(after).goal)
         ]
-        step, after = next((each for each in steps if start(*about(each[1]))), steps[0])
+        step, after = next((each for each in steps if labels(each[1]).start), steps[0])
         self.beyond.append(after)
         last = state, kind_of(self.model, step)
         return replace(run, stem=(*run.stem[:-1], last), end=OUTSIDE + len(self.beyond))

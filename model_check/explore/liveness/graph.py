@@ -179,28 +179,35 @@ def fair_components(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]
 # --- properties --------------------------------------------------------------------------------
 
 
-def eventually(graph: Graph, start: AbstractSet[int], goal: AbstractSet[int]) -> Answer:
-    """Answer whether every fair run comes to ``goal`` after each state of ``start``."""
+def leads_to(
+    graph: Graph,
+    start: AbstractSet[int],
+    goal: AbstractSet[int],
+    exempt: AbstractSet[int] = frozenset(),
+) -> Answer:
+    """Check that after ``start``, every fair behaviour reaches ``goal`` or stays in ``exempt``."""
     rest = graph.reached.keys() - goal
     owing = paths(graph, sorted(rest & start), rest)
-    return _judged(graph, owing, owing.keys(), fair_components(graph, owing.keys()))
+    return _judged(graph, owing, owing.keys() - exempt, fair_components(graph, owing.keys()))
 
 
-def settles(graph: Graph, goal: AbstractSet[int]) -> Answer:
+def eventually_always(graph: Graph, goal: AbstractSet[int]) -> Answer:
     """Answer whether every fair run stays within ``goal`` from some state on."""
     owing = graph.reached.keys() - goal
     lasting = fair_components(graph, graph.reached.keys())
     return _judged(graph, graph.reached, owing, lasting)
 
 
-def stays_reachable(graph: Graph, goal: AbstractSet[int]) -> Answer:
-    """Answer whether some run leads from every reachable state to one of ``goal``."""
-    owing = graph.reached.keys() - goal - graph.beyond
+def stays_reachable(
+    graph: Graph, goal: AbstractSet[int], exempt: AbstractSet[int] = frozenset()
+) -> Answer:
+    """Check that ``goal`` is reachable from every reachable state that is not ``exempt``."""
+    owing = graph.reached.keys() - goal - graph.beyond - exempt
     surely = leading_to(graph, goal & graph.reached.keys())
     perhaps = leading_to(graph, surely | (graph.beyond & graph.reached.keys()))
     for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.OPEN, surely)):
         for state in graph.reached:
-            if state not in leading:
+            if state not in leading and state not in exempt:
                 run = Run(path(graph.reached, state), None, state)
                 return Answer(verdict, len(owing), run)
     return Answer(Verdict.HOLDS, len(owing))

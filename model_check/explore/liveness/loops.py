@@ -3,8 +3,15 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from paxiom.model_check.explore.liveness.graph import Graph, Kind
-from paxiom.model_check.explore.liveness.questions import LAPS, answer_to, kind_of, steps_from
+from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind
+from paxiom.model_check.explore.liveness.questions import (
+    LAPS,
+    Group,
+    answers_to,
+    kind_of,
+    steps_from,
+    worst,
+)
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.rounds import States
 from paxiom.model_check.model.model import Model
@@ -90,13 +97,24 @@ def _duties(model: Model, trace: Trace) -> Iterator[Duty]:
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
     """Judge a property of whole runs by a single one; it is OPEN if the run ends too early."""
+    return worst(_answers(model, trace, prop).values()).verdict
+
+
+def failing_group(model: Model, trace: Trace, prop: Property) -> Group:
+    """Return the nodes for which ``trace`` violates a liveness property, or leaves it pending."""
+    answers = _answers(model, trace, prop)
+    failure = worst(answers.values())
+    return next(group for group, answer in answers.items() if answer is failure)
+
+
+def _answers(model: Model, trace: Trace, prop: Property) -> dict[Group, Answer]:
     worlds, loop = _worlds(trace), trace.loop
     last = len(worlds) - 1
     back = [] if loop in (None, last) else [(loop + 1, "next")]
     steps = [*([(number + 1, "next")] for number in range(last)), back]
     beyond = frozenset({last} if loop is None else ())
     graph = Graph(steps, {"next": Fairness.WEAK}, beyond)
-    return answer_to(model, graph, worlds, prop).verdict
+    return answers_to(model, graph, worlds, prop)
 
 
 def _worlds(trace: Trace) -> list[World]:

@@ -2,7 +2,9 @@
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
+from itertools import permutations
+from typing import NamedTuple
 
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind, Run, fair_components
@@ -21,10 +23,12 @@ from paxiom.model_check.semantics.world import (
     observation,
 )
 from paxiom.spec.property import Kind as PropertyKind
-from paxiom.spec.property import Property, visible
+from paxiom.spec.property import Property, Subject, visible
 
 LAPS = 3  # of a loop that are taken, to see that it closes
 WORST_FIRST = (Verdict.VIOLATED, Verdict.OPEN, Verdict.HOLDS)
+
+Group = tuple[int, ...]  # positions of nodes
 
 
 def judge_runs(
@@ -36,7 +40,9 @@ def judge_runs(
         return None, None
     worlds = [*visited]
     graph = graph_of(states, worlds)
-    answers = [(prop, answer_to(model, graph, worlds, prop)) for prop in model.of_runs]
+    answers = [
+        (prop, worst(answers_to(model, graph, worlds, prop).values())) for prop in model.of_runs
+    ]
     lasting = any(True for _ in fair_components(graph, graph.reached.keys()))
     world = worlds.__getitem__
     return concluded(answers, lambda run: trace_of(states, world, run), lasting=lasting)
@@ -121,58 +127,67 @@ def trace_of(states: States, world: Callable[[int], World], run: Run) -> Trace:
     return Trace(start, tuple(shown), None if run.loop is None else len(run.stem))
 
 
-def answer_to(model: Model, graph: Graph, worlds: Sequence[World], prop: Property) -> Answer:
-    """Ask about each group of nodes that ``prop`` is about; return the worst answer."""
+def groups_of(model: Model, prop: Property) -> list[Group]:
+    """Return the groups of nodes for each of which a temporal property must hold separately."""
+    count = len(model.nodes)
+    if prop.subject is Subject.PAIR:
+        return list(permutations(range(count), 2))
+    return prop.subject.groups(count)
+
+
+def answers_to(
+    model: Model, graph: Graph, worlds: Sequence[World], prop: Property
+) -> dict[Group, Answer]:
+    """Check ``prop`` for each group of nodes."""
     seen = [tuple(observation(model, local) for local in world.locals) for world in worlds]
-    found = []
-    for group in prop.subject.groups(len(model.nodes)):
-
-        def states(holds: Holds) -> frozenset[int]:
-            return frozenset(
-                number
-                for number, (all_nodes, world) in enumerate(zip(seen, worlds, strict=True))
-                if holds(tuple(all_nodes[at] for at in group), world.history)  # noqa: B023
-            )
-
-        goal = states(is_goal(prop))
+    label, found = cache(partial(labels_of, prop)), {}
+    for group in groups_of(model, prop):
+        labels = [
+            label(tuple(nodes[at] for at in group), world.history)
+            for nodes, world in zip(seen, worlds, strict=True)
+        ]
+        goal = {state for state, each in enumerate(labels) if each.goal}
+        start = {state for state, each in enumerate(labels) if each.start}
+        down = {state for state, each in enumerate(labels) if each.down}
         match prop.kind:
             case PropertyKind.EVENTUALLY:
-                found.append(graphs.eventually(graph, states(is_start(prop)), goal))
-            case PropertyKind.SETTLES:
-                found.append(graphs.settles(graph, goal))
+                found[group] = graphs.leads_to(graph, set(graph.initial), goal, down)
+            case PropertyKind.ALWAYS_EVENTUALLY | PropertyKind.LEADS_TO:
+                found[group] = graphs.leads_to(graph, start, goal, down)
+            case PropertyKind.EVENTUALLY_ALWAYS:
+                found[group] = graphs.eventually_always(graph, goal | down)
             case PropertyKind.STAYS_REACHABLE:
-                found.append(graphs.stays_reachable(graph, goal))
+                found[group] = graphs.stays_reachable(graph, goal, down)
             case _:
-                found.append(graphs.at_dead_ends(graph, goal))
-    return worst(found)
+                found[group] = graphs.at_dead_ends(graph, goal | down)
+    return found
 
 
 def worst(answers: Iterable[Answer]) -> Answer:
-    """Return the first of the worst answers."""
-    return min(answers, key=lambda each: WORST_FIRST.index(each.verdict))
+    """Return the first of the worst answers, preferring one that is not vacuous."""
+    return min(
+        answers,
+        key=lambda each: (WORST_FIRST.index(each.verdict), not each.owed),
+        default=Answer(Verdict.HOLDS, 0),
+    )
 
 
-Holds = Callable[[tuple[Hashable, ...], Hashable], bool]  # what a group shows, and the history
+class Labels(NamedTuple):
+    """The atomic propositions of a temporal property in one state, for one group of nodes."""
+
+    goal: bool  # the predicate holds
+    start: bool  # the predicate must hold now or later; for <>P, the caller adds the initial states
+    down: bool  # the predicate cannot be evaluated, because a node of the group is down
 
 
-def is_goal(prop: Property) -> Holds:
-    """Return a function that tells whether ``prop`` is satisfied."""
-    return _evaluated(prop, prop.predicate, all)
+def labels_of(prop: Property, observed: tuple[Hashable, ...], history: Hashable) -> Labels:
+    """Evaluate a temporal property on the observations of a group, in their order."""
+    arguments = next(prop.subject.arguments(observed, history), None)
+    if arguments is None:
+        return Labels(goal=False, start=False, down=True)
 
+    def holds(predicate: Callable[..., bool]) -> bool:
+        return evaluate(lambda: f"property {prop.name!r}", predicate, *map(visible, arguments))
 
-def is_start(prop: Property) -> Holds:
-    """Return a function that tells whether the premise of ``prop`` is true, if it has one."""
-    return _evaluated(prop, prop.after, any) if prop.after else lambda *_: True
-
-
-def _evaluated(
-    prop: Property, predicate: Callable[..., bool], quantifier: Callable[[Iterable[bool]], bool]
-) -> Holds:
-    @cache
-    def holds(observed: tuple[Hashable, ...], history: Hashable) -> bool:
-        return quantifier(
-            evaluate(lambda: f"property {prop.name!r}", predicate, *map(visible, each))
-            for each in prop.subject.arguments(observed, history)
-        )
-
-    return holds
+    start = holds(prop.after) if prop.after else prop.kind is not PropertyKind.EVENTUALLY
+    return Labels(goal=holds(prop.predicate), start=start, down=False)

@@ -29,7 +29,7 @@ from paxiom.impl.names import MOST_LABELS, NodeId, Round, node_ids, values
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
 from paxiom.model_check.model.model import Model, Rounds, require_counts
-from paxiom.spec.property import Subject, eventually
+from paxiom.spec.property import Subject, always_eventually
 
 
 @dataclass(frozen=True, slots=True)
@@ -184,7 +184,7 @@ def has_decided(replicas: Replicas) -> bool:
     return any(each.decided != GENESIS for each in replicas.states)
 
 
-@eventually(Subject.NODE)
+@always_eventually(Subject.NODE)
 def a_block_is_decided(decided: bool) -> bool:  # noqa: FBT001
     """Some honest replica decides a block."""
     return decided

@@ -375,9 +375,9 @@ def _what_is_wrong(document: TraceDocument, prop: ViolatedProperty) -> str:
     if last and document.steps[-1].error is not None:
         return "The state in which it was raised"
     match prop.kind:
-        case Kind.EVENTUALLY:
+        case Kind.EVENTUALLY | Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
             return f"Still to come, {where}"
-        case Kind.SETTLES:
+        case Kind.EVENTUALLY_ALWAYS:
             return f"Still not settled, {where}"
         case Kind.STAYS_REACHABLE if document.verdict == "VIOLATED":
             return f"No run leads to it any more, {where}"

@@ -15,7 +15,7 @@ from dataclasses import replace
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.model.model import Faults, Network
 from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.spec.property import Subject, eventually
+from paxiom.spec.property import Subject, always_eventually
 
 
 class Forgetful(Paxos):
@@ -27,7 +27,7 @@ model = paxos(protocol=Forgetful, nodes=2, ballots=2, network=Network(lossy=True
 faulty = paxos(nodes=2, ballots=2, faults=Faults(crashes=1))
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def all_decide(seen):
     "Every node decides."
     return all(seen)

@@ -16,7 +16,7 @@ from paxiom.model_check.model.model import (
 from paxiom.model_check.protocols.paxos.rivals import paxos_rivals
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.protocols.raft.model import raft
-from paxiom.spec.property import Subject, eventually
+from paxiom.spec.property import Subject, always_eventually
 
 
 def loop_of(result: Result) -> list[str]:
@@ -67,7 +67,7 @@ def test_a_protocol_that_can_tell_rounds_apart_is_refused(protocol: type[Raft]) 
 def test_a_property_that_can_tell_rounds_apart_is_refused() -> None:
     made = raft_elections(nodes=2)
 
-    @eventually(Subject.NODES)
+    @always_eventually(Subject.NODES)
     def some_server_is_in_term_3(terms: tuple[int, ...]) -> bool:
         """Rounds are more than an order to this property."""
         return 3 in terms

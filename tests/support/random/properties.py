@@ -168,14 +168,15 @@ def properties_of_runs(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[
     found += [(Subject.HISTORY, each) for each in of_history(limit).items() if history]
     found += [(Subject.ALL, each) for each in of_all(limit, phase).items() if shown and history]
     one = f"in phase {phase}", lambda node: phase_of(node) == phase
-    found += [(Subject.NODE, one)] if shown else []
+    two = "in a later phase", lambda node, other: phase_of(node) > phase_of(other)
+    found += [(Subject.NODE, one), (Subject.PAIR, two)] if shown else []
     kinds = [kind for kind in Kind if kind.of_runs]
     drawn: list[Property] = []
     for kind in draw(st.lists(st.sampled_from(kinds), min_size=1, max_size=2, unique=True)):
         subject, (sentence, predicate) = draw(st.sampled_from(found))
         wanted = draw(st.booleans())
         others = [each for other, (_, each) in found if other is subject]
-        after = draw(st.none() | st.sampled_from(others)) if kind is Kind.EVENTUALLY else None
+        after = draw(st.sampled_from(others)) if kind is Kind.LEADS_TO else None
         name = f"{kind.value}: {'' if wanted else 'not '}{sentence}"
         predicate = predicate if wanted else negated(predicate)
         drawn.append(Property(name, sentence, kind, subject, predicate, after=after))

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from paxiom.impl.names import NodeId, Round, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.model.model import Model, Rounds
-from paxiom.spec.property import Subject, eventually
+from paxiom.spec.property import Subject, always_eventually
 
 Order = int  # how one round compares with another: -1, 0 or 1
 
@@ -88,7 +88,7 @@ def compared(one: int, other: int) -> Order:
     return (one > other) - (one < other)
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def both_are_marked(marks: tuple[bool, ...]) -> bool:
     """Both nodes are marked."""
     return all(marks)

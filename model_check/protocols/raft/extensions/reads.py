@@ -13,7 +13,7 @@ from paxiom.model_check.model.monitors import RequestMonitor
 from paxiom.model_check.protocols.copies import of_server
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties import linearizability
-from paxiom.spec.property import Subject, eventually
+from paxiom.spec.property import Subject, always_eventually
 
 WRITER, READER = Client("writer"), Client("reader")
 
@@ -44,7 +44,7 @@ def waiting(copy: Copy) -> int:
     return len(copy.server.reads)
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def no_read_waits(waiting: tuple[int | None, ...]) -> bool:
     """All reads are answered, or given up."""
     return not any(waiting)

@@ -16,7 +16,7 @@ from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.spec.property import Subject, eventually, stays_reachable
+from paxiom.spec.property import Subject, always_eventually, stays_reachable
 from support.agreement import essence, exhausted
 from support.random.protocols import models_with_loops
 from support.spaces import known_of, space_of
@@ -29,7 +29,7 @@ def both(
     """Ask the engine and Python; also whether the engine finds any fair run."""
     place, numbers = space_of(graph)
     ours = getattr(space, question)(place, known_of(graph, numbers, start, goal))
-    parts = (start, goal) if question == "eventually" else (goal,)
+    parts = (start, goal) if question == "leads_to" else (goal,)
     return ours, getattr(graphs, question)(graph, *parts), place.has_fair_runs()
 
 
@@ -55,9 +55,9 @@ def test_random_graphs(seed: int, count: int) -> None:
         some, goal = ({state for state in every if chance.random() < 0.4} for _ in "ab")
         lasting = any(True for _ in graphs.fair_components(graph, graph.reached.keys()))
         for question, start in (
-            ("eventually", some),
-            ("eventually", every),
-            ("settles", every),
+            ("leads_to", some),
+            ("leads_to", every),
+            ("eventually_always", every),
             ("stays_reachable", every),
         ):
             ours, theirs, fair = both(graph, question, start, goal)
@@ -89,7 +89,7 @@ def test_engine_and_reference_agree(model: Model) -> None:
             assert is_fair_violation(model, found.violation)
 
 
-@eventually(Subject.NODES)
+@always_eventually(Subject.NODES)
 def all_decide(decided: tuple[bool, ...]) -> bool:
     """Every node decides."""
     return all(decided)

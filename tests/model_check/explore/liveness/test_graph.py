@@ -14,9 +14,9 @@ from support.whole_runs import CASES, edges, graph_of, is_fair, is_violated, ran
 
 def ask(graph: Graph, question: str, after: set[int] | None, goal: set[int]) -> Answer:
     """Ask the question that is named."""
-    if question == "settles":
-        return graphs.settles(graph, goal)
-    return graphs.eventually(graph, set(range(len(graph.steps))) if after is None else after, goal)
+    if question == "eventually_always":
+        return graphs.eventually_always(graph, goal)
+    return graphs.leads_to(graph, set(range(len(graph.steps))) if after is None else after, goal)
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
@@ -44,7 +44,7 @@ def require_run(
     ends = following[len(run.stem) + 1 :]
     loop = [(state, kind, to) for (state, kind), to in zip(run.loop, ends, strict=True)]
     assert is_fair(graph, states, loop)
-    if question == "settles":
+    if question == "eventually_always":
         assert states - goal
         return
     assert not states & goal
@@ -63,7 +63,11 @@ def test_random_graphs_agree_with_the_definition(seed: int, count: int) -> None:
         after, goal = (
             {state for state in range(len(graph.steps)) if chance.random() < 0.4} for _ in "ab"
         )
-        for question, start in (("eventually", after), ("eventually", None), ("settles", None)):
+        for question, start in (
+            ("leads_to", after),
+            ("leads_to", None),
+            ("eventually_always", None),
+        ):
             answer = ask(graph, question, start, goal)
             violated = is_violated(graph, question, start, goal)
             assert (answer.verdict is Verdict.VIOLATED) == violated
@@ -100,4 +104,4 @@ def test_a_step_that_only_starts_a_round_is_a_step(
     steps = [[(0, "a"), (1, "b")], [(0, "b"), (2, "a")], []]
     graph = Graph(steps, {"a": Fairness.STRONG, "b": Fairness.WEAK}, raising=raising)
 
-    assert graphs.eventually(graph, {0}, {2}).verdict is right
+    assert graphs.leads_to(graph, {0}, {2}).verdict is right
