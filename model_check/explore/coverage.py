@@ -77,7 +77,6 @@ class _Coverage:
         properties = tuple(map(self._watched_property, self.model.properties))
         made = replace(self.model, protocol=self.twins[1], properties=properties)
         made.memory["protocol"][""] = self.model.protocol  # for calls that cover nothing new
-        made.memory["protocol"]["compared"] = self.twins[0]  # to see what handlers read
         return made
 
     def _watched_property(self, prop: Property) -> Property:

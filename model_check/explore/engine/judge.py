@@ -12,7 +12,6 @@ from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel import states as packed
 from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.engine.tables.steps import Tables
-from paxiom.model_check.explore.engine.tables.views import HasReadMoreError, View
 from paxiom.spec.property import DOWN, Down, Kind, Subject
 
 FINE = 1 << 12  # whole observations that are remembered
@@ -54,7 +53,6 @@ class Docket:
     subject: Subject
     ranks: list[int]  # of the properties
     groups: list[tuple[int, ...]]
-    view: View
     root: int
     verdicts: dict[tuple[int, ...], list[int]] = field(default_factory=dict)
 
@@ -67,16 +65,16 @@ class Judge:
         self.witnesses = {
             prop.name: False for prop in self.model.properties if prop.kind is Kind.REACHABLE
         }
-        ranks = defaultdict[View, list[int]](list)
-        for rank, view in enumerate(tables.evaluations.views):
-            if view:
-                ranks[view].append(rank)
+        ranks = defaultdict[Subject, list[int]](list)
+        for rank, prop in enumerate(self.model.properties):
+            if prop.kind in (Kind.ALWAYS, Kind.REACHABLE):
+                ranks[prop.subject].append(rank)
         self._known, self._dockets = Trie(), list[Docket]()
-        for view, of in ranks.items():
-            subject = self.model.properties[of[0]].subject
+        for subject, of in ranks.items():
             history = (tables.history_slot,) * subject.reads_history
             groups = [group + history for group in subject.groups(len(self.model.nodes))]
-            self._dockets.append(Docket(subject, of, groups, view, self._known.new_root()))
+            self._dockets.append(Docket(subject, of, groups, self._known.new_root()))
+        self._groups = self._native_groups(tables.slots)
         self._look_up = direct(packed.judge)
 
     def judge(
@@ -86,9 +84,7 @@ class Judge:
         found = [(shard, places) for shard, places in noticed if len(places) and self._dockets]
         observed = np.empty((0, store.slots), np.uint32)
         while found:
-            views = np.array([each.view.same for each in self._dockets])
-            groups = self._native_groups(store.slots)
-            doubtful = [self._doubtful(store, *each, views, groups) for each in found]
+            doubtful = [self._doubtful(store, *each) for each in found]
             found = [
                 (shard, places)
                 for (shard, _), (places, _) in zip(found, doubtful, strict=True)
@@ -107,19 +103,14 @@ class Judge:
 
     def _native_groups(self, longest: int) -> NDArray[np.int64]:
         rows = [
-            [docket.root, view, *group, *[-1] * (longest - len(group))]
-            for view, docket in enumerate(self._dockets)
+            [docket.root, *group, *[-1] * (longest - len(group))]
+            for docket in self._dockets
             for group in docket.groups
         ]
-        return np.array(rows, np.int64).reshape(-1, 2 + longest)
+        return np.array(rows, np.int64).reshape(-1, 1 + longest)
 
     def _doubtful(
-        self,
-        store: Store,
-        shard: int,
-        noticed: NDArray[np.int64],
-        views: NDArray[np.uint32],
-        groups: NDArray[np.int64],
+        self, store: Store, shard: int, noticed: NDArray[np.int64]
     ) -> tuple[NDArray[np.int64], NDArray[np.uint32]]:
         """Return the states of a shard that violate a property or show something new, and what."""
         states, radix = np.empty_like(noticed), len(self.tables.observations)
@@ -132,8 +123,7 @@ class Judge:
             store.shards[shard].words,
             noticed,
             self.tables.shown,
-            views,
-            groups,
+            self._groups,
             self._known.pairs,
             self._known.answers,
             states,
@@ -146,23 +136,15 @@ class Judge:
 
     def _answer(self, docket: Docket, observed: NDArray[np.uint32]) -> bool:
         """Evaluate the properties of a subject for what is new; return whether anything was."""
-        same, verdicts = docket.view.same, docket.verdicts
+        verdicts = docket.verdicts
         keys = dict.fromkeys(
-            tuple(key) for group in docket.groups for key in same[observed[:, group]].tolist()
+            tuple(key) for group in docket.groups for key in observed[:, group].tolist()
         )
         new = [key for key in keys if key not in verdicts]
         if not new:
             return False
-        try:
-            with docket.view.noting():
-                verdicts.update((key, self._judged(docket, key)) for key in new)
-        except HasReadMoreError:
-            self.tables.evaluations.forget(docket.view)
-            verdicts.clear()
-            docket.root = self._known.new_root()
-        else:
-            paths = [(docket.root, *key) for key in new]
-            self._known.put(paths, [bool(verdicts[key]) for key in new])
+        verdicts.update((key, self._judged(docket, key)) for key in new)
+        self._known.put([(docket.root, *key) for key in new], [bool(verdicts[key]) for key in new])
         return True
 
     def _violated(self, observed: NDArray[np.uint32]) -> list[int]:
@@ -170,7 +152,7 @@ class Judge:
         violated = set[int]()
         for docket in self._dockets:
             for group in docket.groups:
-                violated.update(docket.verdicts[tuple(docket.view.same[observed[[*group]]])])
+                violated.update(docket.verdicts[tuple(observed[[*group]])])
         return sorted(violated)
 
     def _judged(self, docket: Docket, key: tuple[int, ...]) -> list[int]:

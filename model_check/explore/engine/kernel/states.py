@@ -107,7 +107,6 @@ def repack(words, width, layout, slots, count, into, new_width, new_layout, ids)
     U64,
     I64,
     U32,
-    U32Matrix,
     I64Matrix,
     U64,
     U8,
@@ -126,7 +125,6 @@ def judge(
     words,
     noticed,
     shown,
-    views,
     groups,
     pairs,
     bad,
@@ -138,9 +136,10 @@ def judge(
 ):
     """Look up the verdicts on the observations of states; return how many are ``doubtful``.
 
-    A row of ``groups`` is a root, a view, and the slots that are judged together, padded with -1. A
-    view says of each observation which is the first that is the same. ``pairs`` is a trie: (node,
-    next observation) -> node. A state is doubtful if a group is bad or has not been judged. What
+    A row of ``groups`` is a root and the slots that are checked together, padded with -1.
+    ``pairs`` is a trie: (node, next observation) -> node.
+
+    A state is doubtful if one of its groups violates a property or has not been checked yet. What
     its slots show is then ``observed``. What was ``fine`` lately is not looked up again: as one
     number, whose digits in base ``radix`` are what the slots show, unless that is 0.
     """
@@ -157,12 +156,11 @@ def judge(
         fine[home] = whole + ONE
         for group in range(groups.shape[0]):
             folded = uint64(groups[group, 0])
-            for place in range(2, groups.shape[1]):
+            for place in range(1, groups.shape[1]):
                 slot = groups[group, place]
                 if slot < 0:
                     break
-                seen = views[groups[group, 1], observed[count, slot]]
-                folded = find(pairs, (folded << WORD) | uint64(seen))
+                folded = find(pairs, (folded << WORD) | uint64(observed[count, slot]))
                 if folded == ~ZERO:
                     break
             if folded == ~ZERO or bad[folded]:

@@ -1,7 +1,8 @@
 """What handlers answer, as native tables.
 
 Each handler is called once per distinct (local state, event), and its outcomes are stored as
-numbers. If only parts that it does not read are different, the answer is known without a call.
+numbers.
+
 Under symmetry, the whole orbit of a call is evaluated, and the results must be each other's images.
 If a handler returns precisely the renamed step, the rest follows from the numbers that are known;
 anything else is looked at in full.
@@ -14,7 +15,6 @@ from typing import NoReturn
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Step
 from paxiom.model_check.explore.engine.kernel import maps
-from paxiom.model_check.explore.engine.tables.cases import Cases
 from paxiom.model_check.explore.engine.tables.interest import GUESSED, Interest
 from paxiom.model_check.explore.engine.tables.outcomes import (
     LIVE,
@@ -22,13 +22,9 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
     LOW,
     NO_STATE,
     Answer,
-    Happened,
     Outcomes,
-    is_changed,
-    is_felt,
-    outcomes_in,
+    has_effect,
     rows,
-    takes_notice,
 )
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Emitted, Model, ModelError, Received, Status
@@ -54,7 +50,6 @@ class Answers(Outcomes):
     def __init__(self, model: Model, symmetry: Symmetry | None) -> None:
         super().__init__(model, symmetry)
         self.interest: Interest | None = None
-        self.cases = Cases(self)
         self.calls: list[tuple[bool, int]] = []  # in order: (is a handler, key)
         self._unwatched = replace(model, protocol=model.memory["protocol"].get("", model.protocol))
         self._renamings = symmetry.order if symmetry else 1
@@ -77,9 +72,6 @@ class Answers(Outcomes):
     def _orbit_answers(self, key: int) -> dict[int, list[int]]:
         """Return the words for an event at a local state, and for all its images."""
         self.calls.append((True, key))
-        words = self.cases.words(key)
-        if words and (images := self._images_of(key, words)):
-            return images
         answers = {key: self._evaluate(key)}
         met = list[tuple[int, int, int]]()  # pairs to be compared: generator, call, image
         exact = True
@@ -100,23 +92,7 @@ class Answers(Outcomes):
                 renamed = self.renamed_words(generator, answers[here].words)
                 if rows(renamed) != rows(answers[there].words):
                     self._refuse(generator, here)
-        self.cases.learn(key, answers)
         return {each: answer.words for each, answer in answers.items()}
-
-    def _images_of(self, key: int, words: list[int]) -> dict[int, list[int]] | None:
-        """Return the words for an event at a local state and its images, if no bound differs."""
-        answers = {key: words}
-        for here in (waiting := [key]):
-            for generator in range(len(self.generators)):
-                there = self.renamed_call(generator, here)
-                if there not in answers:
-                    waiting.append(there)
-                    answers[there] = self.renamed_words(generator, answers[here])
-                    for after, info, *_ in outcomes_in(answers[there]):
-                        leads_on = not info >> 16 & NO_STATE
-                        if leads_on and violated_bound(self.model, self.state_of(after)):
-                            return None
-        return answers
 
     # Images of a call.
 
@@ -201,7 +177,7 @@ class Answers(Outcomes):
         else:
             envelope = self.envelopes[event_number]
             events, lose = [Deliver(envelope)], [Lose(envelope)] * self.model.network.lossy
-        words, noticed, happened = [0], False, dict[Event | None, Happened]()
+        words, noticed = [0], False
         after: int | None = None
         effects: tuple[Effect, ...] | None = None
         for event in events:
@@ -210,20 +186,17 @@ class Answers(Outcomes):
             first = found[0][1] if found else None
             for loss in lose:
                 found += [(loss, each) for each in outcomes(self.model, node, local, loss)]
-            came = tuple((self.impact(slot, *each), each[1].local) for each in found)
-            for impact, there in came:
-                words += self.words_to(number, impact, there)
+            for cause, outcome in found:
+                words += self.encode(number, cause, outcome)
                 words[0] += 1
-                noticed |= takes_notice(local, impact, there)
-            returned = None if not first or first.fault else (first.local.state, first.done)
-            happened[event if event_number == LOCAL_EVENTS else None] = Happened(returned, came)
+                noticed |= has_effect(local, outcome)
             if isinstance(event, Deliver) and local.status is Status.UP and not self.of_runs:
                 if not first or first.action.startswith("discard "):
                     effects = ()
                 elif not words[2] >> 16 & NO_STATE:
                     after, effects = words[1], first.done
         words[0] |= LIVE * noticed
-        return Answer(words, happened, after, effects)
+        return Answer(words, after, effects)
 
     # Guesses.
 
@@ -254,11 +227,9 @@ class Answers(Outcomes):
         slot, local = self.locals[key >> 32]
         assert isinstance(local, Local)
         event = Deliver(self.envelopes[key & LOW])
-        if (known := self.cases.is_noticed(key)) is not None:
-            return known
         self.handler_calls += 1
         try:
             found = outcomes(self._unwatched, self.model.nodes[slot], local, event, once=True)
-            return any(is_felt(each) or is_changed(local, each.local, each.fault) for each in found)
+            return any(has_effect(local, each) for each in found)
         except ModelError:
             return True

@@ -100,11 +100,6 @@ class Interned(NativeTables):
                 self._keep_observation_image(generator, number, image)
         return first
 
-    def numbered(self, slot: int, value: Hashable) -> Hashable | None:
-        """Return the value of a slot that has a number and equals this one, if there is one."""
-        number = self._local_ids.get((slot, value))
-        return None if number is None else self.locals[number][1]
-
     def kinds_of_locals(self) -> NDArray[np.int64]:
         """Return a number for each local state, the same for all its images."""
         return self._local_images.orbits() if self.symmetry else np.arange(len(self.locals))

@@ -1,22 +1,21 @@
 """Outcomes of events at local states as words for the kernel, and their images under symmetry."""
 
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator
 from itertools import chain
-from types import MappingProxyType
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Effect, Persist
+from paxiom.impl.protocol import Effect
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.tables.evaluations import Evaluations
 from paxiom.model_check.explore.engine.tables.interning import MOST_OPERATIONS, Interned
 from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.liveness.questions import kind_of
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Fault, Model
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import FirstStep, Loss
 from paxiom.model_check.semantics.environment import (
     Envelope,
@@ -40,32 +39,10 @@ LIVE, FORGOTTEN = int(maps.LIVE), int(maps.FORGOTTEN)
 Row = tuple[int, ...]  # an outcome: next state, flags, operations
 
 
-class Impact(NamedTuple):
-    """What an outcome does besides leading to another local state."""
-
-    action: int
-    flags: int
-    operations: Row
-    is_felt: bool  # by others
-    persists: bool
-    fault: Fault | None
-
-
-class Happened(NamedTuple):
-    """What the handler of an event returned, and what came of it."""
-
-    returned: tuple[Any, tuple[Effect, ...]] | None  # state and effects
-    outcomes: tuple[tuple[Impact, Local], ...]  # each with the next local state
-
-
-Events = Mapping[Event | None, Happened]  # None: the message that arrived
-
-
 class Answer(NamedTuple):
     """The outcomes of an event, encoded for the kernel, and the step behind them."""
 
     words: list[int]
-    events: Events = MappingProxyType({})  # of an image that is the same, nothing
     after: int | None = None  # the next local state; None if the message was ignored
     effects: tuple[Effect, ...] | None = None  # None if it takes more to tell what happened
 
@@ -96,17 +73,11 @@ class Outcomes(Interned):
         """Whether each message takes up room for ever, so that others can tell that it was sent."""
         return self.reduced and self.model.network.capacity is not None and not self.overwriting
 
-    def state_of(self, number: int) -> Local:
-        """Return a node's local state, by its number."""
-        local = self.locals[number][1]
-        assert isinstance(local, Local)
-        return local
-
     # Words.
 
-    def impact(self, slot: int, event: Event, outcome: Outcome) -> Impact:
-        """Encode what an outcome does besides leading to another local state."""
-        operations, flags = list[int](), 0
+    def encode(self, before: int, event: Event, outcome: Outcome) -> list[int]:
+        """Encode an outcome: next local state, action | flags | count, operations."""
+        slot, operations, flags = self.locals[before][0], list[int](), 0
         if outcome.costs:
             operations.append(self._operation("cost", outcome.costs, self.budget_slot))
         if outcome.error:
@@ -124,29 +95,10 @@ class Outcomes(Interned):
             if len(added) > 1 and self.delivery != maps.FIFO:  # they may be in the order of a set
                 added = in_order(self.model, added)  # noqa: PLW2901
             operations.append(self._addition(map(self.envelope, added), self.slot_of[node]))
-        return Impact(
-            self._action(slot, event, outcome),
-            flags,
-            tuple(sorted(operations, reverse=True)),  # budgets, which may refuse it, come first
-            is_felt(outcome),
-            any(isinstance(each, Persist) for each in outcome.done),
-            outcome.fault,
-        )
-
-    def _action(self, slot: int, event: Event, outcome: Outcome) -> int:
-        if not self.of_runs:
-            return self.action(outcome.action)
-        step = Transition(self.model.nodes[slot], event, outcome, None)
-        action = self.action(outcome.action, kind_of(self.model, step))
-        if how := fairness(self.model, event, outcome):
-            self.fair[action] = how
-        return action
-
-    def words_to(self, before: int, impact: Impact, after: Local) -> list[int]:
-        """Encode an outcome: new local state, action | flags | count, operations."""
-        slot, flags, operations = self.locals[before][0], impact.flags, impact.operations
+        operations.sort(reverse=True)  # budgets, which may disable the step, come first
+        action, after = self._action(slot, event, outcome), outcome.local
         if self.of_runs and not flags & maps.RAISED:
-            self.after[before << 32 | impact.action] = self.local(slot, after)
+            self.after[before << 32 | action] = self.local(slot, after)
         if flags & maps.RAISED:
             there = 0
         elif flags & maps.CUT:
@@ -158,7 +110,16 @@ class Outcomes(Interned):
             fills = self.crowded and any(word >> 28 == slot for word in operations)  # its own inbox
             flags |= int(maps.NOTICE) if fills or pair[0] != pair[1] else 0
             flags |= int(maps.FATAL) if self._violates_step(Subject.NODE, *pair) else 0
-        return [there, impact.action | flags << 16 | len(operations) << 24, *operations]
+        return [there, action | flags << 16 | len(operations) << 24, *operations]
+
+    def _action(self, slot: int, event: Event, outcome: Outcome) -> int:
+        if not self.of_runs:
+            return self.action(outcome.action)
+        step = Transition(self.model.nodes[slot], event, outcome, None)
+        action = self.action(outcome.action, kind_of(self.model, step))
+        if how := fairness(self.model, event, outcome):
+            self.fair[action] = how
+        return action
 
     def _violates_step(self, subject: Subject, before: int, after: int) -> bool:
         """Whether a step violates a property; if one that shows nothing can, all must be taken."""
@@ -271,21 +232,13 @@ def _may_be_refused(operation: Iterable[Hashable]) -> bool:
     return any(not isinstance(cost, FirstStep | Loss) for cost in operation)
 
 
-def is_felt(outcome: Outcome) -> bool:
-    """Whether an outcome makes a difference outside its node."""
-    return bool(outcome.sent or outcome.seen or outcome.error)
-
-
-def takes_notice(before: Local, impact: Impact, after: Local) -> bool:
+def has_effect(before: Local, outcome: Outcome) -> bool:
     """Whether an outcome makes a difference that a fault alone would not."""
-    return impact.is_felt or is_changed(before, after, impact.fault)
-
-
-def is_changed(before: Local, after: Local, fault: Fault | None) -> bool:
-    """Whether a step makes a difference to its node that a fault alone would not."""
-    if fault:
-        return bool(after.disk != (before.disk if fault.keeps_disk else None))
-    return after is not before and after != before
+    if outcome.sent or outcome.seen or outcome.error:
+        return True
+    if outcome.fault:
+        return bool(outcome.local.disk != (before.disk if outcome.fault.keeps_disk else None))
+    return outcome.local != before
 
 
 def outcomes_in(words: list[int]) -> Iterator[list[int]]:
