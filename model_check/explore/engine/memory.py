@@ -32,6 +32,14 @@ def zeros(count: int, dtype: DTypeLike) -> NDArray[Any]:
     return np.frombuffer(pages, dtype, count)
 
 
+def sparse(count: int, dtype: DTypeLike) -> NDArray[Any]:
+    """Return an array of zeros in small pages, of which only those written to take memory."""
+    pages = mmap.mmap(-1, count * np.dtype(dtype).itemsize, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS)
+    if _ADVICE is not None:
+        pages.madvise(mmap.MADV_NOHUGEPAGE)
+    return np.frombuffer(pages, dtype, count)
+
+
 def grown(array: NDArray[Any], count: int) -> NDArray[Any]:
     """Return a copy of ``array`` with room for ``count`` elements."""
     bigger = zeros(count, array.dtype)

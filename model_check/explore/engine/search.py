@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from itertools import chain
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -25,7 +25,7 @@ from paxiom.model_check.explore.engine.kernel import search as kernel
 from paxiom.model_check.explore.engine.kernel import states as packed
 from paxiom.model_check.explore.engine.kernel.symmetry import new_scratch
 from paxiom.model_check.explore.engine.kernel.visited import NOTICED
-from paxiom.model_check.explore.engine.memory import zeros
+from paxiom.model_check.explore.engine.memory import sparse, zeros
 from paxiom.model_check.explore.engine.peers import Peers
 from paxiom.model_check.explore.engine.store import LINE, Store
 from paxiom.model_check.explore.engine.tables.native import TablesFullError
@@ -33,7 +33,7 @@ from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
 
-FIRST_ROOM, MOST_ROOM = 64, 1024  # successors from one shard to another in a round
+FIRST_ROOM = 64  # successors from one shard to another in a round
 FEW_STATES = 2_000  # for one round: threads would take longer to start than to finish
 FIRST_STATES = 2_000  # before the search starts again: it then knows enough not to do so often
 
@@ -108,17 +108,21 @@ class Search:
         room, record = self._rows_at_once, self.store.width
         shards, slots = packed.SHARDS, self.store.slots
         stride = room * record + 8  # not a power of two: buffers are filled side by side
-        self.out = zeros(shards * shards * stride, np.uint64).reshape(shards, shards, -1)
+        # Beyond the quota, every buffer can hold all steps of one state, but few ever do.
+        oversized = room > kernel.ROUND_QUOTA
+        empty: Callable[..., NDArray[Any]] = sparse if oversized else np.empty
+        out = (sparse if oversized else zeros)(shards * shards * stride, np.uint64)
+        self.out = out.reshape(shards, shards, -1)
         self.filled = np.zeros((shards, shards), np.uint64)
-        self._noticed = np.empty((shards, 2 * shards * room), np.int64)
+        self._noticed = empty(2 * shards * shards * room, np.int64).reshape(shards, -1)
         self.work = [
             kernel.Work(
                 io=np.zeros(8, np.int64),
-                todo=np.empty(12 * room, np.int64),
-                deferred=np.empty(12 * room, np.int64),
-                missing_operations=np.empty(4 * room, np.uint64),
-                missing_rows=np.empty(2 * room, np.uint32),
-                fatal=np.empty(3 * room, np.int64),
+                todo=empty(12 * room, np.int64),
+                deferred=empty(12 * room, np.int64),
+                missing_operations=empty(4 * room, np.uint64),
+                missing_rows=empty(2 * room, np.uint32),
+                fatal=empty(3 * room, np.int64),
                 actions=self.actions[shard],
                 cuts=self.cuts[shard],
                 out=self.out[shard].reshape(-1),
@@ -127,7 +131,7 @@ class Search:
                 ids=np.empty(slots, np.uint32),
                 trial=np.empty(slots, np.uint32),
                 following=np.empty(slots, np.uint32),
-                unrepresented=np.empty(4 * room * slots, np.uint32),
+                unrepresented=empty(4 * room * slots, np.uint32),
                 symmetry=new_scratch(slots, self.tables.labels),
             )
             for shard in range(shards)
@@ -187,7 +191,7 @@ class Search:
         longest = self.tables.longest
         if not any(shard.count > [0, *shard.ends][-longest:][0] for shard in self.store.shards):
             return False
-        while self._rows_at_once < min(self.frontier // packed.SHARDS, MOST_ROOM):
+        while self._rows_at_once < min(self.frontier // packed.SHARDS, kernel.ROUND_QUOTA):
             self.widen()
         self.depth += 1
         for shard in self.store.shards:
@@ -270,7 +274,7 @@ class Search:
 
     def _insert(self) -> None:
         """Insert all successors."""
-        if 2 * max(self._seen) > self._noticed.shape[1]:
+        if max(self._seen) > packed.SHARDS * min(self._rows_at_once, kernel.ROUND_QUOTA):
             self._judge_noticed()
 
         def task(shard: int) -> None:

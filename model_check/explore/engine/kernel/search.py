@@ -48,6 +48,7 @@ from paxiom.model_check.explore.engine.kernel.symmetry import (
 from paxiom.model_check.explore.engine.kernel.visited import NOTICED
 
 AHEAD = uint64(32)  # words from where a buffer is written to where memory is fetched for writing
+ROUND_QUOTA = 1024  # successors from one shard to another, after which a shard ends its round
 
 
 class Work(NamedTuple):
@@ -117,6 +118,9 @@ def expand_with(represent, c, slots, group, layout, width, words, end, runs, wor
         base = unpack(words, state, width, layout, slots, work.ids)
         most = most_steps(c, slots, work.ids, slot, last_slot, runs.length) if row < 0 else int64(1)
         if fullest + uint64(most) > room or is_short(work, most + slots, item, row):
+            break
+        # Buffers that were enlarged for one state with many steps are not filled by many states.
+        if fullest > ROUND_QUOTA or (item >= io[IO_TODO] and io[IO_DEFERRED] > 6 * ROUND_QUOTA):
             break
         sum_profiles(c, work.ids, group.label_slot.shape[0], work.symmetry.expanded)
         if item < io[IO_TODO]:
