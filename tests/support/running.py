@@ -15,7 +15,6 @@ from paxiom.impl.runtime.node import Node, Place
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import KeyValueStore
 
-CERTIFICATES = Path(__file__).parent / "certificates"
 (N1,) = node_ids(1)
 
 

@@ -12,6 +12,7 @@ from random import Random, random
 from typing import Any
 
 import pytest
+import trustme
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.requests import Request
@@ -29,7 +30,7 @@ from paxiom.impl.runtime.network.links import Link
 from paxiom.impl.runtime.node import Node, Place
 from paxiom.impl.service import CLOCK
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from support.running import CERTIFICATES, N1, free_addresses, impatient, place, running
+from support.running import N1, free_addresses, impatient, place, running
 
 N2 = NodeId("n2")
 
@@ -392,8 +393,22 @@ def test_a_port_in_use(tmp_path: Path) -> None:
 # --- certificates -------------------------------------------------------------------------------
 
 
-def test_with_certificates_strangers_hear_nothing(tmp_path: Path) -> None:
-    own, other = CERTIFICATES / "n1", CERTIFICATES / "n2"
+@pytest.fixture
+def certificates(tmp_path: Path) -> Path:
+    """Issue certificates to n1 and n2 from a new authority, each in a directory of that name."""
+    authority = trustme.CA()
+    for node in ("n1", "n2"):
+        directory = tmp_path / node
+        directory.mkdir()
+        issued = authority.issue_cert(node, common_name=node)
+        authority.cert_pem.write_to_path(directory / "ca.pem")
+        issued.cert_chain_pems[0].write_to_path(directory / "cert.pem")
+        issued.private_key_pem.write_to_path(directory / "key.pem")
+    return tmp_path
+
+
+def test_with_certificates_strangers_hear_nothing(tmp_path: Path, certificates: Path) -> None:
+    own, other = certificates / "n1", certificates / "n2"
 
     async def run() -> None:
         (address,) = free_addresses(1)
@@ -407,12 +422,9 @@ def test_with_certificates_strangers_hear_nothing(tmp_path: Path) -> None:
     asyncio.run(run())
 
 
-def test_a_node_has_the_name_in_its_certificate(tmp_path: Path) -> None: ...
-
-
-def test_nodes_have_the_names_in_their_certificates(tmp_path: Path) -> None:
+def test_nodes_have_the_names_in_their_certificates(tmp_path: Path, certificates: Path) -> None:
     """The certificate at the address is that of n1, so a node that expects n2 disconnects."""
-    own, other = CERTIFICATES / "n1", Certificates(CERTIFICATES / "n2")
+    own, other = certificates / "n1", Certificates(certificates / "n2")
 
     async def run() -> None:
         (address,) = free_addresses(1)
