@@ -123,6 +123,8 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     found = []
     for name, sentence, kind in properties:
         verdict = "holds" if complete else "holds so far"
+        if isinstance(result, Simulation):
+            verdict = "passed" if result.verdict is Verdict.PASSED else "passed so far"
         if kind is Kind.REACHABLE:
             verdict = "never reached" if complete else "not reached yet"
             verdict = "reached" if result.witnesses.get(name) else verdict

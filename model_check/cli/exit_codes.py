@@ -3,7 +3,7 @@
 SUCCESS, VIOLATED, USAGE, INCOMPLETE, FAULT, INTERRUPTED, BROKEN_PIPE = 0, 1, 2, 3, 70, 130, 141
 
 VERDICTS = {
-    **dict.fromkeys(("holds", "proved", "linearizable"), SUCCESS),
+    **dict.fromkeys(("holds", "passed", "proved", "linearizable"), SUCCESS),
     **dict.fromkeys(("incomplete", "open", "unknown"), INCOMPLETE),
     "interrupted": INTERRUPTED,
 }

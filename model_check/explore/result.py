@@ -16,6 +16,7 @@ class Verdict(Enum):
     """HOLDS is reserved for a search that asked about every reachable state within its bounds."""
 
     HOLDS = "HOLDS"
+    PASSED = "PASSED"  # random runs found no violation, which proves nothing
     OPEN = "OPEN"  # a run leaves the bounds before it does what every fair run must do
     UNREACHED = "UNREACHED"  # as HOLDS, but no state satisfies some reachable property
     VIOLATED = "VIOLATED"

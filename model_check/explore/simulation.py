@@ -9,7 +9,7 @@ from paxiom.model_check.explore.result import Result
 class Simulation(Result):
     """The outcome of a simulation.
 
-    Its verdict is VIOLATED, with a trace that need not be a shortest one, or INCOMPLETE.
+    Its verdict is PASSED, INCOMPLETE, or VIOLATED with a trace that need not be a shortest one.
     ``states`` is the number of distinct states seen: ``exact``, as far as 64-bit fingerprints
     tell states apart, or else estimated from a sample. ``transitions`` counts all steps taken,
     ``depth`` those of the longest walk, ``cuts`` how often a walker was at a bound's edge.

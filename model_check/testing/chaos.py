@@ -49,11 +49,11 @@ class Outcome:
 
     @property
     def verdict(self) -> Verdict:
-        """HOLDS only if a leader was lost, and calls have overlapped."""
+        """PASSED only if a leader was lost, and calls have overlapped."""
         if self.judgement.unexplained or self.ended:
             return Verdict.VIOLATED
         tells = len(self.leaders) > 1 and overlap(self.recorder.calls.values())
-        return Verdict.HOLDS if tells and not self.judgement.undecided else Verdict.INCOMPLETE
+        return Verdict.PASSED if tells and not self.judgement.undecided else Verdict.INCOMPLETE
 
 
 class Chaos:

@@ -52,7 +52,7 @@ def chaos(
     Three processes are killed, paused and cut off; their disks are slow, full or lose power, their
     clocks wrong. Each answer must be one that the service alone could have given.
 
-    Exit codes: 0 it is so, 1 some answers cannot be explained, or a node has stopped, 2 the command
+    Exit codes: 0 PASSED, 1 the history is not linearizable, or a node has stopped, 2 the command
     is wrong, 3 the run says too little: no leader was lost, no calls overlapped, or there are too
     many calls to judge.
 
@@ -104,7 +104,7 @@ def _simulate(running: Cluster, seeds: range, how: RunOptions) -> int:
             return exit_code(Verdict.VIOLATED.value)
     save_run(how, None, page_of)
     telling = sum(each.is_telling for each in found)
-    verdict = Verdict.HOLDS if telling else Verdict.INCOMPLETE
+    verdict = Verdict.PASSED if telling else Verdict.INCOMPLETE
     facts = [
         f"{verdict.value}  {count(len(found), 'simulated run')}",
         count(sum(len(each.simulation.recorder.calls) for each in found), "call"),

@@ -19,10 +19,10 @@ def simulate(
     """Walk through MODEL at random, when it has too many states to visit.
 
     Every possible step is equally likely, except that faults, losses and steps without effect are
-    rarer. The verdict is VIOLATED or INCOMPLETE, never HOLDS.
+    rarer. Random walks prove nothing, so the best verdict is PASSED, never HOLDS.
 
-    Exit codes: 1 a property is violated, 2 the command or the model is wrong, 3 no violation was
-    found, which proves nothing, 130 interrupted.
+    Exit codes: 0 all walks passed, 1 a property is violated, 2 the command or the model is wrong,
+    3 a limit ended the walks early, or none reached a reachable property, 130 interrupted.
     """
     target, words = require_model(model)
     found = find(target)

@@ -71,10 +71,13 @@ def simulate(
 
     Each step is chosen among all possible ones: every outcome of every event, as the explorers
     count them. Steps in which a fault strikes, a message is lost or nothing changes are ``rarity``
-    times rarer than others, so 1 means uniformly. The verdict is VIOLATED or INCOMPLETE. The
-    simulation ends after the first batch of walks with a violation; the trace is that of the
-    shortest such walk, without the steps that it does not need. ``max_seconds`` and Ctrl-C end it
-    early. ``watch`` receives the progress a few times per second.
+    times rarer than others, so 1 means uniformly. The simulation ends after the first batch of
+    walks with a violation; the trace is that of the shortest such walk, without the steps that it
+    does not need. ``watch`` receives the progress a few times per second.
+
+    Without a violation the verdict is PASSED, never HOLDS, so the result is always falsy. It is
+    INCOMPLETE if ``max_seconds`` or Ctrl-C ends the walks early, or if none of them satisfies some
+    ``reachable`` property.
 
     Raises ValueError for numbers out of range, and ModelError as ``explore`` does.
     """
@@ -180,16 +183,22 @@ class Simulator:
             prop = violated_by_step(model, before, trace.steps[-1])[0]
         return shortened(model, Violation.of(prop, trace))
 
+    def _why_incomplete(self) -> str | None:
+        if self.ended < self.limits.walks:
+            return self.stopped
+        missed = [repr(name) for name, seen in self.ground.judge.witnesses.items() if not seen]
+        return f"no walk reached {', '.join(missed)}" if missed else None
+
     def result(self, compiled: float) -> Simulation:
         """Return the result."""
         limits, tables = self.limits, self.ground.tables
         states, exact = self.counts.distinct()
-        whole = f"{limits.walks:,} random walks of up to {limits.depth:,} steps"
-        stopped = self.stopped if self.ended < limits.walks else whole
+        stopped = self._why_incomplete()
+        verdict = Verdict.INCOMPLETE if stopped else Verdict.PASSED
         return Simulation(
             model=self.model.name,
             explorer="simulation",
-            verdict=Verdict.VIOLATED if self.violation else Verdict.INCOMPLETE,
+            verdict=Verdict.VIOLATED if self.violation else verdict,
             violation=self.violation,
             stopped=None if self.violation else stopped,
             states=max(states, 1),

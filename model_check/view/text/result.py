@@ -30,6 +30,7 @@ from paxiom.model_check.view.text.trace import DEFAULT, View, trace_lines
 
 STYLES = {
     Verdict.HOLDS: "bold green",
+    Verdict.PASSED: "bold",
     Verdict.UNREACHED: BAD,
     Verdict.VIOLATED: BAD,
     Verdict.OPEN: "bold yellow",
@@ -37,6 +38,7 @@ STYLES = {
 }
 PROPERTY_STYLES = {
     "holds": "green",
+    "passed": "green",
     "reached": "green",
     "violated": BAD,
     "never reached": BAD,
@@ -87,6 +89,10 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             if later := [each.name for each in result.properties if each.verdict == "incomplete"]:
                 claim = f"all states were visited, but nothing is claimed about {', '.join(later)}"
             reason = f"{stopped}; {claim}"
+        case Verdict.PASSED:
+            assert result.simulation is not None
+            walks = count(result.simulation.walks, "random walk")
+            reason = f"no violation in {walks}; nothing is claimed about the states not visited"
         case _:
             reason = "in every reachable state within these bounds"
     head = Text.assemble((result.verdict.value, STYLES[result.verdict]), "  ")

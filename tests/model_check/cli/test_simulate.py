@@ -39,13 +39,13 @@ def outcome(folder: Path, hash_seed: str, *arguments: str) -> dict[str, Any]:
     words = ("simulate", *arguments, "--json")
     ran = spawn(*words, cwd=folder, PYTHONHASHSEED=hash_seed)
     document: dict[str, Any] = json.loads(ran.out)
-    assert ran.code == {"VIOLATED": 1, "INCOMPLETE": 3}[document["verdict"]], ran.err
+    assert ran.code == {"VIOLATED": 1, "PASSED": 0}[document["verdict"]], ran.err
     varying = {"seconds", "compile_seconds", "workers"}
     return {name: value for name, value in document.items() if name not in varying}
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("name", "verdict"), [("broken", "VIOLATED"), ("sound", "INCOMPLETE")])
+@pytest.mark.parametrize(("name", "verdict"), [("broken", "VIOLATED"), ("sound", "PASSED")])
 def test_hash_seeds_make_no_difference(tmp_path: Path, name: str, verdict: str) -> None:
     """The whole JSON document, on one worker or two."""
     (tmp_path / "models.py").write_text(FILE)
@@ -75,30 +75,39 @@ def test_a_violation_exits_with_1_and_shows_and_saves_its_trace(
     assert code == 1
     assert out.startswith("VIOLATED")
     assert "agreement" in out
+    assert "holds" not in out.lower()
     saved = trace_file.load(tmp_path / "trace.json", sys.stdin.buffer)
     assert saved.property is not None
     assert saved.property.name == "agreement"
     assert f"after {len(saved.steps)} steps" in out
 
 
-def test_nothing_found_exits_with_3_and_claims_nothing(simulate: Run) -> None:
+def test_nothing_found_passes_and_claims_nothing(simulate: Run) -> None:
     code, out, _ = simulate("models.py:options", "--nodes", "3", "--walks", "500", "--depth", "40")
 
-    assert code == 3
-    assert out.startswith("INCOMPLETE")
-    assert "500 random walks of up to 40 steps; nothing is claimed" in " ".join(out.split())
-    assert "holds so far" in out
-    assert "HOLDS" not in out
+    assert code == 0
+    assert out.startswith("PASSED")
+    assert "no violation in 500 random walks; nothing is claimed" in " ".join(out.split())
+    assert "holds" not in out.lower()
     assert "uniform among all possible steps, faults, losses and" in out
     assert "distinct" in out
+
+
+def test_walks_that_miss_a_reachable_property_do_not_pass(simulate: Run) -> None:
+    code, out, _ = simulate("paxos", "--walks", "10", "--depth", "2")
+
+    assert code == 3
+    assert out.startswith("INCOMPLETE  paxos: no walk reached 'some decision'")
+    assert "holds" not in out.lower()
 
 
 def test_json_reports_the_coverage(simulate: Run) -> None:
     code, out, _ = simulate("models.py:options", "--walks", "1k", "--rarity", "1", "--json")
     document = json.loads(out)
 
-    assert code == 3
-    assert document["verdict"] == "INCOMPLETE"
+    assert code == 0
+    assert document["verdict"] == "PASSED"
+    assert {each["verdict"] for each in document["properties"]} == {"passed", "reached"}
     assert document["explorer"] == "simulation"
     assert document["simulation"] == {
         "walks": 1000,

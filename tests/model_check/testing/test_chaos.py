@@ -66,4 +66,4 @@ def test_a_minute_of_ten_faults_of_five_kinds(tmp_path: Path) -> None:
 
     assert len(found.faults) >= 10
     assert len({kind for _, kind, _ in found.faults}) >= 5
-    assert found.verdict is Verdict.HOLDS
+    assert found.verdict is Verdict.PASSED
