@@ -1,4 +1,4 @@
-"""Published bugs as records, and the search for one: the JSON of ``paxiom bugs``."""
+"""Mutants as records, and the search for one: the JSON of ``paxiom bugs``."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -52,7 +52,7 @@ class ControlRecord(Struct, frozen=True):
 
 
 class OmittedRecord(Struct, frozen=True):
-    """A published bug that is not here."""
+    """A known bug that has no mutant."""
 
     number: str
     reason: str
@@ -67,7 +67,7 @@ class Document(Struct, frozen=True, kw_only=True):
 
 
 class ZooRecord(Document, frozen=True, kw_only=True):
-    """All published bugs."""
+    """All mutants."""
 
     bugs: list[BugRecord]
     omitted: list[OmittedRecord]

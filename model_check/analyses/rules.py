@@ -1,7 +1,7 @@
 """The rules of the built-in protocols: their text, their place, and the bugs that remove them.
 
 The rules of a protocol are the methods of its class, and of those it extends, that precede the
-handlers; also every other method, or argument of the model, that a published bug changes.
+handlers; also every other method, or argument of the model, that a mutant changes.
 """
 
 import inspect

@@ -1,8 +1,8 @@
 """The model of a saved run, made again.
 
-A trace says under ``made_by`` which built-in model it is of, with which options, or which published
-bug. A user's file is named there, too, but never executed unless the user names it again: a trace
-may come from anywhere.
+A trace says under ``made_by`` which built-in model it is of, with which options, or which mutant. A
+user's file is named there, too, but never executed unless the user names it again: a trace may come
+from anywhere.
 """
 
 from collections.abc import Iterator, Sequence
@@ -28,7 +28,7 @@ from paxiom.spec.abstract import SPECS
 
 
 def bug_of(made_by: Origin | None) -> Bug | None:
-    """Return the published bug that a run was made of."""
+    """Return the mutant that a run was made of."""
     return zoo.bug(made_by.bug.number) if made_by and made_by.bug else None
 
 
@@ -97,7 +97,7 @@ def _names_model(words: Sequence[str]) -> bool:
 
 
 def _bug_to_repeat(made_by: Origin | None, words: Sequence[str]) -> Bug | None:
-    """Return the published bug that a run shows, unless ``words`` name another model."""
+    """Return the mutant that a run shows, unless ``words`` name another model."""
     has_target = made_by is not None and made_by.target is not None
     bug = None if _names_model(words) or has_target else bug_of(made_by)
     if bug and words:

@@ -18,7 +18,7 @@ COMMANDS = {
     "explore": "Step through a model in the browser.",
     "tour": "Show what a model does, in one run.",
     "models": "List the built-in models and their options.",
-    "bugs": "List published bugs, or find one and show it.",
+    "bugs": "List mutants, or show the counterexample of one.",
     "claims": "Judge what is said about consensus, and show why.",
     "why": "Explain a rule of a protocol by what goes wrong without it.",
     "prove": "Prove specs for any number of nodes.",

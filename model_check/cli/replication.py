@@ -24,7 +24,7 @@ class Replication:
     protocol: ProtocolName = "raft"
     """The protocol that keeps the log."""
     without: str | None = None
-    """Leave out a rule, such as raft.is_of_current_term, or have a published bug: R18."""
+    """Leave out a rule, such as raft.is_of_current_term, or run a mutant: R18."""
     groups: Annotated[int, within(1, 64)] = 1
     """Deal the keys to this many groups, each with a log and a leader of its own."""
     witness: str = ""
@@ -63,7 +63,7 @@ class Replication:
 
 
 def find_without(name: str, protocol: str) -> tuple[str, type]:
-    """Find the protocol, or the sessions, without a rule, as a published bug of that rule has it.
+    """Find the protocol, or the sessions, without a rule, as a mutant of that rule has it.
 
     The name may be that of the rule, or the number of a bug.
     """

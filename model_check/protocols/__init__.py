@@ -37,7 +37,7 @@ MODELS = {
     "zyzzyva": "zyzzyva.model",
 }
 
-# The modules with published bugs, in the order of ``paxiom bugs``.
+# The modules with mutants, in the order of ``paxiom bugs``.
 BUGS = (
     "paxos.bugs",
     "multi_paxos.bugs",

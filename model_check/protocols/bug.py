@@ -1,4 +1,4 @@
-"""Published bugs as mutants: a protocol without one of its rules, and the bounds that show it."""
+"""Mutants: a protocol without one of its rules, and the bounds that show it."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
@@ -16,7 +16,9 @@ class UnknownNameError(UserError):
 
 @dataclass(frozen=True, kw_only=True)
 class Bug:
-    """A published bug as a mutant: a subclass of the protocol that overrides exactly one rule.
+    """A mutant: a subclass of the protocol that overrides exactly one rule.
+
+    ``source`` names a report of the same bug, or the paper that states the rule, if one is known.
 
     ``shown`` and ``hidden`` are arguments of ``model``: the smallest bounds known to show the bug,
     and smaller ones at which no run shows it. At ``shown`` the property ``breaks`` is violated, by
@@ -99,7 +101,7 @@ class Bugs:
     def __init__(
         self, model: Callable[..., Model], omitted: Mapping[str, str] = {}, **defaults: Any
     ) -> None:
-        """``omitted`` says why a published bug is not here; ``defaults`` are facts of most bugs."""
+        """``omitted`` says why a known bug has no mutant; ``defaults`` are facts of most bugs."""
         self.model, self.omitted, self.defaults = model, omitted, defaults
         self.listed: list[Bug] = []
         self.controls: list[Bug] = []  # harmless deviations

@@ -1,4 +1,4 @@
-"""All published bugs, each a protocol without one of its rules."""
+"""All mutants, each a protocol without one of its rules."""
 
 from collections.abc import Mapping
 from difflib import get_close_matches

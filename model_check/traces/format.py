@@ -68,7 +68,7 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
 
 
 class BugSummary(Struct, frozen=True, kw_only=True):
-    """A published bug, and the rule that it leaves out."""
+    """A mutant, and the rule that it leaves out."""
 
     number: str
     title: str
@@ -79,7 +79,7 @@ class BugSummary(Struct, frozen=True, kw_only=True):
 
 
 class Origin(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """How to make the model again: from a target and its options, or from a published bug."""
+    """How to make the model again: from a target and its options, or from a mutant."""
 
     target: str | None = None
     options: dict[str, Json] = {}

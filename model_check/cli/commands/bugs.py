@@ -26,7 +26,7 @@ def bugs(
     as_json: AsJson = False,
     quiet: Quiet = False,
 ) -> int:
-    """List published bugs, or find one and show it: what goes wrong without one rule.
+    """List mutants, or show the counterexample of one: what goes wrong without one rule.
 
     Exit codes: 0 the bug was found as recorded, 1 it was not, 2 there is no such bug, 3 the search
     is incomplete, 130 interrupted.

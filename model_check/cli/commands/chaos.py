@@ -59,7 +59,7 @@ def chaos(
     :param seconds: How long things go wrong.
     :param seed: Decides what goes wrong, and what clients call.
     :param protocol: The protocol that keeps the log.
-    :param without: Leave out a rule, such as raft.is_of_current_term, or have a published bug: R18.
+    :param without: Leave out a rule, such as raft.is_of_current_term, or run a mutant: R18.
     :param history: Save the calls to this file, for paxiom histories; those of a violation are
         always saved.
     :param simulate: Instead of processes, run this many clusters in a simulated world. What goes

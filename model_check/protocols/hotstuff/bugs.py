@@ -1,4 +1,4 @@
-"""Published bugs of HotStuff, and its other rules, each removed."""
+"""Mutants of HotStuff."""
 
 from paxiom.impl.byzantine.hotstuff import Block, HotStuff, Phase, Replica, Vote
 from paxiom.impl.names import NodeId

@@ -1,4 +1,4 @@
-"""Published bugs of chained HotStuff, and harmless deviations from its rules."""
+"""Mutants of chained HotStuff, and harmless deviations from its rules."""
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Replica

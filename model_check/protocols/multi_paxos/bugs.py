@@ -1,4 +1,4 @@
-"""Published bugs of Multi-Paxos, and (MP...) its other rules, each removed.
+"""Mutants of Multi-Paxos.
 
 Many are the bugs of Paxos in every slot.
 """

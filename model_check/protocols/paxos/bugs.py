@@ -1,4 +1,4 @@
-"""Published bugs of Paxos.
+"""Mutants of Paxos.
 
 The notes derive the lengths by hand. A ballot that decides takes nine steps with three acceptors: a
 request, two prepares, two promises, two accepts and two votes counted. A ballot that only leaves a

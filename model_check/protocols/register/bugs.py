@@ -1,4 +1,4 @@
-"""Published bugs of quorum registers."""
+"""Mutants of quorum registers."""
 
 from paxiom.impl.register import Answers, QuorumRegister
 from paxiom.model_check.protocols.bug import Bugs

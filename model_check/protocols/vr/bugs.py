@@ -1,4 +1,4 @@
-"""Published bugs of Viewstamped Replication, and (from VR6 on) its other rules, each removed.
+"""Mutants of Viewstamped Replication.
 
 VR1 and VR2 are what the paper itself says.
 """

@@ -1,4 +1,4 @@
-"""Published bugs of ZooKeeper and of what the paper leaves open, and (ZB...) Zab's other rules."""
+"""Mutants of Zab: bugs of ZooKeeper, gaps in the paper, and (ZB...) its other rules."""
 
 from dataclasses import replace
 from typing import Any

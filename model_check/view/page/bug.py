@@ -1,4 +1,4 @@
-"""The page of a published bug: its run beside the same schedule with the rule in place."""
+"""The page of a mutant: its run beside the same schedule with the rule in place."""
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import SecondRun

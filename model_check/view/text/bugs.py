@@ -1,4 +1,4 @@
-"""Published bugs and rules as text."""
+"""Mutants and rules as text."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -98,7 +98,7 @@ def why_lines(name: str, rule: Rule, width: int) -> Iterator[Text]:
     found = rule.without_it
     if not rule.bugs:
         rest = ", but one removes a part of it:" if found else "."
-        yield from hang("", f"No published bug removes {name}.{rule.name}{rest}", width)
+        yield from hang("", f"No mutant removes {name}.{rule.name}{rest}", width)
     if not found:
         return
     easiest, *others = found
@@ -143,7 +143,7 @@ def rules_lines(name: str, protocol: type[Protocol[Any, Any]], width: int) -> It
     for rule in rules(protocol):
         numbers = ", ".join(bug.number for bug in rule.bugs)
         head = Text.assemble(
-            (f"{name}.{rule.name}", HEAD), f"  {numbers or '(no published bug removes this rule)'}"
+            (f"{name}.{rule.name}", HEAD), f"  {numbers or '(no mutant removes this rule)'}"
         )
         yield from hang("", head, width)
         first = rule.text.split("\n\n")[0]

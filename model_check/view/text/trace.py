@@ -46,7 +46,7 @@ class View:
     """How to show a trace."""
 
     detail: Detail = Detail.LANES
-    rule: bool = True  # with the rule that a published bug leaves out
+    rule: bool = True  # with the rule that a mutant leaves out
     glyphs: Glyphs = UNICODE
 
 

@@ -267,14 +267,14 @@ def test_a_rule_that_no_bug_removes_is_reported_as_such(paxiom: Run) -> None:
     ran = paxiom("why", "paxos.may_promise")
 
     assert ran.code == 0
-    assert "No published bug removes paxos.may_promise." in ran.out
+    assert "No mutant removes paxos.may_promise." in ran.out
 
 
 def test_a_rule_made_of_others_is_explained_by_them(paxiom: Run) -> None:
     """A vote rests on a comparison of logs, which R03, R04 and R05 do otherwise."""
     text = one_line(paxiom("why", "raft.may_grant_vote", "--no-search").out)
 
-    itself = "No published bug removes raft.may_grant_vote"
+    itself = "No mutant removes raft.may_grant_vote"
     assert f"{itself}, but one removes a part of it: Without raft.is_up_to_date" in text
     assert "as in R05: A voter ignores the candidate" in text
 
@@ -295,7 +295,7 @@ def test_a_protocol_shows_its_rules(paxiom: Run) -> None:
     assert names[-1] == "paxos.phase1"
     assert "paxos.start" not in names
     assert "paxos.may_vote  P03" in ran.out
-    assert "paxos.may_promise  (no published bug removes this rule)" in ran.out
+    assert "paxos.may_promise  (no mutant removes this rule)" in ran.out
     assert {f"paxos.{bug.rule}" for bug in bugs.listed} <= set(names)
     assert "raft.may_commit" in paxiom("why", "raft").out
 

@@ -1,4 +1,4 @@
-"""The recorded runs of published bugs."""
+"""The recorded runs of mutants."""
 
 import pytest
 

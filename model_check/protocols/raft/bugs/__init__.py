@@ -1,1 +1,1 @@
-"""Published bugs of Raft and of its extensions."""
+"""Mutants of Raft and of its extensions."""

@@ -1,4 +1,4 @@
-"""Published bugs of Raft in elections and in persisting votes.
+"""Mutants of Raft in elections and in persisting votes.
 
 The notes derive the lengths by hand, except for messages that must be lost to make room for others.
 An election takes three steps with three nodes: the candidate's timeout, one vote cast, and the same

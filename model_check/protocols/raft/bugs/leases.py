@@ -1,4 +1,4 @@
-"""Published bugs of leases in Raft: a leader reads though there is a later one."""
+"""Mutants of leases in Raft: a leader reads though there is a later one."""
 
 from typing import Any
 

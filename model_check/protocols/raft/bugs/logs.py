@@ -1,4 +1,4 @@
-"""Published bugs of Raft in replication, commitment and persisting logs.
+"""Mutants of Raft in replication, commitment and persisting logs.
 
 The notes derive the lengths by hand. An election takes three steps: a timeout, a vote cast, and the
 same vote counted. An entry is stored in one step, and committed in another when the answer arrives.

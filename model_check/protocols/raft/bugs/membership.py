@@ -1,4 +1,4 @@
-"""Published bugs of membership changes in Raft."""
+"""Mutants of membership changes in Raft."""
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import QuorumSystem, majority

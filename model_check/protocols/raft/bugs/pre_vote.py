@@ -1,4 +1,4 @@
-"""Published bugs of pre-vote and check-quorum in Raft: no leader, or none that stays."""
+"""Mutants of pre-vote and check-quorum in Raft: no leader, or none that stays."""
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step

@@ -1,4 +1,4 @@
-"""Published bugs of reads in Raft that do not use the log: most return an old value."""
+"""Mutants of reads in Raft that do not use the log: most return an old value."""
 
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndexRaft, Reading, ReadServer

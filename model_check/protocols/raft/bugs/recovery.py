@@ -1,4 +1,4 @@
-"""Published bugs of recovery after the loss of a majority in Raft."""
+"""Mutants of recovery after the loss of a majority in Raft."""
 
 from paxiom.impl.raft import Server
 from paxiom.model_check.protocols.bug import Bugs

@@ -1,4 +1,4 @@
-"""Published bugs of snapshots in Raft."""
+"""Mutants of snapshots in Raft."""
 
 from dataclasses import replace
 

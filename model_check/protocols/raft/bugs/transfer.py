@@ -1,4 +1,4 @@
-"""Published bugs of leadership transfer in Raft: the successor is not elected."""
+"""Mutants of leadership transfer in Raft: the successor is not elected."""
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step

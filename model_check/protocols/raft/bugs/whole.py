@@ -1,4 +1,4 @@
-"""Published bugs that take several extensions of Raft."""
+"""Mutants that take several extensions of Raft."""
 
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.membership import Members

@@ -1,4 +1,4 @@
-"""Published bugs of witnesses in Raft."""
+"""Mutants of witnesses in Raft."""
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import RequestVote, Server, term_at
