@@ -20,9 +20,10 @@ from paxiom.model_check.testing.faulty_node import Fault
 from paxiom.model_check.testing.flight_recorder import flight
 from paxiom.model_check.testing.processes import Processes
 from paxiom.model_check.testing.proxies import HOST, Proxies
-from paxiom.model_check.testing.recorder import SECOND, Recorder
+from paxiom.model_check.testing.recorder import Recorder
 from paxiom.model_check.testing.tracing import trace_of
 from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.history import SECOND
 from paxiom.spec.properties.histories import Judgement, overlap
 
 CLIENTS = 5

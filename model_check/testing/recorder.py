@@ -6,13 +6,11 @@ from typing import Any
 
 from paxiom.impl.service import Service, attempt
 from paxiom.model_check.model.codec import to_json
-from paxiom.model_check.traces.history import Event
+from paxiom.model_check.traces.history import RETURNED_FALSE, SECOND, Event
 from paxiom.model_check.view.text.history import unexplained_lines
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.spec.properties.histories import Judgement, Recorded, Unexplained, judge
 from paxiom.spec.properties.linearizability import Returned
-
-SECOND = 1_000_000_000  # nanoseconds
 
 
 class NotLinearizableError(AssertionError):
@@ -80,6 +78,7 @@ class Recorder:
                 f=call.f,
                 value=to_json(answer) if has_value else call.value,
                 key=call.key,
+                error=RETURNED_FALSE if answer is False else None,
                 time=round(time * SECOND),
             )
         )

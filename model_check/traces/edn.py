@@ -1,80 +1,108 @@
-"""EDN, the data format of Clojure, as far as recorded histories need it."""
+"""The subset of EDN, Clojure's data format, that recorded histories use.
+
+Two values are equal in Python if and only if they are equal in EDN.
+"""
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from frozendict import frozendict
 
-SPACE = r"(?:[\s,]|;.*|#(?!\{)[\w./-]*)*"  # with comments and tags
-TOKEN = re.compile(SPACE + r'("(?:[^"\\\n]|\\.)*"|#?\{|[\[\](){}]|[^\s,;"()\[\]{}]+|$)')
+TOKEN = re.compile(r'[\s,]+|;.*|("(?:[^"\\]|\\.)*"|#[{_]|[^\s,;"()\[\]{}]+|.)')
 CLOSED_BY = {"{": "}", "#{": "}", "[": "]", "(": ")"}
-NAMES = {"nil": None, "true": True, "false": False}
 
 
-class Keyword(str):
-    """``:read`` is ``Keyword("read")``."""
+@dataclass(frozen=True, slots=True)
+class Atom:
+    """A keyword, symbol, boolean or float, kept as text because Python has ``True == 1 == 1.0``."""
 
-    __slots__ = ()
+    text: str
 
 
-def read_edn(text: str) -> Iterator[tuple[int, Any]]:
-    """Return each value in ``text`` and its line; vectors, lists and sets are tuples.
+@dataclass(frozen=True, slots=True)
+class Tagged:
+    """A tagged value or a record, such as ``#uuid "..."``."""
 
-    A value that breaks off in the last line is left out; other mistakes are a ValueError.
+    tag: str
+    value: Any
+
+
+def read_edn(text: str, line: int = 1, *, unwrap: bool = False) -> Iterator[tuple[int, Any]]:
+    """Yield the line and value of each top-level element. Vectors and lists become tuples.
+
+    :param line: The number of the first line of ``text``.
+    :param unwrap: Yield the elements of a top-level vector or list instead of the whole.
+    :raises ValueError: If ``text`` is malformed or truncated; the message begins with the line.
     """
-    outer: list[tuple[str, int, list[Any]]] = []  # what is open: a bracket, its line, its content
-    position, line = 0, 1
-    while (found := TOKEN.match(text, position)) and found[1]:
-        token = found[1]
-        line += text.count("\n", position, found.start(1))
-        position = found.end()
-        if token in CLOSED_BY:
-            outer.append((token, line, []))
-            continue
-        begun, value = line, None
-        if token in CLOSED_BY.values():
-            if not outer or CLOSED_BY[outer[-1][0]] != token:
-                raise ValueError(f"line {line}: {token} closes nothing")
-            bracket, begun, content = outer.pop()
-            pairs = zip(content[::2], content[1::2], strict=False)
-            value = frozendict(pairs) if bracket == "{" else tuple(content)
+    tokens = _tokens(text, line)
+    for at, token in tokens:
+        if unwrap and token in {"[", "("}:
+            yield from _elements(at, token, tokens)
         else:
-            value = _atom(token)
-        if outer:
-            outer[-1][2].append(value)
-        else:
-            yield begun, value
-    unread = text[position:].strip()
-    if outer or unread:
-        begun = outer[0][1] if outer else text[: text.rindex(unread)].count("\n") + 1
-        if begun <= text.rstrip().count("\n"):
-            raise ValueError(f"line {begun}: a bracket or a quotation mark is not closed")
+            yield at, _value(at, token, tokens)
 
 
-def _atom(token: str) -> Any:
-    """Read a name, a text or a number; anything else is text."""
-    if token in NAMES:
-        return NAMES[token]
-    if token.startswith(":"):
-        return Keyword(token[1:])
+Tokens = Iterator[tuple[int, str]]
+
+
+def _tokens(text: str, line: int) -> Tokens:
+    for found in TOKEN.finditer(text):
+        if found[1]:
+            yield line, found[1]
+        line += found[0].count("\n")
+
+
+def _elements(line: int, bracket: str, tokens: Tokens) -> Iterator[tuple[int, Any]]:
+    for at, token in tokens:
+        if token == CLOSED_BY[bracket]:
+            return
+        yield at, _value(at, token, tokens)
+    raise ValueError(f"line {line}: {bracket} is not closed")
+
+
+def _value(line: int, token: str, tokens: Tokens) -> Any:
+    if token in CLOSED_BY:
+        items = tuple(each for _, each in _elements(line, token, tokens))
+        if token != "{":  # noqa: S105 - not a password
+            return frozenset(items) if token.startswith("#") else items
+        if 2 * len(set(items[::2])) != len(items) or len(items) % 2:
+            raise ValueError(f"line {line}: a map needs exactly one value for each key")
+        return frozendict(zip(items[::2], items[1::2], strict=True))
+    if re.match("#[A-Za-z]", token) and (following := next(tokens, None)):
+        return Tagged(token, _value(*following, tokens))
     try:
-        return json.loads(token.rstrip("NM"))
+        return _scalar(token)
     except ValueError:
-        return token
+        raise ValueError(f"line {line}: unexpected {token}") from None
+
+
+def _scalar(text: str) -> Any:
+    if text[0] in ")]}#":
+        raise ValueError(text)
+    if text[0] == '"':
+        return json.loads(text, strict=False)
+    if re.fullmatch(r"[+-]?(\d+N?|0x\w+)", text):
+        return int(text.removesuffix("N"), 0)
+    if re.fullmatch(r"[+-]?\d[\d.eE+-]*", text):
+        return Atom(repr(float(text)))
+    return None if text == "nil" else Atom(text)
 
 
 def write_edn(value: Any) -> str:
-    """Return ``value``, which is made of JSON's types, as EDN."""
+    """Return a value of :func:`read_edn` as EDN."""
     match value:
-        case None:
-            return "nil"
-        case Keyword():
-            return f":{value}"
-        case tuple() | list():
+        case Atom(text):
+            return text
+        case Tagged(tag, inner):
+            return f"{tag} {write_edn(inner)}"
+        case tuple():
             return "[" + " ".join(map(write_edn, value)) + "]"
-        case dict():
+        case frozenset():
+            return "#{" + " ".join(sorted(map(write_edn, value))) + "}"
+        case Mapping():
             return "{" + ", ".join(f"{write_edn(k)} {write_edn(v)}" for k, v in value.items()) + "}"
         case _:
-            return json.dumps(value)
+            return "nil" if value is None else json.dumps(value)

@@ -10,15 +10,14 @@ from paxiom.model_check.cli.options import OutputFile
 from paxiom.model_check.cli.output import say, show, write_out
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.traces.history import FORMS, HistoryError, read_history
-from paxiom.model_check.traces.variables import Variable, calls_of
+from paxiom.model_check.traces.variables import check_history
 from paxiom.model_check.view.text.history import history_lines, verdict_on
-from paxiom.spec.properties.histories import judge
 
 WORST_FIRST = (VIOLATED, USAGE, INCOMPLETE, SUCCESS)
 
 
 def histories(
-    *files: Annotated[Path, Parameter(name="FILE", help="Histories: JSON lines, EDN, or a log.")],
+    *files: Annotated[Path, Parameter(name="FILE", help="Histories: JSON, EDN, or a log.")],
     to: Literal["json", "edn", "log"] | None = None,
     out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
 ) -> int:
@@ -27,8 +26,8 @@ def histories(
     Is there an order of the calls that explains all that they returned? FILE may come from Jepsen
     or Porcupine, with reads, writes and compare-and-set, puts, appends and deletes, or locks.
 
-    Exit codes: 0 all are linearizable, 1 one is not, 2 one cannot be read, 3 one shows nothing or
-    is too hard.
+    Exit codes: 0 all are linearizable, 1 one is not, 2 one is malformed, ambiguous or unsupported,
+    3 one has no completed operation or is too hard.
 
     :param to: Convert FILE to this form instead.
     :param out: Write the conversion to this file instead of standard output.
@@ -38,8 +37,13 @@ def histories(
     if to:
         if len(files) > 1:
             raise UserError("--to converts one file at a time")
-        lines = map(FORMS[to], read_history(files[0]).events)
-        write_out("".join(f"{line}\n" for line in lines).encode(), out)
+        history, lines = read_history(files[0]), []
+        for at, event in enumerate(history.events):
+            try:
+                lines.append(f"{FORMS[to](event)}\n")
+            except ValueError as error:
+                raise history.error(at, str(error)) from None
+        write_out("".join(lines).encode(), out)
         return SUCCESS
     codes = set(map(_judge, files))
     return next(code for code in WORST_FIRST if code in codes)
@@ -49,10 +53,9 @@ def _judge(file: Path) -> int:
     """Print the verdict on one history; errors do not stop the others."""
     try:
         history = read_history(file)
-        calls = calls_of(history)
+        calls, judgement = check_history(history)
     except HistoryError as error:
         say(f"error: {error}")
         return USAGE
-    judgement = judge(calls, Variable())
-    show(lambda width: history_lines(file.name, calls, judgement, history.when, width))
+    show(lambda width: history_lines(history, calls, judgement, width))
     return exit_code(verdict_on(calls, judgement))

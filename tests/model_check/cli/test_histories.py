@@ -21,11 +21,11 @@ def test_a_violation_is_explained(paxiom: Run) -> None:
     assert ran.code == 1
     assert (
         ran.out
-        == """VIOLATED  stale.log: 3 calls
+        == """VIOLATED  stale.log: 3 operations read, 0 skipped
 
 No order of these calls explains what they returned
   before        the value is 1
-  lines 5-6     process 1: read returns nothing, which is impossible
+  lines 5-6     process 1: read returns nil, which is impossible
   any time      or never, as they did not return: write 3 (line 3)
 """
     )
@@ -40,12 +40,27 @@ def test_several_files_are_judged_one_by_one(paxiom: Run) -> None:
 
     assert ran.code == 2
     assert ran.out == (
-        "LINEARIZABLE  good.log: 3 calls\n"
-        "INCOMPLETE  empty: 0 calls, and nothing returned: that shows nothing\n"
+        "LINEARIZABLE  good.log: 3 operations read, 0 skipped\n"
+        "INCOMPLETE  empty: 0 operations read, 0 skipped; no operation succeeded\n"
     )
     assert ran.err == "error: other is not a history: no line is like 3 :invoke :write 7\n"
     assert paxiom("histories", good).code == 0
     assert paxiom("histories", good, empty).code == 3
+
+
+def test_what_was_skipped_is_reported(paxiom: Run) -> None:
+    text = f"starting\n:nemesis :info :kill nil\n{STALE.replace(':info', ':fail')}"
+    out = " ".join(paxiom("histories", write("a.log", text)).out.split())
+    edn = write("a.edn", "{:process 0 :type :invoke :f :read :shard 2}")
+
+    assert "3 operations read, 1 skipped (failed); ignored 1 nemesis event, 1 other line" in out
+    assert "ignored field :shard" in paxiom("histories", edn).out
+
+
+def test_a_conversion_that_would_change_a_value_is_rejected(paxiom: Run) -> None:
+    ran = paxiom("histories", write("a.log", "0 :invoke :write :x"), "--to", "json")
+
+    assert refused(ran) == "error: a.log, line 1: JSON cannot express :x; use EDN"
 
 
 def test_a_history_is_converted_and_back(paxiom: Run) -> None:

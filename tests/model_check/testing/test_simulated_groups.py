@@ -11,10 +11,10 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.disk.shared_journal import SharedJournal
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.services.kv import KeyValueStore, Put
-from paxiom.model_check.testing.recorder import SECOND
 from paxiom.model_check.testing.simulation.cluster import Machine, Simulation
 from paxiom.model_check.testing.simulation.schedules import run
 from paxiom.model_check.testing.workloads import KEYS
+from paxiom.model_check.traces.history import SECOND
 from paxiom.spec.properties.histories import Judgement
 
 GROUPS = 4

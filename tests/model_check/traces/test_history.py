@@ -1,12 +1,14 @@
 """Recorded histories in files: ours, and those of others."""
 
+import os
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from paxiom.model_check.traces.edn import Keyword, read_edn, write_edn
+from paxiom.model_check.traces.edn import Atom, Tagged, read_edn, write_edn
 from paxiom.model_check.traces.history import (
     FORMS,
     Event,
@@ -14,12 +16,9 @@ from paxiom.model_check.traces.history import (
     HistoryError,
     read_history,
 )
-from paxiom.model_check.traces.variables import Function, Variable, calls_of
-from paxiom.spec.properties.histories import Judgement, Recorded, judge
+from paxiom.model_check.traces.variables import Function, calls_of, check_history
+from paxiom.spec.properties.histories import Judgement
 from paxiom.spec.properties.linearizability import Returned
-from support.checkout import SOURCE
-
-RECORDED = SOURCE.parent / "shared" / "research" / "histories"
 
 
 def read(path: Path, *lines: str) -> History:
@@ -33,26 +32,44 @@ def file(tmp_path: Path) -> Path:
 
 
 def is_linearizable(history: History) -> bool:
-    return judge(calls_of(history), Variable()) == Judgement()
+    return check_history(history)[1] == Judgement()
 
 
-@pytest.mark.skipif(not RECORDED.is_dir(), reason=f"there is no folder {RECORDED}")
-def test_histories_recorded_by_others_are_decided_as_they_were() -> None:
-    """56 histories of etcd and of a key-value store, from Porcupine's tests."""
-    _, *rows = (RECORDED / "verdicts.tsv").read_text().splitlines()
+@pytest.mark.thorough
+def test_third_party_histories_have_their_published_verdicts() -> None:
+    """PAXIOM_HISTORIES is a directory of histories, with their verdicts in verdicts.tsv."""
+    if not (directory := os.environ.get("PAXIOM_HISTORIES")):
+        pytest.skip("third-party histories were not checked: PAXIOM_HISTORIES is not set")
+    _, *rows = Path(directory, "verdicts.tsv").read_text().splitlines()
     expected = {name: verdict == "yes" for name, verdict in (row.split("\t") for row in rows)}
+    found = {name: is_linearizable(read_history(Path(directory, name))) for name in expected}
 
-    assert {name: is_linearizable(read_history(RECORDED / name)) for name in expected} == expected
-    assert len(expected) == 56
+    assert found == expected
+    assert set(expected.values()) == {True, False}
 
 
-READ_3 = Recorded(1, Function("read"), 1, 2, Returned(3))
+@pytest.mark.parametrize("protocol", ["raft", "multi-paxos", "vr"])
+def test_a_history_recorded_by_chaos_is_linearizable_until_a_read_is_stale(protocol: str) -> None:
+    """The first 120 lines of ``paxiom chaos --seconds 1 --protocol PROTOCOL --history FILE``."""
+    history = read_history(Path(__file__).with_name("recorded") / f"{protocol}.jsonl")
+    puts = [each for each in history.events if (each.type, each.f) == ("ok", "put")]
+    key, value = puts[0].key, puts[0].value  # overwritten since, and values are unique
+    stale = Event("late", "invoke", "get", None, key), Event("late", "ok", "get", value, key)
+
+    assert is_linearizable(history)
+    assert not is_linearizable(replace(history, events=history.events + stale))
+
 
 FORMS_OF_ONE = {
     "json": [
         '{"process": 0, "type": "invoke", "f": "write", "value": 3, "time": 12}',
         '{"process": 1, "type": "invoke", "f": "read", "value": null}',
         '{"process": 1, "type": "ok", "f": "read", "value": 3}',
+    ],
+    "json array": [
+        '[{"process": 0, "type": "invoke", "f": "write", "value": 3},',
+        ' {"process": 1, "type": "invoke", "f": "read"}, {"process": 1,',
+        '  "type": "ok", "f": "read", "value": 3}]',
     ],
     "edn": [
         "{:process 0, :type :invoke, :f :write, :value 3, :index 0, :link [:a #{1 2}]}",
@@ -61,6 +78,7 @@ FORMS_OF_ONE = {
         "#jepsen.history.Op{:process 1, :type :ok, :f :read, :value 3}",
     ],
     "edn in a vector": [
+        "; a comment",
         "[{:process 0, :type :invoke, :f :write, :value 3}",
         " {:process 1, :type :invoke,",
         "  :f :read, :value nil}",
@@ -94,7 +112,7 @@ events = st.builds(
     f=st.sampled_from(["get", "put", "cas"]),
     value=values,
     error=st.none() | st.text(),
-)
+).filter(lambda each: each.error is None or each.type in {"fail", "info"})
 
 
 @pytest.mark.parametrize("form", FORMS)
@@ -122,23 +140,15 @@ def log(*lines: str) -> list[str]:
     [
         (["0 :invoke :write 1", "0 :info :write :timed-out", "1 :invoke :read nil"], True),
         (["0 :invoke :write 1", "0 :fail :write 1", "1 :invoke :read nil"], False),
-        (["0 :invoke :write 1", "0 :invoke :read nil", "1 :invoke :read nil"], True),
+        (["0 :invoke :write 1", "1 :invoke :read nil"], True),
         (["2 :invoke :write 2", "2 :ok :write 2", "1 :invoke :read nil"], False),
     ],
-    ids=["info", "fail", "called again", "never written"],
+    ids=["info", "fail", "pending", "never written"],
 )
 def test_a_write_may_have_an_effect_unless_it_failed(
     file: Path, lines: list[str], *, expected: bool
 ) -> None:
     assert is_linearizable(read(file, *log(*lines, "1 :ok :read 1"))) is expected
-
-
-def test_a_compare_and_set_that_fails_found_another_value(file: Path) -> None:
-    lines = log("0 :invoke :write 1", "0 :ok :write 1", "0 :invoke :cas [1 2]")
-
-    assert not is_linearizable(read(file, *lines, *log("0 :fail :cas [1 2]")))
-    assert is_linearizable(read(file, *lines, *log("0 :fail :cas [1 2] :no-connection")))
-    assert is_linearizable(read(file, *lines, *log("0 :fail :cas :timed-out")))
 
 
 def test_keys_may_be_in_the_values(file: Path) -> None:
@@ -185,29 +195,22 @@ def test_an_empty_file_has_no_calls(file: Path) -> None:
     assert calls_of(read(file, "")) == []
 
 
-@pytest.mark.parametrize("form", FORMS)
-def test_a_file_may_break_off(file: Path, form: str) -> None:
-    """The process that wrote it was killed."""
-    events = [Event(0, "invoke", "write", "x"), Event(0, "ok", "write", "x")]
-    text = "\n".join(map(FORMS[form], events))
-    for end in range(text.index("\n"), len(text)):
-        file.write_text(text[:end])
-        assert len(calls_of(read_history(file))) == 1
-
-
 @pytest.mark.parametrize(
     ("lines", "message"),
     [
         (["What is this?"], "no line is like 3 :invoke :write 7"),
-        (log("3 :ok :read 1", "3 :invoke :read nil"), "line 1: process 3 has not called read"),
-        (log("3 :invoke :dequeue nil"), "line 1: paxiom does not know the function dequeue"),
+        (log("3 :ok :read 1", "3 :invoke :read nil"), "line 1: process 3 has not invoked read"),
+        (log("3 :invoke :dequeue nil"), "line 1: unsupported function 'dequeue'"),
         (log("3 :invoke :cas 7"), "line 1: cas takes two values, the old one and the new one"),
-        (['{"process": 0, "type": "invoke"}'], "line 1 is no event: Object missing required"),
-        (['{"process": 0, "type": "went", "f": "get"}'], "line 1 is no event: Invalid enum value"),
-        (['{"process": 0, ', "{}"], "line 1: Input data was truncated"),
-        (["{:process 0, :type :invoke", "{:process 1}", "{}"], "line 1: a bracket or a quotation"),
-        (["{:process 0]", "{}"], "line 1: ] closes nothing"),
-        (["{:process 0}", "7"], "line 1 is no event: Object missing required field"),
+        (['{"process": 0, "type": "invoke"}'], "line 1: not an event: Object missing required"),
+        (
+            ['{"process": 0, "type": "went", "f": "get"}'],
+            "line 1: not an event: Invalid enum value",
+        ),
+        (['{"process": 0, ', "{}"], "line 1: invalid JSON"),
+        (["{:process 0, :type :invoke", "{:process 1}", "{}"], "line 1: { is not closed"),
+        (["{:process 0]", "{}"], "line 1: unexpected ]"),
+        (["{:process 0}", "7"], "line 1: not an event: Object missing required field"),
     ],
 )
 def test_a_damaged_file_is_refused(file: Path, lines: list[str], message: str) -> None:
@@ -225,12 +228,9 @@ def test_a_file_that_is_not_text_is_refused(file: Path) -> None:
 
 
 def test_edn() -> None:
-    text = '{:a [1 -2.5 "q\\"\\n"], nil (true false)} #{x} #inst "2026" 7N'
+    text = '{:a [1 -2.5 "q\\"\\n"], nil [true #{x} #inst "2026"]}'
+    rest = Atom("true"), frozenset({Atom("x")}), Tagged("#inst", "2026")
+    value = {Atom(":a"): (1, Atom("-2.5"), 'q"\n'), None: rest}
 
-    assert [value for _, value in read_edn(text)] == [
-        {"a": (1, -2.5, 'q"\n'), None: (True, False)},
-        ("x",),
-        "2026",
-        7,
-    ]
-    assert write_edn({Keyword("a"): (None, True, 'q"')}) == '{:a [nil true "q\\""]}'
+    assert list(read_edn(text)) == [(1, value)]
+    assert write_edn(value) == text
