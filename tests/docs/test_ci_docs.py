@@ -1,10 +1,10 @@
 """docs/ci.md: its workflows are workflows, and its commands do what it says."""
 
+import os
 import re
-import shlex
+import shutil
 import subprocess
-import sys
-from collections.abc import Iterator
+import sysconfig
 from pathlib import Path
 from typing import Any
 
@@ -31,16 +31,37 @@ def workflows() -> tuple[dict[Any, Any], dict[Any, Any]]:
     return github, gitlab
 
 
-def commands() -> Iterator[list[str]]:
-    """List every command of the page that is paxiom's or pytest's."""
+def script_of(service: str) -> list[str]:
+    """Return the shell commands of a workflow, in order."""
     github, gitlab = workflows()
-    lines = [step.get("run", "") for step in github["jobs"]["check"]["steps"]]
-    lines += gitlab["check"]["script"]
-    lines += re.findall(r"^ {4}(?=paxiom|pytest)(.*)$", BLOCK.sub("", PAGE), re.MULTILINE)
-    for line in "\n".join(lines).splitlines():
-        words = shlex.split(line)
-        if words and words[0] in ("paxiom", "pytest"):
-            yield words
+    if service == "gitlab":
+        return list(gitlab["check"]["script"])
+    return "".join(step.get("run", "") for step in github["jobs"]["check"]["steps"]).splitlines()
+
+
+def exit_codes(script: list[str], project: Path) -> list[int]:
+    """Run each command verbatim in a shell, except pip: this environment already has paxiom."""
+    variables = {
+        "PATH": f"{sysconfig.get_path('scripts')}{os.pathsep}{os.environ['PATH']}",
+        "GITHUB_STEP_SUMMARY": str(project / "summary.md"),
+    }
+    return [
+        subprocess.call(line, shell=True, cwd=project, env=os.environ | variables)  # noqa: S602 - our page
+        for line in script
+        if not line.startswith("pip ")
+    ]
+
+
+@pytest.fixture(scope="module")
+def repository(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A user's repository in the layout of the page, after its setup commands."""
+    root = tmp_path_factory.mktemp("repository")
+    (root / "my_protocol.py").write_text(COUNTER)
+    (root / "test_my_protocol.py").write_text(blocks("python")[0])
+    (root / "vendor").mkdir()
+    (root / "vendor" / "paxiom").symlink_to(SOURCE)
+    assert exit_codes(blocks("sh")[0].splitlines(), root) == [0, 0]
+    return root
 
 
 def test_the_github_workflow_is_valid() -> None:
@@ -73,37 +94,38 @@ def test_paxiom_is_installed_from_a_checkout() -> None:
     """On a package index the name may be anybody's."""
     sources = re.findall(r"pip install (?:\S+ )*?(\S*paxiom\S*)", PAGE)
 
-    assert sources == ["./vendor/paxiom"] * 2
+    assert sources == ["./vendor/paxiom"] * 3
 
 
 @pytest.mark.thorough
-def test_every_command_of_the_page_runs(paxiom: Run, tmp_path: Path) -> None:
-    """On a model that holds; counts that nobody has blessed yet are blessed on the way."""
-    (tmp_path / "my_protocol.py").write_text(COUNTER)
-    (tmp_path / "test_my_protocol.py").write_text(blocks("python")[0])
-    words = {(*each, *blessing(each)) for each in commands()}
-    for name, *rest in sorted(words):
-        if name == "paxiom":
-            assert paxiom(*rest).code == 0, rest
-        else:
-            pytest_run(rest, tmp_path)
+@pytest.mark.parametrize("service", ["github", "gitlab"])
+def test_a_workflow_passes_as_written(repository: Path, tmp_path: Path, service: str) -> None:
+    project = shutil.copytree(repository, tmp_path / "project", symlinks=True)
 
-    assert len(words) == 7
-    assert read(Path("report.xml").read_bytes())[0].get("name") == "my_protocol.py:model"
+    assert exit_codes(script_of(service), project) == [0, 0]
+    assert read((project / "report.xml").read_bytes())[0].get("name") == "my_protocol.py:model"
+    modules = re.findall(r'classname="(.*?)"', (project / "tests.xml").read_text())
+    assert modules == ["test_my_protocol"] * 3
 
 
-def blessing(words: list[str]) -> list[str]:
-    options = {"--baseline": "--bless", "--paxiom-baseline": "--paxiom-bless"}
-    return [bless for each, bless in options.items() if each in words and bless not in words]
+@pytest.mark.thorough
+def test_a_workflow_fails_on_a_bug_and_keeps_the_trace(repository: Path, tmp_path: Path) -> None:
+    project = shutil.copytree(repository, tmp_path / "project", symlinks=True)
+    (project / "my_protocol.py").write_text(COUNTER.replace("count <= 4", "count < 2"))
+    upload = workflows()[0]["jobs"]["check"]["steps"][-1]
+
+    assert exit_codes(script_of("github"), project) == [1, 1]
+    assert "VIOLATED" in (project / "summary.md").read_text()
+    for pattern in upload["with"]["path"].split():
+        assert any(project.glob(pattern)), pattern
 
 
-def pytest_run(words: list[str], place: Path) -> None:
-    subprocess.run(  # noqa: S603 - as the page has it
-        [sys.executable, "-P", "-m", "pytest", "--import-mode=prepend", *words],
-        cwd=place,
-        check=True,
-        capture_output=True,
-    )
+@pytest.mark.thorough
+def test_the_command_outside_the_workflows_runs(paxiom: Run) -> None:
+    Path("my_protocol.py").write_text(COUNTER)
+    (line,) = re.findall(r"^ {4}paxiom (.*)$", PAGE, re.MULTILINE)
+
+    assert paxiom(*line.split()).code == 0
 
 
 def test_the_example_of_a_difference_is_real(paxiom: Run, tmp_path: Path) -> None:
