@@ -13,24 +13,32 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.explore.rerun import Step, rerun, steps_of
+from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.files import dumps
 from paxiom.model_check.traces.recording import trace_document
 from support.mutants import explore
 
 KEPT = Path(__file__).with_suffix(".json")
-FIRST = {bug.model: bug.number for bug in reversed(zoo.BUGS)}.values()  # of each model
-LONG = {"J07", "S08"}  # searches; runs on calm networks are not recorded
+# The first mutant of each model, and S15, whose handler raises.
+SAMPLE = sorted({*{bug.model: bug.number for bug in reversed(zoo.BUGS)}.values(), "S15"})
+# For tests of trace formats and tools: CI runs the sample, and the slow tests the rest.
+EACH_BUG = [
+    pytest.param(bug.number, marks=[] if bug.number in SAMPLE else pytest.mark.slow)
+    for bug in zoo.BUGS
+]
+SAMPLE_THEN_ALL = [
+    pytest.param(SAMPLE, id="sample"),
+    pytest.param([bug.number for bug in zoo.BUGS], id="all", marks=pytest.mark.slow),
+]
 
 
-def _marks(bug: Bug) -> list[pytest.MarkDecorator]:
-    if bug.number in LONG:
-        return [pytest.mark.slow]
-    return [] if bug.number in FIRST else [pytest.mark.thorough]
-
-
-EACH_BUG = [pytest.param(bug.number, marks=_marks(bug)) for bug in zoo.BUGS]
+@cache
+def counterexample(number: str) -> Violation:
+    """Search for a mutant's shortest counterexample, once per process."""
+    violation = explore(zoo.bug(number).broken()).violation
+    assert violation is not None
+    return violation
 
 
 @cache
@@ -46,7 +54,7 @@ def _written(number: str) -> bytes:
     if schedule := schedules().get(number):
         violation = rerun(bug.broken(), schedule, bug.breaks, exactly=True).violation
     else:
-        violation = explore(bug.broken()).violation
+        violation = counterexample(number)
     assert violation is not None
     return dumps(trace_document(bug.broken(), violation)).encode()
 
@@ -58,8 +66,7 @@ def zoo_run(number: str) -> dict[str, Any]:
 
 
 def _schedule(number: str) -> str:
-    violation = explore(zoo.bug(number).broken()).violation
-    assert violation is not None
+    violation = counterexample(number)
     steps = [step._asdict() for step in steps_of(violation.trace)]
     return json.dumps({"property": {"name": violation.name}, "steps": steps})
 

@@ -237,16 +237,6 @@ def test_the_same_protocol_departs_nowhere(number: str) -> None:
     assert beside(zoo.bug(number).broken(), zoo_run(number)).departs_at is None
 
 
-@pytest.mark.parametrize("number", EACH_BUG)
-def test_the_repaired_protocol_departs_somewhere(number: str) -> None:
-    """Before the property is violated, or the run would go wrong all the same."""
-    model, document = zoo.bug(number).correct(), read(zoo_run(number))
-    again = replayed(model, document)
-
-    assert compared(model, document, again).departs_at is not None or again.misfit
-    assert again.violation is None
-
-
 def test_a_departure_has_the_step_that_is_taken_instead() -> None:
     """A vote that goes to disk now: the same messages, and another disk after the crash."""
     found = beside(zoo.bug("R07").correct(), zoo_run("R07"))

@@ -9,14 +9,14 @@ from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.text.layout import as_text
 from paxiom.model_check.view.text.second_run import departure_lines
 from support.traces import read
-from support.zoo_runs import FIRST, zoo_run
+from support.zoo_runs import SAMPLE, zoo_run
 
 pytestmark = pytest.mark.thorough
 
 SHORT = [
-    pytest.param(bug, marks=[] if bug.number in FIRST else pytest.mark.thorough, id=bug.number)
+    pytest.param(bug, marks=[] if bug.number in SAMPLE else pytest.mark.slow, id=bug.number)
     for bug in zoo.BUGS
-    if bug.length <= 10 or bug.number in FIRST
+    if bug.length <= 10 or bug.number in SAMPLE
 ]
 
 

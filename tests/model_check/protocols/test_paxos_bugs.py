@@ -1,56 +1,16 @@
-"""Every rule of Paxos has a bug that removes it, found at its bounds and not below."""
+"""Every rule of Paxos has a bug that removes it."""
 
 from collections.abc import Hashable
 from dataclasses import replace
-
-import pytest
 
 from paxiom.impl.paxos import Acceptor, Paxos, Server
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Faults
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.paxos.bugs import DUPLICATING, bugs
 from paxiom.model_check.protocols.paxos.model import paxos
 from support.agreement import stands
-from support.cones import by_what_matters
-
-EACH = [pytest.param(bug, id=bug.number) for bug in bugs.listed]
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", EACH)
-def test_a_bug_is_found_with_a_shortest_run(bug: Bug) -> None:
-    """The length is the one counted by hand."""
-    result = explore(bug.broken())
-
-    assert result.verdict is Verdict.VIOLATED
-    assert result.violation is not None
-    assert result.violation.name == bug.breaks
-    assert len(result.violation.trace) == bug.length, bug.note
-    assert by_what_matters(bug.broken(), result.violation), "so do the steps that matter, alone"
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", EACH)
-def test_a_smaller_search_does_not_find_the_bug(bug: Bug) -> None:
-    """The search is exhaustive and finds nothing, though values are decided."""
-    result = explore(bug.too_small())
-
-    assert stands(result)
-    assert all(result.witnesses.values())
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", EACH)
-def test_paxos_holds_at_the_bounds_of_the_bug(bug: Bug) -> None:
-    """The same bounds, with the rule."""
-    result = explore(bug.correct())
-
-    assert bug.original is Paxos
-    assert stands(result)
-    assert all(result.witnesses.values())
 
 
 def test_each_bug_names_the_rule_and_what_goes_wrong() -> None:

@@ -8,18 +8,16 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.model.model import UserError
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.export.formats import FORMATS
 from paxiom.model_check.view.export.mermaid import MOST_TEXT, to_mermaid
 from support.checkout import SOURCE
 from support.tools import missing, tool
 from support.traces import read
-from support.zoo_runs import EACH_BUG, zoo_run
+from support.zoo_runs import EACH_BUG, SAMPLE_THEN_ALL, zoo_run
 
 pytestmark = pytest.mark.thorough
 
-BUGS = [bug.number for bug in zoo.BUGS]
 PARSER = Path(__file__).parents[2] / "support" / "mermaid_parse.mjs"
 HOSTILE = '\x1b[2J;end\n%%{init}%% "#lt;" <script>alert(1)</script>--> ]]>&amp; \u202e\ud800 é'
 
@@ -44,16 +42,16 @@ def hostile(number: str) -> TraceDocument:
     return read(found)
 
 
-@pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.parametrize("number", EACH_BUG)
-def test_every_bug_is_written_in_every_format(number: str, form: str) -> None:
+def test_every_bug_is_written_in_every_format(number: str) -> None:
     """The same every time, and whatever its names are."""
-    document = read(zoo_run(number))
-    written = FORMATS[form].write(document)
+    document, renamed = read(zoo_run(number)), hostile(number)
 
-    assert written
-    assert written == FORMATS[form].write(copy.deepcopy(document))
-    assert FORMATS[form].write(hostile(number))
+    for name, form in FORMATS.items():
+        written = form.write(document)
+        assert written, name
+        assert written == form.write(copy.deepcopy(document)), name
+        assert form.write(renamed), name
 
 
 @pytest.mark.parametrize("form", FORMATS)
@@ -76,9 +74,9 @@ def parsed(*diagrams: bytes) -> list[str]:
     return found
 
 
-@pytest.mark.thorough
-def test_mermaid_parses_every_bug() -> None:
-    traces = [each for number in BUGS for each in (read(zoo_run(number)), hostile(number))]
+@pytest.mark.parametrize("numbers", SAMPLE_THEN_ALL)
+def test_mermaid_parses_every_bug(numbers: list[str]) -> None:
+    traces = [each for number in numbers for each in (read(zoo_run(number)), hostile(number))]
     diagrams = [to_mermaid(each) for each in traces]
 
     assert set(parsed(*diagrams)) == {"sequence"}

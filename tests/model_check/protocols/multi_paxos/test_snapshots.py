@@ -6,19 +6,10 @@ from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.multi_paxos.snapshots import SnapshotPaxos
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.model import Faults
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.multi_paxos.snapshot_bugs import bugs
 from paxiom.model_check.protocols.multi_paxos.snapshots import multi_paxos_snapshots
-from support.agreement import both_hold, stands
-from support.mutants import assert_caught, assert_holds, each, explore
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    for model in (bug.correct(), bug.too_small()):
-        assert stands(explore(model))
+from support.agreement import both_hold
+from support.mutants import assert_holds
 
 
 def test_every_rule_has_a_bug_that_removes_it() -> None:

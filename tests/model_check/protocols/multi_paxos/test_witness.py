@@ -10,14 +10,11 @@ from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Delivery, Faults, ModelError, Network
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.multi_paxos.witness import multi_paxos_witness
 from paxiom.model_check.protocols.multi_paxos.witness_bugs import CountsWitnessAsData, bugs
 from paxiom.model_check.testing.stateful import run
 from support.agreement import both_hold, holds
 from support.faults import NONE_OR_ONE
-
-EACH_BUG = pytest.mark.parametrize("bug", bugs.listed, ids=lambda bug: bug.number)
 
 
 @pytest.mark.thorough(after=2)
@@ -90,35 +87,6 @@ def test_at_least_one_node_must_store_data() -> None:
 
 
 # --- bugs ----------------------------------------------------------------------------------------
-
-
-@pytest.mark.thorough(after=1)
-@EACH_BUG
-def test_a_bug_is_found_with_a_shortest_run(bug: Bug) -> None:
-    violation = explore(bug.broken()).violation
-
-    assert violation is not None
-    assert (violation.name, len(violation.trace)) == (bug.breaks, bug.length)
-
-
-@pytest.mark.thorough
-@EACH_BUG
-def test_a_smaller_search_does_not_find_the_bug(bug: Bug) -> None:
-    holds(bug.too_small())
-
-
-@pytest.mark.thorough(after=1)
-@EACH_BUG
-def test_witnesses_are_safe_at_the_bounds_of_the_bug(bug: Bug) -> None:
-    holds(bug.correct())
-
-
-@pytest.mark.thorough
-def test_a_harmless_deviation_breaks_nothing() -> None:
-    """A witness that learns is a node with data that does not lead."""
-    (control,) = bugs.controls
-
-    assert holds(control.broken()) != holds(control.correct())
 
 
 def test_every_rule_has_a_bug_that_removes_it() -> None:

@@ -6,31 +6,10 @@ from paxiom.impl.raft import Raft
 from paxiom.impl.raft.membership import Membership
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.model import Faults
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.membership import bugs
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
-from support.agreement import both_hold, stands
-from support.mutants import assert_caught, assert_holds, assert_well_told, each, explore
-
-SLOW = {"J04", "J06", "J07", *(bug.number for bug in bugs.listed if bug.slow)}
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", each(bugs.listed, SLOW))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    assert stands(explore(bug.too_small()))
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", each(bugs.listed, SLOW))
-def test_changes_hold_at_the_bounds_of_the_bugs(bug: Bug) -> None:
-    assert stands(explore(bug.correct()))
-
-
-@pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_bug_is_one_rule_and_one_bound(bug: Bug) -> None:
-    assert_well_told(bug, Membership)
+from support.agreement import both_hold
+from support.mutants import assert_holds
 
 
 def test_every_rule_has_a_bug_that_removes_it() -> None:

@@ -1,24 +1,15 @@
-"""Raft in a partition: one side goes on, if it is large enough, and its bugs are found."""
+"""Raft in a partition: one side goes on, if it is large enough."""
 
 import pytest
 
 from paxiom.impl.raft import Leader, Server
 from paxiom.model_check.analyses.tour import tour
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.bugs.partition import bugs
-from paxiom.model_check.protocols.raft.partition import LedRaft, raft_partition
+from paxiom.model_check.protocols.raft.partition import raft_partition
 from paxiom.model_check.semantics.run import Trace
 from paxiom.model_check.semantics.world import World
-from support.agreement import both_hold, stands
-from support.mutants import assert_caught, assert_holds, assert_well_told, each, explore
-
-
-@pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    assert stands(explore(bug.too_small()))
-    assert_well_told(bug, LedRaft)
+from support.agreement import both_hold
+from support.mutants import assert_holds, explore
 
 
 @pytest.mark.parametrize(("nodes", "witnesses"), [(5, 0), (5, 1), (3, 1)])

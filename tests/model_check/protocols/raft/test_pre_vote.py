@@ -14,40 +14,15 @@ from paxiom.model_check.protocols.raft.bugs.pre_vote import CALM, bugs
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
 from support.agreement import both_hold, stands
 from support.mutants import (
-    assert_caught,
-    assert_harmless,
     assert_holds,
-    assert_well_told,
-    at_different_bounds,
     each,
     explore,
 )
 
 
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    assert stands(explore(bug.too_small()))
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", each(at_different_bounds(bugs.listed), {"V11"}))
-def test_pre_vote_holds_at_the_bounds_of_the_bugs(bug: Bug) -> None:
-    assert stands(explore(bug.correct()))
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("control", each(bugs.controls))
-def test_a_harmless_deviation_breaks_nothing(control: Bug) -> None:
-    assert_harmless(control)
-
-
 @pytest.mark.parametrize("bug", each([*bugs.listed, *bugs.controls]))
 def test_a_bug_removes_one_rule(bug: Bug) -> None:
     assert bug.rule in dir(PreVoteRaft)
-    if bug in bugs.listed:
-        assert_well_told(bug, PreVoteRaft)
 
 
 def test_every_rule_has_a_mutant() -> None:

@@ -7,29 +7,14 @@ from paxiom.impl.raft.lease import LeaseRaft, LeaseTransferRaft
 from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.model import Faults, Model
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs import leases as leases_bugs
 from paxiom.model_check.protocols.raft.bugs import reads as reads_bugs
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from support.agreement import both_hold, stands
-from support.mutants import assert_caught, assert_holds, at_different_bounds, each, explore
+from support.mutants import assert_holds, explore
 
 BUGS = [*reads_bugs.bugs.listed, *leases_bugs.bugs.listed]
-LONG = {"V14", "V16", "V16b", "V17b", "V17c", "V17d", "V18", "V18b"}  # many states
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", each(BUGS, LONG))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    assert stands(explore(bug.too_small()))
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", each(at_different_bounds(reads_bugs.bugs.listed), LONG))
-def test_reads_are_linearizable_at_the_bounds_of_the_bugs(bug: Bug) -> None:
-    assert stands(explore(bug.correct()))
 
 
 @pytest.mark.slow

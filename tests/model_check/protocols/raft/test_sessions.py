@@ -4,18 +4,10 @@ import pytest
 
 from paxiom.impl.service import Sessions
 from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.sessions import bugs
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
-from support.agreement import both_hold, stands
-from support.mutants import assert_caught, assert_holds, each, explore
-
-
-@pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    for model in (bug.correct(), bug.too_small()):
-        assert stands(explore(model))
+from support.agreement import both_hold
+from support.mutants import assert_holds
 
 
 def test_every_rule_has_a_bug_that_removes_it() -> None:

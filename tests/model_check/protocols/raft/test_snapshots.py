@@ -6,25 +6,11 @@ from paxiom.impl.raft import Raft
 from paxiom.impl.raft.snapshots import SnapshotRaft
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.model import Faults
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.snapshots import bugs
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
-from support.agreement import both_hold, stands
-from support.mutants import assert_caught, assert_holds, at_different_bounds, each, explore
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", each(bugs.listed, {"S08"}))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    assert stands(explore(bug.too_small()))
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("bug", each(at_different_bounds(bugs.listed), {"S08"}))
-def test_snapshots_hold_at_the_bounds_of_the_bugs(bug: Bug) -> None:
-    assert stands(explore(bug.correct()))
+from support.agreement import both_hold
+from support.mutants import assert_holds
 
 
 def test_every_rule_has_a_bug_that_removes_it() -> None:

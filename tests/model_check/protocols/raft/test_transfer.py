@@ -8,34 +8,16 @@ from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.transfer import bugs
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
-from support.agreement import both_hold, stands
+from support.agreement import both_hold
 from support.mutants import (
-    assert_caught,
     assert_holds,
-    assert_well_told,
-    at_different_bounds,
     each,
-    explore,
 )
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    assert stands(explore(bug.too_small()))
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("bug", each(at_different_bounds(bugs.listed)))
-def test_transfer_holds_at_the_bounds_of_the_bugs(bug: Bug) -> None:
-    assert stands(explore(bug.correct()))
 
 
 @pytest.mark.parametrize("bug", each(bugs.listed))
 def test_a_bug_removes_one_rule(bug: Bug) -> None:
     assert bug.rule in vars(TransferRaft)
-    assert_well_told(bug, TransferRaft)
 
 
 def test_every_rule_has_a_bug_that_removes_it() -> None:

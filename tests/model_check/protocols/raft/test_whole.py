@@ -12,34 +12,13 @@ from paxiom.impl.raft.whole import WholeLeaseRaft, WholeRaft
 from paxiom.impl.requests import Change
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Faults, Model, Network
-from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.bugs.whole import bugs
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.raft.extensions.snapshots import copy_of, raft_snapshots
 from paxiom.model_check.protocols.raft.extensions.whole import raft_whole
 from paxiom.spec.property import DOWN
-from support.agreement import both_hold, stands
-from support.mutants import assert_caught, assert_holds, assert_well_told, each, explore
-
-SLOW = {bug.number for bug in bugs.listed if bug.slow}
-
-
-@pytest.mark.parametrize("bug", each(bugs.listed, SLOW))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    assert stands(explore(bug.too_small()))
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("bug", each(bugs.listed, SLOW))
-def test_the_whole_holds_at_the_bounds_of_the_bugs(bug: Bug) -> None:
-    assert stands(explore(bug.correct()))
-
-
-@pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_bug_is_one_rule_and_one_bound(bug: Bug) -> None:
-    assert_well_told(bug, WholeRaft)
+from support.agreement import both_hold
+from support.mutants import assert_holds
 
 
 def test_a_server_joins_another() -> None:

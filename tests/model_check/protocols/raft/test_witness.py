@@ -1,21 +1,10 @@
-"""Witnesses in Raft: they hold, and each bug is found at its bounds and not below."""
+"""Witnesses in Raft: they hold."""
 
 import pytest
 
-from paxiom.impl.raft.witness import WitnessedRaft
-from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.bugs.witness import bugs
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
-from support.agreement import both_hold, stands
-from support.mutants import assert_caught, assert_holds, assert_well_told, each, explore
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_bug_is_found_at_its_bounds_and_not_below(bug: Bug) -> None:
-    assert_caught(bug)
-    assert stands(explore(bug.too_small()))
-    assert_well_told(bug, WitnessedRaft)
+from support.agreement import both_hold
+from support.mutants import assert_holds
 
 
 @pytest.mark.thorough

@@ -15,7 +15,6 @@ import pytest
 
 from paxiom.model_check.model.codec import short
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.semantics.run import Trace
@@ -26,8 +25,9 @@ from paxiom.model_check.view import page
 from paxiom.model_check.view.page.page import Shown
 from support.tools import missing
 from support.traces import read
-from support.zoo_runs import zoo_run
+from support.zoo_runs import SAMPLE_THEN_ALL, zoo_run
 
+NAMED_IN_SCRIPTS = ("P03", "P13", "R01", "R12")
 HERE = Path(__file__).parent
 ODD = [
     {"$text": "not a record"},
@@ -68,7 +68,7 @@ def walk(model: Model, seed: int, steps: int = 60) -> TraceDocument:
     return run_document(model, Trace(initial, tuple(taken)))
 
 
-def runs() -> list[Shown]:
+def runs(numbers: list[str]) -> list[Shown]:
     faults = Faults(crashes=2, stops=1)
     models = [
         model(nodes=3, network=Network(delivery=delivery, lossy=True), faults=faults)
@@ -77,15 +77,16 @@ def runs() -> list[Shown]:
     ]
     walks = [walk(model, seed) for model in models for seed in range(2)]
     return [
-        *(Shown(title=bug.number, document=read(zoo_run(bug.number))) for bug in zoo.BUGS),
+        *(Shown(title=number, document=read(zoo_run(number))) for number in numbers),
         *(Shown(title="random", document=document) for document in walks),
     ]
 
 
 @pytest.mark.thorough
-def test_scripts(tmp_path: Path) -> None:
+@pytest.mark.parametrize("numbers", SAMPLE_THEN_ALL)
+def test_scripts(numbers: list[str], tmp_path: Path) -> None:
     node = shutil.which("node") or missing("node is not installed")
-    traces = [each.data() for each in runs()]
+    traces = [each.data() for each in runs(sorted({*numbers, *NAMED_IN_SCRIPTS}))]
     values = [
         value
         for trace in traces
