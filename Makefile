@@ -74,8 +74,8 @@ layers: $(INSTALLED)  ## which package may import which
 	$(BIN)/lint-imports --no-logo
 
 WHEEL_PYTHON ?= $(BIN)/python
-# Packaging, the documented commands, and the tests that detect false verdicts.
-WHEEL_TESTS := tests/test_packaging.py tests/docs/test_readme.py tests/soundness \
+# Packaging, an example, and the tests that detect false verdicts.
+WHEEL_TESTS := tests/test_packaging.py tests/docs/test_example.py tests/soundness \
                tests/model_check/explore/test_engine.py \
                tests/model_check/explore/test_engine_random.py \
                tests/model_check/explore/liveness/test_engine_runs.py \

@@ -15,8 +15,10 @@ def cluster(folder: Path, *words: str) -> Iterator[subprocess.Popen[str]]:
     """Run a cluster, and end it as a service manager does."""
     command = [*COMMAND, "run", *words]
     with subprocess.Popen(command, cwd=folder, stderr=subprocess.PIPE, text=True) as process:  # noqa: S603 - ours
-        yield process
-        process.send_signal(signal.SIGTERM)
+        try:
+            yield process
+        finally:  # otherwise a failing test waits forever
+            process.send_signal(signal.SIGTERM)
 
 
 def port_of_three() -> int:
