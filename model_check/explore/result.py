@@ -111,3 +111,7 @@ class Result:
     evaluations: int = 0  # of properties
     local_states: int = 0
     components: int = 0
+
+    def __bool__(self) -> bool:
+        """Whether the verdict is HOLDS, so that ``assert explore(model)`` means what it says."""
+        return self.verdict is Verdict.HOLDS
