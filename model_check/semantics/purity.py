@@ -18,6 +18,10 @@ Result = TypeVar("Result")
 Value = TypeVar("Value", bound=Hashable)
 
 
+class UserCodeError(ModelError):
+    """A part of the model other than a handler raised an exception."""
+
+
 def describe_error(error: BaseException) -> str:
     """Return the class and message of ``error``; its ``__str__`` is user code and may raise."""
     text = text_or_none(str, error)
@@ -33,7 +37,7 @@ def call_user_code(
     except (ModelError, KeyboardInterrupt):
         raise
     except BaseException as error:
-        raise ModelError(f"{what()} raised {describe_error(error)}") from error
+        raise UserCodeError(f"{what()} raised {describe_error(error)}") from error
 
 
 def evaluate(what: Callable[[], str], predicate: Callable[..., bool], *arguments: Any) -> bool:

@@ -87,6 +87,7 @@ class Checkpoint:
         self._number = 0
         self._files: dict[str, list[int]] = {}  # name -> its length and checksum
         self._packing: tuple[list[int], int] = [], 0  # of the states in the files
+        self._restarts = 0  # of the search, when it found those states
         self._generation = 0
 
     def close(self) -> None:
@@ -110,7 +111,8 @@ class Checkpoint:
         self._number += 1
         self._write_states(search)
         tables = f"tables-{self._number}.npz"
-        calls = np.array([(handler, key) for handler, key in search.tables.calls], np.uint64)
+        initial = search.tables.initial().tolist()  # first, as it may add to the tables
+        calls = np.array(search.tables.calls, np.uint64)
         with (self.directory / tables).open("wb") as file:
             np.savez(file, calls=calls.reshape(-1, 2), **search.tables.c._asdict())
             _flush(file)
@@ -130,7 +132,9 @@ class Checkpoint:
             "tables": tables,
             "generation": self._generation,
             "packing": self._packing,
-            "initial": search.tables.initial().tolist(),
+            "initial": initial,
+            "restarts": search.restarts,
+            "restart_threshold": search.restart_threshold,
             "parts": search.peers.count,
             "shards": [
                 {"count": s.count, "cursor": s.cursor, "stop": s.stop, "ends": s.ends}
@@ -159,10 +163,10 @@ class Checkpoint:
         self._last = time.monotonic()
 
     def _write_states(self, search: Search) -> None:
-        """Append new states, to new files if the packing has changed."""
+        """Append new states, to new files if the packing has changed or the search restarted."""
         store = search.store
-        if self._packing != store.packing:
-            self._packing = store.packing
+        if (self._packing, self._restarts) != (store.packing, search.restarts):
+            self._packing, self._restarts = store.packing, search.restarts
             self._generation += 1
         for number in search.peers.own:
             shard = store.shards[number]
@@ -248,7 +252,7 @@ class Checkpoint:
         self._files = manifest["files"]
         with np.load(self.directory / manifest["tables"], allow_pickle=False) as saved:
             c = maps.Components(**{name: saved[name] for name in maps.Components._fields})
-            calls = [(bool(handler), int(key)) for handler, key in saved["calls"]]
+            calls = [(key, result) for key, result in saved["calls"].tolist()]
         search.tables.recall(c, calls, manifest["initial"])
         search.tables.surprised |= manifest["surprised"]
         store = search.store
@@ -264,6 +268,8 @@ class Checkpoint:
             shard.count, shard.cursor, shard.stop = count, counts["cursor"], counts["stop"]
             shard.ends = counts["ends"]
         search.depth, search.length = manifest["depth"], manifest["length"]
+        self._restarts = search.restarts = manifest["restarts"]
+        search.restart_threshold = manifest["restart_threshold"]
         search.transitions = manifest["transitions"]
         search.restore(manifest["todo"], manifest["actions"], manifest["cuts"], manifest["steps"])
 

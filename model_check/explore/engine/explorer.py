@@ -21,6 +21,7 @@ from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, WHOLE_RUNS
 from paxiom.model_check.explore.engine.memory import folder, rarely_collecting
 from paxiom.model_check.explore.engine.peers import Peers
 from paxiom.model_check.explore.engine.search import Finding, Search, new_search
+from paxiom.model_check.explore.engine.space import graph_size
 from paxiom.model_check.explore.engine.tables.interning import FEW_ELEMENTS
 from paxiom.model_check.explore.engine.tracing import states_once_calm, trace_of
 from paxiom.model_check.explore.engine.watch import Limits, Watch
@@ -87,6 +88,8 @@ def explore(
         memory = max_memory or int(psutil.virtual_memory().total * MOST_MEMORY)
         limits = Limits(states=max_states, seconds=max_seconds, memory=memory)
         watcher = Watch(search, limits, watch)
+        if search.peers.count == 1:  # partitions must all stop at the end of the same superstep
+            search.memory_limit = watcher.over_memory
         with closing(search):
             with interruptible(watcher):
                 try:
@@ -96,6 +99,8 @@ def explore(
                     search.stopped = f"no room for more states in {folder()}: {error.strerror}"
                     search.findings, search.has_lost = [], True
                 runs, violation = None, None
+                if model.of_runs and not (search.findings or search.stopped):
+                    search.stopped = watcher.over_memory(graph_size(search.store))
                 if model.of_runs and not (search.findings or search.stopped):
                     watcher.limits, watcher.phase = replace(limits, states=None), "judging"
                     runs, violation = judge_runs(search, watcher)
@@ -159,7 +164,7 @@ def _run(search: Search, must_stop: Callable[[], str | None], old: Checkpoint | 
     """Search level by level, until all states are visited, one violates, or a limit is hit."""
     if old:
         old.read(search)
-        if search.judge_saved():
+        if search.judge_saved() and not search.must_start_again:
             return
     else:
         search.begin()
@@ -174,6 +179,8 @@ def _run(search: Search, must_stop: Callable[[], str | None], old: Checkpoint | 
         search.finish_level(must_stop)
         if search.frontier and not (search.findings or search.stopped):
             search.stopped = must_stop()
+    if search.findings and search.must_start_again:  # their paths are not in the tables any more
+        search.start_again()
 
 
 def _reason_for_all(model: Model, *, dead_end: bool) -> str:

@@ -28,7 +28,7 @@ from paxiom.model_check.explore.engine.kernel.visited import NOTICED
 from paxiom.model_check.explore.engine.memory import sparse, zeros
 from paxiom.model_check.explore.engine.peers import Peers
 from paxiom.model_check.explore.engine.store import LINE, Store
-from paxiom.model_check.explore.engine.tables.native import TablesFullError
+from paxiom.model_check.explore.engine.tables.native import MemoryLimit, TablesFullError
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
@@ -81,9 +81,11 @@ class Search:
     depth: int = -1  # of the level being expanded
     length: int = 1  # of the runs being taken: those of several steps start from earlier levels
     transitions: int = 0
+    restarts: int = 0
     findings: list[Finding] = field(default_factory=list)  # of all parts
     stopped: str | None = None
     has_lost: bool = False  # successors that found no room: what is there must not be saved
+    memory_limit: MemoryLimit | None = None
 
     def __post_init__(self) -> None:
         self._pool = ThreadPoolExecutor(self.workers)
@@ -91,7 +93,7 @@ class Search:
         self._found: list[Finding] = []  # in this round, in this part
         self._left = [0] * packed.SHARDS  # items of each shard, to be retried
         self._seen = [0] * packed.SHARDS  # states to be judged
-        self._enough = FIRST_STATES  # states after which it may start again
+        self.restart_threshold = FIRST_STATES  # states after which it may start again
         self._digest, self._digested = 0, 0
         # Called for each shard in each round. Other entries check the types of the same tables.
         self._expand_natively = direct(
@@ -154,12 +156,14 @@ class Search:
 
     def start_again(self) -> None:
         """Forget all states, but not what is known of the protocol."""
-        self._enough = max(2 * self.store.count, FIRST_STATES)
+        self.restart_threshold = max(2 * self.store.count, FIRST_STATES)
+        self.restarts += 1
         self.tables.forget_components()
         self.store.close()
         self.store = Store(self.tables.slots, self.peers.own)
         self.depth, self.transitions, self.findings, self._digested = -1, 0, [], 0
         self.actions[:], self.cuts[:] = 0, 0
+        self._left = [0] * packed.SHARDS
         self._make_buffers()
         self.begin()
 
@@ -169,7 +173,7 @@ class Search:
         if not self.tables.surprised:
             return False
         learned = self.findings or self.tables.whole_because
-        return bool(learned) or self.store.count >= self._enough
+        return bool(learned) or self.store.count >= self.restart_threshold
 
     @property
     def frontier(self) -> int:
@@ -330,8 +334,9 @@ class Search:
         unrepresented = np.concatenate([each.unrepresented for each in news])
         if len(missing_rows) or len(missing_operations) or len(unrepresented):
             try:
-                self.tables.fill(missing_rows, missing_operations)
-                self.tables.make_missing_images(unrepresented.reshape(-1, self.tables.slots))
+                with self.tables.limited(self.memory_limit):
+                    self.tables.fill(missing_rows, missing_operations)
+                    self.tables.make_missing_images(unrepresented.reshape(-1, self.tables.slots))
             except TablesFullError as error:
                 self.stopped = str(error)
             self._fit_layout()

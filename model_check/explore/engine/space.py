@@ -38,6 +38,12 @@ class StoppedError(Exception):
     """Somebody has interrupted the search for loops."""
 
 
+def graph_size(store: Store) -> int:
+    """Return the bytes that are allocated at once to turn a visited set into a state graph."""
+    per_state = 8 * store.width + 10  # the packed state, two marks and two bytes of flags
+    return per_state * store.count + (4 << (2 * store.count).bit_length())  # and a hash table
+
+
 class Space:
     """States numbered without gaps, those of the first shard first, and their steps.
 

@@ -327,9 +327,8 @@ class Store:
             own = words[at : at + shard.count * self.width]
             own[:] = shard.words[: len(own)]
             shard.close()
-            shard.words, shard.file, shard.table = own, None, shard.table[:0]
+            shard.words, shard.file, shard.table = own, None, self._bytes(LINE)
             at += len(own)
-        self.on_disk = False
         return words
 
     def move_to_disk(self) -> None:
@@ -339,6 +338,7 @@ class Store:
             table = shard.table
             shard.table = self._bytes(len(table))
             shard.table[:] = table
+            release(shard.table)
 
     def levels(self) -> Iterator[list[range]]:
         """Yield the states of each shard that are 0, 1, 2 ... steps from the initial state."""

@@ -55,15 +55,19 @@ class Watch:
         if self.seconds - self._last < WATCH_SECONDS:
             return None
         self._last = self.seconds
-        resident = self._resident()
-        if limits.memory and resident > limits.memory and not store.on_disk:
-            store.move_to_disk()
-            resident = self._resident()
         if self.tell:
-            self.tell(self.progress(self.phase, resident))
-        if limits.memory and resident > limits.memory:
-            return f"reached {limits.memory / 1e9:.2f} GB of memory"
-        return None
+            self.tell(self.progress(self.phase, self._resident()))
+        return self.over_memory()
+
+    def over_memory(self, size: int = 0) -> str | None:
+        """Return why ``size`` more bytes do not fit, even with the visited set on disk, if so."""
+        limit, store = self.limits.memory, self.search.store
+        if not limit or self._resident() + size <= limit:
+            return None
+        if store.on_disk:
+            return f"reached {limit / 1e9:.2f} GB of memory"
+        store.move_to_disk()
+        return self.over_memory(size)
 
     def _resident(self) -> int:
         """Return the bytes of memory that cannot be had back from files."""

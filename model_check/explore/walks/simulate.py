@@ -25,7 +25,7 @@ from paxiom.model_check.explore.simulation import Simulation
 from paxiom.model_check.explore.walks.walkers import Batch, Counts, Found, Ground, worlds_of
 from paxiom.model_check.model.model import MOST, Model, refuse_whole_runs
 from paxiom.model_check.semantics.run import replay
-from paxiom.model_check.semantics.world import Transition, World, violated_by_step
+from paxiom.model_check.semantics.world import Transition, World, observation, violated_by_step
 
 FIRST_BATCH, LARGEST_BATCH = 64, 4096  # walks at a time: few while the tables are empty
 BATCH_STEPS = 1 << 20  # about as many as one batch may take
@@ -171,6 +171,8 @@ class Simulator:
         if self.watch:
             self.watch(Progress("tracing"))
         model, worlds = self.model, worlds_of(self.ground, found.key, found.length)
+        for local in worlds[-1].locals:  # the walk may have ended because observe= raises
+            observation(model, local)
         path = _direct(worlds[:-1] if found.by_step else worlds)
         goals = [_reaches(world) for world in path[1:]]
         if found.by_step:

@@ -39,9 +39,10 @@ from paxiom.model_check.semantics.environment import (
     local_events,
     outcomes,
     sort_concurrent,
-    violated_bound,
 )
 from paxiom.model_check.semantics.purity import intern
+
+HANDLER = 1 << 63
 
 
 class Answers(Outcomes):
@@ -50,7 +51,9 @@ class Answers(Outcomes):
     def __init__(self, model: Model, symmetry: Symmetry | None) -> None:
         super().__init__(model, symmetry)
         self.interest: Interest | None = None
-        self.calls: list[tuple[bool, int]] = []  # in order: (is a handler, key)
+        # In order: (local << 32 | event, HANDLER) or (local << 32 | operation, its result).
+        # Unlike component numbers, these numbers survive a restart of the search.
+        self.calls: list[tuple[int, int]] = []
         self._unwatched = replace(model, protocol=model.memory["protocol"].get("", model.protocol))
         self._renamings = symmetry.order if symmetry else 1
         self._alike: list[dict[int, bool]] = [{} for _ in self.generators]
@@ -71,7 +74,7 @@ class Answers(Outcomes):
 
     def _orbit_answers(self, key: int) -> dict[int, list[int]]:
         """Return the words for an event at a local state, and for all its images."""
-        self.calls.append((True, key))
+        self.calls.append((key, HANDLER))
         answers = {key: self._evaluate(key)}
         met = list[tuple[int, int, int]]()  # pairs to be compared: generator, call, image
         exact = True
@@ -111,7 +114,7 @@ class Answers(Outcomes):
             after = self._local_images.image(generator, after)
             state = self.locals[after][1]
             assert isinstance(state, Local)
-            if violated_bound(model, state):
+            if self.exceeded_bound(state):
                 return None
             step = Step(state.state, effects)
         self.handler_calls += 1

@@ -32,10 +32,10 @@ class Evaluations:
         known = self._known[rank]
         if arguments in known:
             return known[arguments]
-        objects = self._objects
+        objects, orbit = self._objects, dict[tuple[Any, ...], bool]()
         for generator, here, expected, got in walk(
             arguments,
-            known,
+            orbit,
             lambda arguments: self._evaluated(rank, arguments),
             self._renamed,
             len(objects.generators),
@@ -49,6 +49,7 @@ class Evaluations:
                     expected=expected,
                     got=got,
                 )
+        known.update(orbit)
         return known[arguments]
 
     def _evaluated(self, rank: int, arguments: tuple[Any, ...]) -> bool:

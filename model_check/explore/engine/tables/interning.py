@@ -5,6 +5,7 @@ numbered too.
 """
 
 from collections.abc import Hashable, Iterable
+from enum import Enum
 from typing import TypeVar
 
 import numpy as np
@@ -21,7 +22,13 @@ from paxiom.model_check.explore.engine.tables.images import Images, group_of, mo
 from paxiom.model_check.explore.engine.tables.native import NativeTables, larger
 from paxiom.model_check.explore.symmetry import Symmetry, walk
 from paxiom.model_check.model.model import Delivery, Model, ModelError
-from paxiom.model_check.semantics.environment import Envelope, Local, sort_concurrent
+from paxiom.model_check.semantics.environment import (
+    Envelope,
+    Local,
+    sort_concurrent,
+    violated_bound,
+)
+from paxiom.model_check.semantics.purity import UserCodeError
 from paxiom.model_check.semantics.world import observation
 
 Anything = TypeVar("Anything")
@@ -35,6 +42,16 @@ _DELIVERY = {
     Delivery.DUPLICATING: maps.DUPLICATING,
     Delivery.FIFO: maps.FIFO,
 }
+
+
+class Observation(Enum):
+    """Stands for the observation of a local state in which ``observe`` or a bound raises.
+
+    Tables also hold steps that a budget or a full inbox disables in every reachable state. So the
+    exception is not reported at once: steps to such a local state are FATAL, and raise when taken.
+    """
+
+    UNDEFINED = "undefined"
 
 
 class Interned(NativeTables):
@@ -118,12 +135,26 @@ class Interned(NativeTables):
             self.c = self.c._replace(silent=larger(self.c.silent, 0))
         if slot == self.budget_slot:
             return number
-        seen = observation(self.model, value) if isinstance(value, Local) else value
+        seen = self._observation(value) if isinstance(value, Local) else value
         key = slot == self.history_slot, seen
         self.shown[number] = self._observation_ids.setdefault(key, len(self.observations))
         if self.shown[number] == len(self.observations):
             self.observations.append(seen)
         return number
+
+    def _observation(self, local: Local) -> Hashable:
+        try:
+            violated_bound(self.model, local)
+            return observation(self.model, local)
+        except UserCodeError:
+            return Observation.UNDEFINED
+
+    def exceeded_bound(self, local: Local) -> str | None:
+        """Return the name of the bound that a local state exceeds; None also if a bound raises."""
+        try:
+            return violated_bound(self.model, local)
+        except UserCodeError:
+            return None
 
     def _keep_observation_image(self, generator: int, here: int, there: int) -> None:
         """Refuse a model whose observation of a renamed state is not the renamed observation."""

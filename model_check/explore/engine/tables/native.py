@@ -1,5 +1,7 @@
 """The native tables: their allocation and growth."""
 
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import numpy as np
@@ -13,9 +15,11 @@ FIRST_SIZE = 1 << 10
 MOST_COMPONENTS = 1 << 28  # of a slot: their numbers share a word with flags
 MOST_WORDS = 1 << 32  # of an array: offsets into it are 32 bits
 
+MemoryLimit = Callable[[int], str | None]  # bytes to allocate -> why that is too much, if so
+
 
 class TablesFullError(Exception):
-    """The native tables have reached their maximum size; the search cannot continue."""
+    """The native tables have reached their maximum size or the memory limit."""
 
 
 def larger(array: NDArray[Any], size: int) -> NDArray[Any]:
@@ -30,6 +34,20 @@ class NativeTables:
         self.slots, self.labels, self.elements = slots, labels, elements
         self._scratch = np.empty(1 << 12, np.uint32)
         self.c = self._empty()
+        self._limit: MemoryLimit | None = None
+
+    @contextmanager
+    def limited(self, limit: MemoryLimit | None) -> Iterator[None]:
+        """Within the block, raise TablesFullError instead of growing beyond ``limit``."""
+        self._limit = limit
+        try:
+            yield
+        finally:
+            self._limit = None
+
+    def _require_memory(self, size: int = 0) -> None:
+        if self._limit and (reason := self._limit(size)):
+            raise TablesFullError(reason)
 
     def _empty(self) -> maps.Components:
         size = FIRST_SIZE
@@ -90,6 +108,8 @@ class NativeTables:
             raise TablesFullError(
                 f"reached {most:,} components of one slot, about as many as can be numbered"
             )
+        if short:  # the old and the new copy of a table coexist
+            self._require_memory(2 * max(array.nbytes for array in c))
         match short:
             case maps.SHORT_COMPONENTS:
                 c = c._replace(

@@ -11,7 +11,11 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.tables.evaluations import Evaluations
-from paxiom.model_check.explore.engine.tables.interning import MOST_OPERATIONS, Interned
+from paxiom.model_check.explore.engine.tables.interning import (
+    MOST_OPERATIONS,
+    Interned,
+    Observation,
+)
 from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.liveness.questions import kind_of
 from paxiom.model_check.explore.symmetry import Symmetry
@@ -24,10 +28,10 @@ from paxiom.model_check.semantics.environment import (
     Lose,
     Outcome,
     in_order,
-    violated_bound,
 )
 from paxiom.model_check.semantics.fairness import Fairness, fairness
-from paxiom.model_check.semantics.world import Transition
+from paxiom.model_check.semantics.purity import UserCodeError
+from paxiom.model_check.semantics.world import Transition, observation
 from paxiom.spec.property import Subject
 
 NO_STATE = int(maps.CUT | maps.RAISED)  # of outcomes that lead nowhere
@@ -82,19 +86,14 @@ class Outcomes(Interned):
             operations.append(self._operation("cost", outcome.costs, self.budget_slot))
         if outcome.error:
             flags = int(maps.RAISED | maps.FATAL)
-        elif violated_bound(self.model, outcome.local):
+        elif self.exceeded_bound(outcome.local):
             flags = int(maps.CUT)
         elif isinstance(event, Lose):
             flags = int(maps.LOST)
         if outcome.seen and (self.of_runs or not flags & NO_STATE):
             operations.append(self._operation("see", outcome.seen, self.history_slot))
-        inboxes: dict[NodeId, list[Envelope]] = {}
-        for envelope in () if flags & NO_STATE else outcome.sent:
-            inboxes.setdefault(envelope.to, []).append(envelope)
-        for node, added in inboxes.items():
-            if len(added) > 1 and self.delivery != maps.FIFO:  # they may be in the order of a set
-                added = in_order(self.model, added)  # noqa: PLW2901
-            operations.append(self._addition(map(self.envelope, added), self.slot_of[node]))
+        if not flags & NO_STATE:
+            operations += self._additions(outcome.sent)
         operations.sort(reverse=True)  # budgets, which may disable the step, come first
         action, after = self._action(slot, event, outcome), outcome.local
         if self.of_runs and not flags & maps.RAISED:
@@ -103,14 +102,28 @@ class Outcomes(Interned):
             there = 0
         elif flags & maps.CUT:
             names = [bound.name for bound in self.model.bounds]
-            there = names.index(violated_bound(self.model, after) or "")
+            if self.of_runs:  # temporal properties also look one step beyond the bounds
+                observation(self.model, after)
+            there = names.index(self.exceeded_bound(after) or "")
         else:
             there = self.local(slot, after)
             pair = int(self.shown[before]), int(self.shown[there])
-            fills = self.crowded and any(word >> 28 == slot for word in operations)  # its own inbox
+            # Not only if reduced: stored words must remain valid when the reduction is abandoned.
+            limited = self.model.network.capacity is not None and not self.model.network.overwrites
+            fills = limited and any(word >> 28 == slot for word in operations)  # its own inbox
             flags |= int(maps.NOTICE) if fills or pair[0] != pair[1] else 0
             flags |= int(maps.FATAL) if self._violates_step(Subject.NODE, *pair) else 0
         return [there, action | flags << 16 | len(operations) << 24, *operations]
+
+    def _additions(self, sent: Iterable[Envelope]) -> Iterator[int]:
+        """Yield one operation for each inbox that receives some of these messages."""
+        inboxes: dict[NodeId, list[Envelope]] = {}
+        for envelope in sent:
+            inboxes.setdefault(envelope.to, []).append(envelope)
+        for node, added in inboxes.items():
+            if len(added) > 1 and self.delivery != maps.FIFO:  # they may be in the order of a set
+                added = in_order(self.model, added)  # noqa: PLW2901
+            yield self._addition(map(self.envelope, added), self.slot_of[node])
 
     def _action(self, slot: int, event: Event, outcome: Outcome) -> int:
         if not self.of_runs:
@@ -123,10 +136,15 @@ class Outcomes(Interned):
 
     def _violates_step(self, subject: Subject, before: int, after: int) -> bool:
         """Whether a step violates a property; if one that shows nothing can, all must be taken."""
-        violated = self.evaluations.violated_by_step(subject, before, after)
+        if self.observations[after] is Observation.UNDEFINED:
+            return True
+        try:
+            ranks = self.evaluations.violated_by_step(subject, before, after)
+            violated = repr(self.model.properties[ranks[0]].name) if ranks else ""
+        except UserCodeError:  # raised again if the step is ever taken
+            violated = "an action property that raises"
         if violated and before == after and self.reduced:
-            name = self.model.properties[violated[0]].name
-            self.whole_because = f"a step that shows nothing can violate {name!r}"
+            self.whole_because = f"a step that shows nothing can violate {violated}"
             self.surprised = True
         return bool(violated)
 

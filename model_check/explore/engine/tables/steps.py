@@ -7,21 +7,27 @@ from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.kernel import maps, runs
 from paxiom.model_check.explore.engine.kernel import tables as kernel
-from paxiom.model_check.explore.engine.tables.answers import Answers
+from paxiom.model_check.explore.engine.tables.answers import HANDLER, Answers
 from paxiom.model_check.explore.engine.tables.interest import Interest
 from paxiom.model_check.explore.engine.tables.interning import MOST_OPERATIONS
 from paxiom.model_check.explore.engine.tables.native import MOST_WORDS
-from paxiom.model_check.explore.engine.tables.outcomes import COUNT
+from paxiom.model_check.explore.engine.tables.outcomes import COUNT, LOW
 from paxiom.model_check.explore.symmetry import Symmetry, walk
 from paxiom.model_check.model.model import Happening, Model, ModelError
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
-from paxiom.model_check.semantics.environment import Envelope, boot_node
-from paxiom.model_check.semantics.world import extend_history, initial_history, initial_world
+from paxiom.model_check.semantics.environment import Envelope, Local, boot_node, violated_bound
+from paxiom.model_check.semantics.world import (
+    extend_history,
+    initial_history,
+    initial_world,
+    observation,
+)
 from paxiom.spec.property import Subject
 
 _NONE = int(maps.NONE)
 _ANSWERS = ("outcome_map", "outcomes", "operation_at", "operation_pool", "source", "silent")
 FIRST_LIST = 1 << 10  # runs of steps of one component
+CALL_BATCH = 2048  # handler calls between two checks of the memory limit
 
 
 class Tables(Answers):
@@ -41,28 +47,32 @@ class Tables(Answers):
 
     def _operate(self, key: int) -> None:
         """Apply an operation to a history or to budgets."""
-        result = self._operation_result(key)
-        while short := maps.put_result(self.c, key >> 32, key & 0xFFFFFFFF, result):
+        g, operation = key >> 32, key & LOW
+        result = self._operation_result(int(self.c.local[g]), operation)
+        if result != _NONE:
+            result = self.component(g % self.slots, result & LOW, 0) | (result >> 32) << 28
+        while short := maps.put_result(self.c, g, operation, result):
             self._grow(short)
 
     def _known_result(self, key: int) -> int:
         g, operation = np.uint64(key >> 32), np.uint64(key & 0xFFFFFFFF)
         return int(maps.find_result(self.c, g, operation))
 
-    def _operation_result(self, key: int) -> int:
-        self.calls.append((False, key))
-        g, operation = key >> 32, key & 0xFFFFFFFF
-        slot, value = self.locals[int(self.c.local[g])]
-        content = self._operations[operation]
+    def _operation_result(self, before: int, operation: int) -> int:
+        """Return flags << 32 | the next history or budgets; NONE if the budgets are exhausted."""
+        slot, value = self.locals[before]
         if slot == self.budget_slot:
             assert isinstance(value, Budgets)
-            left = value.spend(content)  # type: ignore[arg-type]
-            return _NONE if left is None else self.component(slot, self.local(slot, left), 0)
-        after = self._record(int(self.c.local[g]), operation)
-        pair = int(self.shown[self.c.local[g]]), int(self.shown[after])
-        flags = int(maps.NOTICE) if pair[0] != pair[1] else 0
-        flags |= int(maps.FATAL) if self._violates_step(Subject.HISTORY, *pair) else 0
-        return self.component(slot, after, 0) | flags << 28
+            left = value.spend(self._operations[operation])  # type: ignore[arg-type]
+            result = _NONE if left is None else self.local(slot, left)
+        else:
+            after = self._record(before, operation)
+            pair = int(self.shown[before]), int(self.shown[after])
+            flags = int(maps.NOTICE) if pair[0] != pair[1] else 0
+            flags |= int(maps.FATAL) if self._violates_step(Subject.HISTORY, *pair) else 0
+            result = flags << 32 | after
+        self.calls.append((before << 32 | operation, result))
+        return result
 
     def _record(self, history: int, operation: int) -> int:
         """Return the number of the history after the happenings of an operation."""
@@ -98,7 +108,7 @@ class Tables(Answers):
                 )
         return records[history, operation]
 
-    def recall(self, c: maps.Components, calls: list[tuple[bool, int]], initial: list[int]) -> None:
+    def recall(self, c: maps.Components, calls: list[tuple[int, int]], initial: list[int]) -> None:
         """Restore saved native tables, and repeat all calls that they were built from.
 
         Raises ModelError if a result differs: the protocol is not the one that was checked.
@@ -109,12 +119,12 @@ class Tables(Answers):
         self.starts = dict(
             zip((keys[used] - maps.ONE).tolist(), starts[used].tolist(), strict=True)
         )
-        last = max(self.starts.values())
-        self._outcome_words = last + 1 + sum(map(len, self._stored(last)))
+        if self.starts:
+            last = max(self.starts.values())
+            self._outcome_words = last + 1 + sum(map(len, self._stored(last)))
         same = self.initial().tolist() == initial
         self.calls.clear()
-        for is_handler, key in calls:
-            same = same and self._is_unchanged(key, is_handler=is_handler)
+        same = same and all(self._is_unchanged(key, result) for key, result in calls)
         self._check_idle_steps()
         if self.interest:
             self.interest.recall()
@@ -126,10 +136,10 @@ class Tables(Answers):
                 "else. Start a new search in another directory"
             )
 
-    def _is_unchanged(self, key: int, *, is_handler: bool) -> bool:
+    def _is_unchanged(self, key: int, result: int) -> bool:
         try:
-            if not is_handler:
-                return self._known_result(key) == self._operation_result(key)
+            if result != HANDLER:
+                return result == self._operation_result(key >> 32, key & LOW)
             answers = self._orbit_answers(key)
             return all(self._is_saved(each, words) for each, words in answers.items())
         except (AssertionError, LookupError):  # its numbers are no longer valid
@@ -143,14 +153,16 @@ class Tables(Answers):
     def fill(self, rows: NDArray[np.uint32], operations: NDArray[np.uint64]) -> None:
         """Build the rows of components and the results of operations that the kernel requested."""
         wanted = np.unique(rows)
-        self._build_steps(wanted)
-        if self.reduced and not self.overwriting:
-            self._build_runs(wanted)
-        else:
-            self.c.row_at[wanted] = self.c.step_at[wanted]
-        self._apply(np.unique(operations))
-        self._describe_components()
-        self._check_idle_steps()
+        try:
+            self._build_steps(wanted)
+            if self.reduced and not self.overwriting:
+                self._build_runs(wanted)
+            else:
+                self.c.row_at[wanted] = self.c.step_at[wanted]
+            self._apply(np.unique(operations))
+            self._describe_components()
+        finally:  # tables that are full may still be saved
+            self._check_idle_steps()
 
     def _build_steps(self, wanted: NDArray[np.uint32]) -> None:
         boxes = self.c.box[wanted]
@@ -160,7 +172,11 @@ class Tables(Answers):
         while count := kernel.find_missing_outcomes(
             self.c, self.slots, self.delivery, forgetful, wanted, missing, self._scratch
         ):
-            self._resolve_all(missing[:count])
+            keys = np.unique(missing[:count])
+            for first in range(0, len(keys), CALL_BATCH):
+                if first:
+                    self._require_memory()
+                self._resolve_all(keys[first : first + CALL_BATCH])
         at = 0
         while at < len(wanted):
             at, short = kernel.build_steps(
@@ -255,6 +271,7 @@ class Tables(Answers):
         history = initial_history(self.model)
         boots = [boot_node(self.model, node) for node in self.model.nodes]
         for boot in boots:
+            observation(self.model, boot.local)  # an exception here is certainly reachable
             history = extend_history(self.model, history, boot.seen)
         sent = [envelope for boot in boots for envelope in boot.sent]
         budgets = initial_budgets(self.model)
@@ -265,9 +282,9 @@ class Tables(Answers):
         ids = np.zeros(self.slots, np.uint32)
         for slot, value in enumerate(held):
             ids[slot] = self.component(slot, self.local(slot, value), 0)
-        for each in envelopes:
-            slot = self.slot_of[each.to]
-            operation = self._addition([self.envelope(each)], slot) & (MOST_OPERATIONS - 1)
+        # All messages are numbered before any handler runs, as they are when a search is resumed.
+        for word in [*self._additions(envelopes)]:
+            slot, operation = divmod(word, MOST_OPERATIONS)
             key = (int(ids[slot]) * self.slots + slot) << 32 | operation
             self._apply(np.array([key], np.uint64))
             ids[slot] = self._known_result(key)
@@ -276,13 +293,20 @@ class Tables(Answers):
         return ids
 
     def violated_by_row(self, ids: NDArray[np.uint32], slot: int, row: int) -> list[int]:
-        """Ranks of the step properties that taking ``row`` violates; -1 if the handler raises."""
+        """Ranks of the step properties that taking ``row`` violates; -1 if the handler raises.
+
+        Raises the UserCodeError of a bound, observation or property that is undefined after it.
+        """
         c = self.c
         info = int(c.rows[row + 1])
         if info >> 16 & int(maps.RAISED):
             return [-1]
         before = c.local[int(ids[slot]) * self.slots + slot]
         after = c.local[int(c.rows[row]) * self.slots + slot]
+        local = self.locals[after][1]
+        assert isinstance(local, Local)
+        violated_bound(self.model, local)
+        observation(self.model, local)
         pair = int(self.shown[before]), int(self.shown[after])
         past = future = int(c.local[int(ids[self.history_slot]) * self.slots + self.history_slot])
         for word in c.rows[row + 2 : row + 2 + (info >> 24)].tolist():

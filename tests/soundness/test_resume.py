@@ -1,0 +1,86 @@
+"""Stopping and resuming a search changes nothing, also if the search restarts in between."""
+
+from collections.abc import Hashable
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom import (
+    Decide,
+    Delivery,
+    Faults,
+    Model,
+    Network,
+    NodeId,
+    Protocol,
+    Send,
+    Step,
+    Subject,
+    explore,
+    step,
+)
+from paxiom.model_check.model.monitors import ConsensusMonitor
+from support.reduction import telling
+from support.resuming import explore_in_stages
+from support.scripted import N1, N2, invariant, model_of
+
+
+@dataclass(frozen=True)
+class Snoozing(Protocol[int, str]):
+    """Counters that ignore an alarm until they reach 3: it looks like a dead message at first."""
+
+    nodes: tuple[NodeId, ...] = (N1, N2)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0, (Send(node, "alarm"),))
+
+    def timers(self, state: int) -> tuple[str, ...]:
+        return ("count",) if state < 4 else ()
+
+    def fire(self, state: int, timer: Hashable) -> Step[int]:
+        return Step(state + 1, (Decide(state), Send(N1, "noise")))
+
+    def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
+        return Step(9) if (state, message) == (3, "alarm") else None
+
+
+class Echoing(Snoozing):
+    """Handles its initial message at once, by sending another."""
+
+    def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
+        return Step(state, (Send(source, "echo"),)) if message == "alarm" else None
+
+
+@step(Subject.NODE)
+def never_stutters_at_one(before: Any, after: Any) -> bool:
+    """An invisible step violates this, so the search restarts without reduction."""
+    return (before, after) != (1, 1)
+
+
+SAFE = model_of(Snoozing())
+MODELS = {
+    "violation behind a dropped message": model_of(
+        Snoozing(), invariant(lambda nodes: nodes != (9, 3), Subject.NODES)
+    ),
+    "initial messages": model_of(Echoing()),
+    "budgets": replace(SAFE, faults=Faults(stops=1)),
+    "history": replace(SAFE, monitor=ConsensusMonitor()),
+    "reduction abandoned": model_of(
+        Snoozing(),
+        never_stutters_at_one,
+        observe=lambda state: int(state >= 3),
+        network=Network(delivery=Delivery.DUPLICATING, capacity=3),
+    ),
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("rounds", [2, 5])
+@pytest.mark.parametrize("model", MODELS.values(), ids=MODELS)
+def test_resuming_across_restarts(model: Model, rounds: int, tmp_path: Path) -> None:
+    result, stages = explore_in_stages(model, tmp_path, rounds)
+
+    assert stages > 1
+    assert telling(result) == telling(explore(model, whole=True))

@@ -1,0 +1,25 @@
+"""A search that is stopped and resumed again and again."""
+
+from itertools import count, cycle
+from pathlib import Path
+from unittest.mock import patch
+
+from paxiom import Model, Verdict, explore
+from paxiom.model_check.explore.engine import checkpoint, search
+from paxiom.model_check.explore.engine.watch import Watch
+from paxiom.model_check.explore.result import Result
+
+
+def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Result, int]:
+    """Stop and resume every ``rounds`` supersteps; return the result and the number of stages."""
+    reasons = cycle([*[None] * (rounds - 1), "paused"])
+    with (
+        patch.object(Watch, "__call__", lambda _: next(reasons)),
+        patch.object(search, "FIRST_STATES", 4),  # restart as early as a large search would
+        patch.object(checkpoint, "_flush", lambda file: file.flush()),
+    ):
+        for stage in count(1):
+            result = explore(model, checkpoint=directory, resume=directory if stage > 1 else None)
+            if result.verdict is not Verdict.INCOMPLETE:
+                break
+    return result, stage
