@@ -130,7 +130,10 @@ class Shrinking:
             return Tried(value, Verdict.VIOLATED)
         if not searching:
             return Tried(value, Verdict.INCOMPLETE)
-        result = self.search(model)
+        try:
+            result = self.search(model)
+        except UserError as error:  # such as bounds within which there is nothing to observe
+            return Tried(value, None, str(error))
         if result.verdict is Verdict.HOLDS:
             return Tried(value, Verdict.HOLDS, f"{result.states:,} visited")
         if result.violation and result.violation.name == self.violation.name:

@@ -1,26 +1,27 @@
 """What never made a difference in a search: messages, timers, requests, overridden rules.
 
-Both explorers search an instrumented copy of the protocol: it answers as the protocol does, and
-records which calls ever mattered.
+Diagnostics only listen to the calls that a search makes, so they cannot change what is searched.
 """
 
 from collections import deque
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Iterator
 from copy import copy
 from dataclasses import replace
-from functools import cached_property, wraps
-from inspect import unwrap
+from functools import wraps
 from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.growth import growing
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.codec import Json, short, to_json
-from paxiom.model_check.model.model import Model, Received
+from paxiom.model_check.model.codec import short, to_json
+from paxiom.model_check.model.model import Model, ModelError, Received
 from paxiom.model_check.model.source import RAW, Override, overrides, parts, with_parts
+from paxiom.model_check.semantics.dependencies import describe, identity
 from paxiom.model_check.semantics.environment import kind_name
-from paxiom.model_check.semantics.purity import differ
-from paxiom.spec.property import Kind, Property
+from paxiom.model_check.semantics.hidden_state import requiring_purity
+from paxiom.model_check.semantics.purity import Invocation, differ
+from paxiom.model_check.semantics.user_code import is_users, never_returns
+from paxiom.spec.property import Kind, Subject
 
 Limits = ParamSpec("Limits")
 IDLE = {
@@ -28,18 +29,21 @@ IDLE = {
     "fire": "timer {} never changes anything: fire() returns the same state, no effects",
     "request": "request {} never changes anything; does request() return a Step?",
 }
+HANDLERS = (*IDLE, "start", "timers", "tick", "recover", "signable", "collect")
 LATEST = 1000  # states, in which growth without end shows
 
 
 def covered(
     explore: Callable[Concatenate[Model, Limits], Result],
 ) -> Callable[Concatenate[Model, Limits], Result]:
-    """Decorate an explorer to warn about what never made a difference in its search."""
+    """Decorate an explorer to reject impure models, and to warn of what made no difference."""
 
     @wraps(explore)
     def explored(model: Model, /, *limits: Limits.args, **more: Limits.kwargs) -> Result:
         coverage = _Coverage(model)
-        result = explore(coverage.instrumented(), *limits, **more)
+        with requiring_purity(model, coverage.record):
+            result = explore(replace(model), *limits, **more)  # a copy has empty caches
+        coverage.require_observations(result)
         warnings = list(too_many_faulty(model))
         if result.verdict is Verdict.INCOMPLETE and result.runs is None:
             warnings += growing(model, result, coverage.latest)
@@ -67,42 +71,43 @@ class _Coverage:
             rule for part in parts(model.protocol) for rule in overrides(type(part))
         )
         self.latest = deque[Any](maxlen=LATEST)
-        self.evaluated = set[str]()  # names of properties
-        inner = with_parts(model.protocol, self._with_comparisons)
-        twin = _with(inner, {name: self._watched(name, getattr(inner, name)) for name in IDLE})
-        self.twins, self.held = (inner, twin), _held(model.protocol)
+        self.called = set[tuple[int, int]]()  # identities of functions
+        self.handlers = {identity(getattr(model.protocol, name)): name for name in HANDLERS}
+        self.calls: list[tuple[str, Invocation]] = []  # of handlers, if any rule is overridden
+        self.observed = False  # whether observe= ever returned something
 
-    def instrumented(self) -> Model:
-        """Return a model that behaves the same, and records its calls."""
-        properties = tuple(map(self._watched_property, self.model.properties))
-        made = replace(self.model, protocol=self.twins[1], properties=properties)
-        made.memory["protocol"][""] = self.model.protocol  # for calls that cover nothing new
-        return made
+    def record(self, call: Invocation, result: object) -> None:
+        """Note a call of the search; of a handler, whether it changes anything."""
+        self.called.add(key := identity(call.function))
+        self.observed |= call.function is self.model.observe and result is not None
+        if (name := self.handlers.get(key)) and self.rules:
+            self.calls.append((name, call))
+        if name not in IDLE:
+            return
+        state, about = call.arguments[0], call.arguments[1:]
+        event = name, short(to_json(about[0])) if name == "request" else kind_name(about[-1])
+        if isinstance(result, Step):
+            self.latest.append(result.state)
+            if not self.events.get(event):
+                changes = result.effects or differ(result.state, state)
+                self.events[event] = bool(changes or self._is_watched(name, about))
+        else:
+            self.events.setdefault(event, False)
 
-    def _watched_property(self, prop: Property) -> Property:
-        def watching(*observed: Any) -> bool:
-            self.evaluated.add(prop.name)
-            return prop.predicate(*observed)
-
-        return replace(prop, predicate=watching)
-
-    def _watched(self, name: str, handler: Callable[..., Any]) -> Callable[..., Any]:
-        """Record whether a handler changes anything, for each kind of event."""
-
-        @wraps(handler)
-        def watching(_: object, state: Hashable, *about: Any) -> Any:
-            step = handler(state, *about)
-            event = name, short(to_json(about[0])) if name == "request" else kind_name(about[-1])
-            if isinstance(step, Step):
-                self.latest.append(step.state)
-                if not self.events.get(event):
-                    changes = step.effects or differ(step.state, state)
-                    self.events[event] = bool(changes or self._is_watched(name, about))
-            else:
-                self.events.setdefault(event, False)
-            return step
-
-        return watching
+    def require_observations(self, result: Result) -> None:
+        """Reject a model whose properties of nodes saw only None, unless that is the finding."""
+        observe = self.model.observe
+        needed = any(prop.subject is not Subject.HISTORY for prop in self.model.all_properties)
+        if (
+            needed
+            and not self.observed
+            and is_users(observe)
+            and (result or never_returns(observe))
+        ):
+            raise ModelError(
+                f"observe={describe(observe)} returns None for every state, so properties see "
+                "nothing of the nodes. Add the missing return, or raise the bounds"
+            )
 
     def _is_watched(self, name: str, about: tuple[Any, ...]) -> bool:
         """Whether the monitor reacts to a message, even if the node ignores it."""
@@ -110,12 +115,23 @@ class _Coverage:
             self.model.monitor.watches(Received(node, *about)) for node in self.model.nodes
         )
 
+    def _compare_rules(self) -> None:
+        """Repeat calls on a copy of the protocol, until each rule has made a difference."""
+        protocol = with_parts(self.model.protocol, self._with_comparisons) if self.rules else None
+        for name, call in self.calls:
+            if all(self.rules.values()):
+                return
+            call._replace(function=getattr(protocol, name))()
+
     def _with_comparisons(self, part: Any) -> Any:
         rules = {rule.name: self._compared(rule) for rule in overrides(type(part))}
         return _with(part, rules) if rules else part
 
     def _compared(self, rule: Override) -> Any:
-        """Record whether a rule ever answers differently from the one that it overrides."""
+        """Record whether a rule ever answers differently from the one that it overrides.
+
+        Only paxiom's own rules are known to be safe to call: a user's overridden method never runs.
+        """
         mine, other = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
         part = RAW.get(type(mine), "")
         own, inherited = (getattr(each, part, each) for each in (mine, other))
@@ -123,9 +139,10 @@ class _Coverage:
         @wraps(own)
         def comparing(*arguments: Any, **named: Any) -> Any:
             answer = own(*arguments, **named)
-            if not self.rules[rule]:
+            if is_users(rule.original):
+                self.rules[rule] = True
+            elif not self.rules[rule]:
                 try:
-                    hash((arguments, *named.values()))  # a list could be changed a second time
                     self.rules[rule] = bool(inherited(*arguments, **named) != answer)
                 except KeyboardInterrupt:
                     raise
@@ -136,13 +153,10 @@ class _Coverage:
         return type(mine)(comparing) if part else comparing
 
     def unchecked(self, result: Result) -> Iterator[str]:
-        """Name properties that were never evaluated, and state that handlers keep elsewhere."""
+        """Name properties that were never evaluated."""
         for prop in self.model.properties if result.transitions else ():
-            if prop.kind is not Kind.REACHABLE and prop.name not in self.evaluated:
+            if prop.kind is not Kind.REACHABLE and identity(prop.predicate) not in self.called:
                 yield f"{prop.name!r} was never evaluated: no state has enough nodes that are up"
-        for name, value in self.held.items():
-            if any(_held(twin).get(name) != value for twin in self.twins):
-                yield f"handlers changed {self.kind.__name__}.{name}: keep it in the nodes' states"
 
     def unused(self, result: Result) -> Iterator[str]:
         """Name what never made a difference, and what to do about it."""
@@ -160,6 +174,7 @@ class _Coverage:
             if kind not in sent:
                 yield f"never sent: {kind}, which {self.kind.__name__} declares as a message"
         bounds = f" ({', '.join(result.cuts)})" if result.cuts else ""
+        self._compare_rules()
         for rule, differed in self.rules.items():
             name, other = f"{rule.owner.__name__}.{rule.name}", rule.original.__name__
             if differed is False:
@@ -181,24 +196,6 @@ def _switched_off(model: Model) -> list[str]:
         for name, used in handlers.items()
         if not used and getattr(kind, name) is not getattr(Protocol, name)
     ]
-
-
-def _held(protocol: Protocol[Any, Any]) -> dict[str, Json]:
-    """Return where handlers could keep state outside the nodes: attributes and default arguments.
-
-    Private attributes are left out, since they may be caches.
-    """
-    found = dict(getattr(protocol, "__dict__", {}))
-    for kind in reversed(type(protocol).__mro__):
-        found |= {} if kind in Protocol.__mro__ else vars(kind)
-    held: dict[str, Any] = {
-        name: getattr(protocol, name, None)
-        for name, value in found.items()
-        if not (name.startswith("_") or isinstance(value, property | cached_property))
-    }
-    return {
-        name: to_json(getattr(unwrap(each), "__defaults__", each)) for name, each in held.items()
-    }
 
 
 def _with(protocol: Any, methods: dict[str, Any]) -> Any:

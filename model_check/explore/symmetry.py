@@ -40,7 +40,6 @@ from paxiom.model_check.semantics.environment import (
     Recover,
     local_events,
     outcomes,
-    sort_concurrent,
     violated_bound,
 )
 from paxiom.model_check.semantics.world import World, add_messages, initial_world
@@ -201,7 +200,7 @@ def _effect(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
     return (
         outcome.local,
         add_messages(model, frozenset(), outcome.sent),
-        sort_concurrent(model.nodes, outcome.seen),
+        outcome.seen,
         outcome.costs,
         outcome.fault,
         outcome.error is not None,

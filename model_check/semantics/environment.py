@@ -10,7 +10,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum
 from functools import partial, update_wrapper
-from itertools import chain, combinations
+from itertools import chain, groupby, product, zip_longest
 from typing import Any, TypeVar, TypeVarTuple
 
 from paxiom.impl.names import NodeId
@@ -30,18 +30,18 @@ from paxiom.model_check.model.model import (
     Status,
 )
 from paxiom.model_check.semantics.budgets import Cost, FirstStep, Loss, Tick
+from paxiom.model_check.semantics.dependencies import runs_user_code
 from paxiom.model_check.semantics.purity import (
+    Invocation,
     call_pure,
     call_user_code,
     checked_step,
     describe_error,
     evaluate,
-    ignoring_effect_order,
     intern,
 )
 from paxiom.model_check.semantics.values import HashedOnce, difference
 
-Done = TypeVar("Done", Effect, Happening)
 Anything = TypeVar("Anything", bound=Hashable)
 Question = TypeVarTuple("Question")
 
@@ -137,6 +137,10 @@ class Recover:
 
 Event = Deliver | Lose | Fire | Ask | Fail | Recover
 
+# Messages to several nodes that leave in no particular order: a sequence for each receiver.
+Concurrent = frozenset[tuple[Emitted, ...]]
+Seen = tuple[Happening | Concurrent, ...]
+
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
@@ -145,7 +149,7 @@ class Outcome:
     action: str  # the kind of step: "receive Prepare"
     local: Local
     sent: tuple[Envelope, ...] = ()
-    seen: tuple[Happening, ...] = ()  # those that the monitor watches, in order
+    seen: Seen = ()  # those that the monitor watches, in order
     costs: tuple[Cost, ...] = ()
     done: tuple[Effect, ...] = ()  # the effects carried out
     fault: Fault | None = None  # struck after those effects
@@ -203,15 +207,20 @@ def _timers(model: Model, local: Local) -> Iterable[Hashable]:
     def where() -> str:
         return f"timers({local.state!r})"
 
-    def frozen(state: Hashable) -> tuple[Hashable, ...] | frozenset[Hashable]:
-        return _checked_timers(model.protocol.timers(state))
+    ordered = True
 
-    timers = call_user_code(
-        where, partial(call_pure, unordered=Counter), where, frozen, local.state
+    def unordered(timers: Iterable[Hashable]) -> object:
+        nonlocal ordered
+        ordered = False
+        return Counter(timers)
+
+    pure = partial(call_pure, convert=_checked_timers, unordered=unordered)
+    timers: Iterable[Hashable] = call_user_code(
+        where, pure, where, model.protocol.timers, local.state
     )
     for timer in timers:
         intern(model.memory["timer"], lambda: f"{where()}: the timer", timer)
-    return in_order(model, timers) if isinstance(timers, frozenset) else timers
+    return timers if ordered and isinstance(timers, tuple) else in_order(model, timers)
 
 
 def in_order(model: Model, values: Iterable[Anything]) -> list[Anything]:
@@ -377,13 +386,17 @@ def _run(
     def where() -> str:
         return f"{call.action} at {node} in state {local.state!r}"
 
+    # The order in which a handler lists its messages is kept for a monitor that watches them,
+    # unless it follows the order of a set, or symmetry permutes the receivers.
+    ordered = runs_user_code(call.handler) and not model.symmetry
+
+    def unordered(result: object) -> object:
+        nonlocal ordered
+        ordered = False
+        return _without_send_order(model, node, result)
+
     try:
-        handler = (
-            call.handler
-            if once
-            else partial(call_pure, where, call.handler, unordered=ignoring_effect_order)
-        )
-        result = handler(*call.arguments)
+        result = call_pure(where, call.handler, *call.arguments, unordered=unordered, once=once)
     except (ModelError, KeyboardInterrupt):
         raise
     except BaseException as error:  # noqa: BLE001 - any exception of a handler is a violation
@@ -394,9 +407,10 @@ def _run(
     step = checked_step(model, where, result)
     if model.faults.byzantine:
         _require_sent_to_all(model, node, where, step.effects)
-    groups = group_concurrent(model.nodes, step.effects)
-    effects = tuple(chain.from_iterable(groups))
-    whole = _carry_out(model, node, local.disk, effects, call.cause)
+    sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
+    ordered = ordered and any(is_watched(model, each) for each in sends)
+    effects = step.effects if ordered else sort_concurrent(model.nodes, step.effects)
+    whole = _carry_out(model, node, local.disk, effects, call.cause, ordered=ordered)
     up = Local(Status.UP, step.state, whole[0])
     yield Outcome(call.action, up, whole[1], whole[2], call.costs, effects)
     if call.action == "start":
@@ -405,8 +419,8 @@ def _run(
         if fault == BYZANTINE:
             continue
         seen = set()
-        for done in partial_effects(groups):
-            part = _carry_out(model, node, local.disk, done, call.cause)
+        for done in partial_effects(effects):
+            part = _carry_out(model, node, local.disk, done, call.cause, ordered=ordered)
             if part not in seen:
                 seen.add(part)
                 disk, sent, watched = part
@@ -421,42 +435,67 @@ def _run(
                 )
 
 
-def group_concurrent(nodes: tuple[NodeId, ...], effects: Iterable[Done]) -> list[tuple[Done, ...]]:
-    """Group consecutive messages to different nodes; any other effect is a group of its own.
+def _batches(effects: Iterable[Effect]) -> Iterator[tuple[Effect, ...]]:
+    """Yield consecutive messages together, and each other effect alone."""
+    for are_sends, group in groupby(effects, lambda each: isinstance(each, Send)):
+        batch = tuple(group)
+        yield from [batch] if are_sends else zip(batch)
 
-    The messages of a group leave at the same time. They are sorted by receiver, because a handler
-    may list them in the iteration order of a set.
-    """
+
+def _channels(batch: Iterable[Effect]) -> dict[NodeId | None, list[Effect]]:
+    """Split a batch by receiver. Each channel is ordered; channels are independent."""
+    channels: dict[NodeId | None, list[Effect]] = {}
+    for each in batch:
+        channels.setdefault(each.to if isinstance(each, Send) else None, []).append(each)
+    return channels
+
+
+def interleaved(channels: Iterable[Iterable[Anything]]) -> tuple[Anything, ...]:
+    """Return the first item of each channel, then the second of each, and so on."""
+    return tuple(each for items in zip_longest(*channels) for each in items if each is not None)
+
+
+def sort_concurrent(nodes: tuple[NodeId, ...], effects: Iterable[Effect]) -> tuple[Effect, ...]:
+    """Put consecutive messages in a canonical order, keeping the order of each channel."""
     effects = tuple(effects)
     if len(effects) < 2:  # noqa: PLR2004 - most steps have no more
-        return [effects] if effects else []
-    groups: list[dict[NodeId | None, Done]] = []
-    for each in effects:
-        effect = each.effect if isinstance(each, Emitted) else each
-        to = effect.to if isinstance(effect, Send) else None
-        if not groups or to is None or {to, None} & groups[-1].keys():
-            groups.append({})
-        groups[-1][to] = each
-    return [tuple(group[to] for to in (None, *nodes) if to in group) for group in groups]
+        return effects
+    return tuple(
+        each
+        for channels in map(_channels, _batches(effects))
+        for each in interleaved(channels[to] for to in (None, *nodes) if to in channels)
+    )
 
 
-def sort_concurrent(nodes: tuple[NodeId, ...], seen: Iterable[Done]) -> tuple[Done, ...]:
-    """Sort messages that leave at the same time, or their happenings, by receiver."""
-    return tuple(chain.from_iterable(group_concurrent(nodes, seen)))
+def partial_effects(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, ...]]:
+    """Yield each selection of effects that may have been executed when a fault occurs.
 
-
-def partial_effects(groups: list[tuple[Effect, ...]]) -> Iterator[tuple[Effect, ...]]:
-    """Yield each selection of effects that a fault may leave carried out.
-
-    The groups are carried out in order. Of the group that is interrupted, any subset may be
-    missing.
+    Batches are executed in order. Of the one that is interrupted, each channel has sent any prefix.
     """
     before: tuple[Effect, ...] = ()
-    for group in groups:
-        for count in range(len(group)):
-            for some in combinations(group, count):
-                yield (*before, *some)
-        before += group
+    for batch in _batches(effects):
+        receivers = [each.to if isinstance(each, Send) else None for each in batch]
+        channels = [[at for at, to in enumerate(receivers) if to == it] for it in _channels(batch)]
+        prefixes = ([each[:length] for length in range(len(each) + 1)] for each in channels)
+        selections = sorted(sorted(chain(*each)) for each in product(*prefixes))
+        for places in sorted(selections, key=len)[:-1]:
+            yield (*before, *(batch[at] for at in places))
+        before += batch
+
+
+def _without_send_order(model: Model, node: NodeId, step: object) -> object:
+    """Return a step without the order of those messages whose order nothing can observe."""
+    if not (isinstance(step, Step) and isinstance(step.effects, tuple)):
+        return step
+    interrupted = model.faults.limits.keys() - {BYZANTINE}
+    in_sequence = interrupted or model.rounds or model.network.delivery is Delivery.FIFO
+
+    def visible(channel: list[Effect]) -> object:
+        kept = [each for each in channel if in_sequence or is_watched(model, Emitted(node, each))]
+        return Counter(channel), kept
+
+    batches = map(_channels, _batches(step.effects))
+    return step.state, [{to: visible(each) for to, each in batch.items()} for batch in batches]
 
 
 def _carry_out(
@@ -465,7 +504,9 @@ def _carry_out(
     disk: Hashable,
     effects: tuple[Effect, ...],
     cause: Happening | None,
-) -> tuple[Hashable, tuple[Envelope, ...], tuple[Happening, ...]]:
+    *,
+    ordered: bool = True,
+) -> tuple[Hashable, tuple[Envelope, ...], Seen]:
     """Return the disk, the messages sent and the happenings watched, after ``effects``."""
     source, broken = node if model.network.senders else None, model.network.broken
     sent = tuple(
@@ -476,9 +517,14 @@ def _carry_out(
     )
     for effect in effects:
         disk = effect.record if isinstance(effect, Persist) else disk
-    happenings = (*((cause,) if cause else ()), *(Emitted(node, effect) for effect in effects))
-    watched = (each for each in happenings if is_watched(model, each))
-    return disk, sent, sort_concurrent(model.nodes, watched)
+    seen: list[Happening | Concurrent] = [cause] if cause and is_watched(model, cause) else []
+    for batch in _batches(effects):
+        watched = [each for each in batch if is_watched(model, Emitted(node, each))]
+        if ordered or len(channels := _channels(watched).values()) <= 1:
+            seen += (Emitted(node, each) for each in watched)
+        else:
+            seen.append(frozenset(tuple(Emitted(node, each) for each in it) for it in channels))
+    return disk, sent, tuple(seen)
 
 
 def is_watched(model: Model, happening: Happening) -> bool:
@@ -510,13 +556,14 @@ def has_not_moved(model: Model, node: NodeId, local: Local) -> bool:
 def _lie(model: Model, node: NodeId) -> Outcome:
     """Send everything that ``node`` can sign to everyone: any of it may arrive, or never."""
 
-    def lies(node: NodeId) -> Step[None]:
-        messages = model.protocol.signable(node)
+    def to_others(messages: Iterable[Hashable]) -> Step[None]:
         return Step(
             None, tuple(Send(to, m) for m in messages for to in model.protocol.others(node))
         )
 
-    outcome = _dishonest(model, node, f"signable({node})", lies, node)
+    outcome = _dishonest(
+        model, node, f"signable({node})", Invocation(model.protocol.signable, (node,), to_others)
+    )
     return replace(outcome, action=BYZANTINE.label, costs=(BYZANTINE,), fault=BYZANTINE)
 
 
@@ -528,12 +575,13 @@ def _collect(
     receivers = () if isinstance(message, model.protocol.to_all) else model.protocol.others(node)
     copies = tuple(Forward(source, to, message) for to in receivers if to != source)
 
-    def collect(collected: Hashable, message: Hashable) -> Step[Hashable]:
-        step = model.protocol.collect(collected, node, source, message) or Step(collected)
+    def with_copies(step: Step[Hashable] | None) -> Step[Hashable]:
+        step = step or Step(collected)
         return Step(step.state, (*step.effects, *copies))
 
     name = f"collect({collected!r}, {node}, {source}, {message!r})"
-    outcome = _dishonest(model, node, name, collect, collected, message)
+    call = Invocation(model.protocol.collect, (collected, node, source, message), with_copies)
+    outcome = _dishonest(model, node, name, call)
     if outcome.sent or outcome.local.state != collected:
         yield replace(outcome, action=f"collect {kind_name(message)}")
 
@@ -554,16 +602,18 @@ def _require_sent_to_all(
             )
 
 
-def _dishonest(
-    model: Model, node: NodeId, name: str, method: Callable[..., Step[Any]], *arguments: Any
-) -> Outcome:
+def _dishonest(model: Model, node: NodeId, name: str, call: Invocation) -> Outcome:
     """Carry out a step of a faulty node. An error here is an error of the model."""
 
     def where() -> str:
         return name
 
-    pure = partial(call_pure, unordered=ignoring_effect_order)
-    step = checked_step(model, where, call_user_code(where, pure, where, method, *arguments))
+    pure = partial(
+        call_pure, convert=call.convert, unordered=lambda step: (step.state, {*step.effects})
+    )
+    step = checked_step(
+        model, where, call_user_code(where, pure, where, call.function, *call.arguments)
+    )
     sends = (each for each in step.effects if isinstance(each, Send | Forward))
     effects = tuple(in_order(model, sends))
     _, sent, _ = _carry_out(model, node, None, effects, None)

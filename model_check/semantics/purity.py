@@ -1,18 +1,22 @@
 """Checks that a model follows the rules: pure handlers, immutable values, valid steps."""
 
-from collections import Counter
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass, field
 from enum import Enum
-from operator import is_
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, NoReturn, TypeVar
 
 from paxiom.impl.protocol import Effect, Send, Step
 from paxiom.model_check.model.codec import text_or_none
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.semantics.values import difference, rotated
+from paxiom.model_check.semantics.dependencies import describe, identity, runs_user_code
+from paxiom.model_check.semantics.iteration_order import rotated, rotating, rotation
+from paxiom.model_check.semantics.values import difference
 from paxiom.spec.property import truth
 
-MOST_ORDERS = 4  # of the members of a set that a handler is called with
+MAX_ORDERS = 16  # of sets and mappings, in which the user's code is called
+MAX_LOGGED = 100_000  # calls of the user's code that are repeated after a search
 
 Result = TypeVar("Result")
 Value = TypeVar("Value", bound=Hashable)
@@ -40,58 +44,150 @@ def call_user_code(
         raise UserCodeError(f"{what()} raised {describe_error(error)}") from error
 
 
-def evaluate(what: Callable[[], str], predicate: Callable[..., bool], *arguments: Any) -> bool:
-    """Evaluate a predicate of the model, which must return True or False."""
-    mark = hash(arguments)
-    result = call_user_code(what, lambda: truth(predicate(*arguments)))
-    _require_unchanged(what, mark, arguments)
+@dataclass(frozen=True, slots=True)
+class Raised:
+    """An exception in place of a result; two are equal if they are of one class."""
+
+    kind: type = field(repr=False)
+    error: BaseException = field(compare=False)
+
+
+def _as_is(result: object) -> object:
     return result
 
 
-def _require_unchanged(where: Callable[[], str], mark: int, arguments: tuple[Any, ...]) -> None:
-    if hash(arguments) != mark:
-        raise ModelError(f"{where()} modified its arguments: use frozen dataclasses")
+class Invocation(NamedTuple):
+    """A function of the model with its arguments; ``convert`` makes a value of its result."""
+
+    function: Callable[..., Any]
+    arguments: tuple[Any, ...]
+    convert: Callable[[Any], Any]
+
+    def __call__(self) -> Any:
+        """Return the result, or Raised."""
+        try:
+            return self.convert(self.function(*self.arguments))
+        except (ModelError, KeyboardInterrupt):
+            raise
+        except BaseException as error:  # noqa: BLE001 - the caller decides what it means
+            return Raised(type(error), error)
+
+
+Listener = Callable[[Invocation, Any], None]  # notified of a call and its result
+
+
+@dataclass(frozen=True, slots=True)
+class CallLog:
+    """The distinct calls of the user's code in one search, with their results."""
+
+    listener: Listener | None = None
+    calls: dict[Hashable, tuple[Invocation, Any]] = field(default_factory=dict)
+
+
+_log = ContextVar[CallLog | None]("log", default=None)
+
+
+@contextmanager
+def logging_to(log: CallLog | None) -> Iterator[None]:
+    """Record the calls that :func:`call_pure` makes within the block; with None, record none."""
+    token = _log.set(log)
+    try:
+        yield
+    finally:
+        _log.reset(token)
+
+
+def evaluate(what: Callable[[], str], predicate: Callable[..., bool], *arguments: Any) -> bool:
+    """Evaluate a predicate of the model, which must return True or False."""
+    once = not runs_user_code(predicate)
+    result: bool = call_user_code(
+        what, lambda: call_pure(what, predicate, *arguments, convert=truth, once=once)
+    )
+    return result
 
 
 def call_pure(
     where: Callable[[], str],
     function: Callable[..., Any],
     *arguments: Any,
-    unordered: Callable[[Any], Any] = lambda result: result,
-    orders: int = MOST_ORDERS,
+    convert: Callable[[Any], Any] = _as_is,
+    unordered: Callable[[Any], Any] = _as_is,
+    once: bool = False,
 ) -> Any:
-    """Return the result of ``function``; refuse one that depends on more than the arguments.
+    """Call a function of the model, and again with its sets and mappings in other orders.
 
-    The function is called at least twice and at most ``orders`` times, each time with the members
-    of all sets in another order. ``unordered`` removes what may depend on that order from a result.
+    Args:
+        where: Describes the call, for errors.
+        function: What to call. Its exceptions are passed on.
+        arguments: Its arguments, all hashable.
+        convert: Is applied to each result, for example to exhaust a generator.
+        unordered: Is applied to results that differ, to remove an order that does not matter.
+        once: Do not repeat the call.
+
+    Raises:
+        ModelError: The results differ, or the function modified its arguments.
     """
-    mark, first = hash(arguments), function(*arguments)
-    for turns in range(1, orders):
-        again = [rotated(each, turns) for each in arguments]
-        if turns > 1 and all(map(is_, again, arguments)):
-            break
-        second = function(*again)
-        _require_unchanged(where, mark, arguments)
-        if differ(first, second) and unordered(first) != unordered(second):
-            raise ModelError(
-                f"{where()}: the same input gave two outputs. Handlers must be pure functions of "
-                f"their arguments, in whatever order the members of a set come, and states must "
-                f"compare by value (frozen dataclasses, without nan).\n"
-                f"  first:  {first!r}\n  second: {second!r}"
+    call, log, mark = Invocation(function, arguments, convert), _log.get(), hash(arguments)
+    result, is_users = call(), runs_user_code(function)
+    if log and log.listener:
+        log.listener(call, result)
+    if log and is_users and len(log.calls) < MAX_LOGGED:
+        first, _ = log.calls.setdefault((identity(function), mark), (call, result))
+        once |= first is not call and unordered is _as_is and first.arguments == arguments
+    if (is_users or not once) and hash(arguments) != mark:
+        raise ModelError(f"{where()} modified its arguments: use frozen dataclasses")
+    if not once:
+        _require_same_result(where, call, result, unordered)
+    if isinstance(result, Raised):
+        raise result.error
+    return result
+
+
+def _require_same_result(
+    where: Callable[[], str], call: Invocation, first: Any, unordered: Callable[[Any], Any]
+) -> None:
+    def differs(second: object) -> bool:
+        if isinstance(first, Raised) or isinstance(second, Raised):
+            return differ(first, second)
+        return differ(first, second) and differ(unordered(first), unordered(second))
+
+    def repeat(places: int, *, copied: bool) -> Any:
+        rotation.places = places
+        function = rotating(call.function) if copied else call.function
+        arguments = tuple(map(rotated, call.arguments)) if places else call.arguments
+        return Invocation(function, arguments, call.convert)()
+
+    def reject(second: object, reason: str) -> NoReturn:
+        raise ModelError(
+            f"{where()}: the same input gave two outputs. {describe(call.function)} {reason}.\n"
+            f"  first:  {first!r}\n  second: {second!r}"
+        )
+
+    copied, rotation.orders = runs_user_code(call.function), 2
+    for places in range(1, MAX_ORDERS if copied else 2):
+        if places >= rotation.orders:
+            return
+        if not differs(second := repeat(places, copied=copied)):
+            continue
+        if differs(again := call()):
+            reject(
+                again,
+                "must be a pure function of its arguments, and states must compare by value "
+                "(frozen dataclasses, without nan)",
             )
-    return first
+        if copied and differs(repeat(0, copied=True)):  # the source is not that of the function
+            second = repeat(places, copied=False)
+        if differs(second):
+            reject(
+                second,
+                "depends on the order of a set or mapping, or on hash(): use sorted() or min(), "
+                "or keep the order in a tuple",
+            )
 
 
 def differ(one: object, other: object) -> bool:
     """Compare two values by ``==``, which is user code and may raise."""
     return call_user_code(lambda: f"comparing {one!r} and {other!r}", lambda: bool(one != other))
-
-
-def ignoring_effect_order(result: object) -> object:
-    """Return a step without the order of its effects."""
-    if isinstance(result, Step) and isinstance(result.effects, tuple):
-        return result.state, Counter(result.effects)
-    return result
 
 
 def checked_step(model: Model, where: Callable[[], str], step: object) -> Step[Any]:

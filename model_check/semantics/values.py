@@ -1,18 +1,13 @@
 """Looking inside immutable values, where ``==`` is not precise enough."""
 
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
-from copy import copy
 from dataclasses import fields, is_dataclass
 from functools import cache
 from itertools import zip_longest
-from operator import is_
 from typing import Any
 
 Pair = tuple[Any, Any]
-
-MOST_STILL = 1 << 18
-_still: dict[int, Any] = {}  # by id: values without a set of two or more members
 
 
 class HashedOnce:
@@ -33,46 +28,6 @@ class HashedOnce:
             return self._hash
 
 
-class Ordered(frozenset[Any]):
-    """A set that iterates in a given order, as it might under another hash seed."""
-
-    __slots__ = ("order",)
-    order: tuple[Any, ...]
-
-    def __iter__(self) -> Iterator[Any]:
-        return iter(self.order)
-
-
-def rotated(value: Any, turns: int) -> Any:
-    """Return an equal value with its sets rotated; the same object if none has enough members."""
-    kind: type = type(value)
-    names = _fields(kind)
-    if (
-        not (names or kind is frozenset or isinstance(value, tuple))
-        or _still.get(id(value)) is value
-    ):
-        return value
-    before = [getattr(value, name) for name in names] if names else [*value]
-    after = [part if _still.get(id(part)) is part else rotated(part, turns) for part in before]
-    same = all(map(is_, before, after))
-    if kind is frozenset and len(after) > turns:
-        turned = Ordered(value if same else after)  # a set knows the hashes of its members
-        turned.order = (*after[turns:], *after[:turns])
-        return turned
-    if same:
-        if turns == 1:
-            if len(_still) == MOST_STILL:
-                _still.clear()
-            _still[id(value)] = value
-        return value
-    if not names:
-        return kind._make(after) if hasattr(kind, "_make") else kind(after)
-    twin = copy(value)
-    for name, part in zip(names, after, strict=True):
-        object.__setattr__(twin, name, part)
-    return twin
-
-
 def difference(one: Any, other: Any) -> Pair | None:
     """Return the first parts of two equal values that differ, or None.
 
@@ -84,7 +39,7 @@ def difference(one: Any, other: Any) -> Pair | None:
     if type(one) is not type(other):
         return one, other
     kind: type = type(one)
-    if names := _fields(kind):
+    if names := field_names(kind):
         for name in names:
             part, its_like = getattr(one, name), getattr(other, name)
             if part is not its_like and (found := difference(part, its_like)):
@@ -111,7 +66,8 @@ def _parts(one: Any, other: Any) -> Iterable[Pair]:
 
 
 @cache
-def _fields(kind: type) -> tuple[str, ...]:
+def field_names(kind: type) -> tuple[str, ...]:
+    """Return the fields of a dataclass; none for any other class."""
     return tuple(each.name for each in fields(kind)) if is_dataclass(kind) else ()
 
 

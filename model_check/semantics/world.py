@@ -6,14 +6,17 @@ This is the reference semantics: the engine must agree with it, and every trace 
 from collections import Counter
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
-from functools import cache, partial
-from typing import Any
+from functools import cache
+from typing import Any, cast
 
 from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Send
 from paxiom.model_check.model.model import Delivery, Happening, Model, ModelError, Status
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.calm import after_turn, calm_events, is_patient
+from paxiom.model_check.semantics.dependencies import describe, runs_user_code
 from paxiom.model_check.semantics.environment import (
+    Concurrent,
     Deliver,
     Envelope,
     Event,
@@ -21,8 +24,10 @@ from paxiom.model_check.semantics.environment import (
     Lose,
     Next,
     Outcome,
+    Seen,
     boot_node,
     found_once,
+    interleaved,
     known_outcomes,
     local_events,
     the_same,
@@ -286,20 +291,38 @@ def initial_history(model: Model) -> Hashable:
     return intern(model.memory["history"], lambda: "the monitor's history", history)
 
 
-def extend_history(model: Model, history: Hashable, happenings: tuple[Happening, ...]) -> Hashable:
+def extend_history(model: Model, history: Hashable, happenings: Seen) -> Hashable:
     """Return the history after ``happenings``."""
     for happening in happenings:
+        if isinstance(happening, frozenset):
+            history = _record_concurrent(model, history, happening)
+            continue
         before, record = history, model.monitor.record
 
         def where(happening: Happening = happening) -> str:
             return f"the monitor's record of {happening!r}"
 
-        twice = partial(call_pure, orders=2)  # not more: histories are large and change often
-        history = call_user_code(where, twice, where, record, before, happening)
+        history = call_user_code(where, call_pure, where, record, before, happening)
         if history is None and before is not None:
             raise ModelError(f"{where()} is None; is there a return?")
         history = intern(model.memory["history"], lambda: "the monitor's history", history)
     return history
+
+
+def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Hashable:
+    """Record messages that leave in no particular order; reject a monitor that sees an order."""
+    channels = sorted(sends, key=lambda each: model.nodes.index(cast("Send", each[0].effect).to))
+    after = extend_history(model, history, interleaved(channels))
+    for first in range(len(channels)) if runs_user_code(model.monitor.record) else ():
+        order = sum((*channels[first:], *channels[:first]), ())
+        if (other := extend_history(model, history, order)) != after:
+            raise ModelError(
+                f"{describe(model.monitor.record)} depends on the order of consecutive messages "
+                "to different nodes, which is undefined with symmetry=, in built-in protocols and "
+                "in a loop over a set: record them in a set, or for each receiver.\n"
+                f"  first:  {after!r}\n  second: {other!r}"
+            )
+    return after
 
 
 def calmed(model: Model, world: World) -> World:
@@ -349,7 +372,7 @@ def observation(model: Model, local: Local) -> Hashable:
 
 def evaluate_property(prop: Property, *observed: Any) -> bool:
     """Evaluate a property on observations."""
-    return evaluate(lambda: f"property {prop.name!r}", prop, *map(visible, observed))
+    return evaluate(lambda: f"property {prop.name!r}", prop.predicate, *map(visible, observed))
 
 
 def satisfied(model: Model, world: World, prop: Property) -> bool:

@@ -38,6 +38,7 @@ from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.semantics.environment import Local
+from paxiom.model_check.semantics.hidden_state import requiring_purity
 from paxiom.model_check.testing.schedule import Move, Outcomes, Schedule
 from paxiom.model_check.traces import files as trace_file
 from paxiom.model_check.traces.format import TraceDocument
@@ -228,6 +229,8 @@ def machine(
         report_multiple_bugs=False,
         verbosity=Verbosity.quiet,  # the trace says more than Hypothesis's draws
     )
+    test_case: Any = Machine.TestCase
+    test_case.runTest = requiring_purity(model)(test_case.runTest)
     return Machine
 
 
@@ -242,5 +245,6 @@ def run(model: Model, *, runs: int = 100, seed: int | None = None, **options: An
     made = machine(model, runs=runs, **options)
     if seed is not None:
         seeded(seed)(made)
-    run_state_machine_as_test(made, settings=settings(made.TestCase.settings, database=None))
+    with requiring_purity(model):
+        run_state_machine_as_test(made, settings=settings(made.TestCase.settings, database=None))
     return made.plan.tally

@@ -8,7 +8,7 @@ from paxiom.impl.names import NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Send, Step, broadcast
 from paxiom.model_check.model.model import Bound, Emitted, Happening, Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.spec.properties.consensus import Decision, History
+from paxiom.spec.properties.consensus import History
 from paxiom.spec.property import Property, Subject, always, reachable, step
 from support.rumours import Gossip, Rumour, Rumours, Tell, rumours
 
@@ -110,16 +110,6 @@ class Watchful(ConsensusMonitor):
         return history
 
 
-class LastOne(Watchful):
-    """Records who was told last, of messages that leave side by side, too."""
-
-    def record(self, history: Hashable, happening: Happening) -> History:
-        """As the class says."""
-        assert isinstance(happening, Emitted)
-        assert isinstance(happening.effect, Send)
-        return History(decisions=frozenset({Decision(happening.effect.to, A)}))
-
-
 def only_first(state: Gossip) -> Value | None:
     """Show the value of the first node."""
     return state.value if state.id == N1 else None
@@ -180,10 +170,6 @@ CHEATS: list[tuple[Callable[[int], Model], str]] = [
     (partial(rumours, protocol=Deaf), "Deaf.request of Ask(command="),
     (partial(rumours, protocol=Failing), "Failing.fire of Fire(timer=Tell(peer=n"),
     (partial(rumours, protocol=Leading), "the locals of the initial state"),
-    (
-        lambda nodes: replace(rumours(nodes, protocol=Broadcasting), monitor=LastOne()),
-        "LastOne.record(History(",
-    ),
     (lambda nodes: replace(rumours(nodes), observe=only_first), "observe(Gossip(id=n"),
     (
         lambda nodes: replace(rumours(nodes), bounds=(Bound("no b", lambda s: s.value != B),)),

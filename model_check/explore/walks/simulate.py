@@ -8,7 +8,7 @@ import os
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 import psutil
@@ -24,6 +24,7 @@ from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.explore.simulation import Simulation
 from paxiom.model_check.explore.walks.walkers import Batch, Counts, Found, Ground, worlds_of
 from paxiom.model_check.model.model import MOST, Model, refuse_whole_runs
+from paxiom.model_check.semantics.hidden_state import requiring_purity
 from paxiom.model_check.semantics.run import replay
 from paxiom.model_check.semantics.world import Transition, World, observation, violated_by_step
 
@@ -86,9 +87,10 @@ def simulate(
     began = time.monotonic()
     prepare(lambda: watch(Progress("compiling")) if watch else None)
     compiled = time.monotonic() - began
-    simulator = Simulator(model, limits, workers or os.cpu_count() or 1, watch)
-    with interruptible(simulator), simulator.pool:
-        simulator.run()
+    with requiring_purity(model):
+        simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, watch)
+        with interruptible(simulator), simulator.pool:
+            simulator.run()
     return simulator.result(compiled)
 
 

@@ -5,9 +5,8 @@ import sys
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import Enum
-from functools import cached_property
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import Any
 
 import pytest
 
@@ -158,32 +157,6 @@ def test_a_command_that_is_always_ignored(explore: Explore) -> None:
     (warning,) = told(explore, modelled(Greeter(), requests=requests))
 
     assert "request other never changes anything" in warning
-
-
-class Remembering(Greeter):
-    """Keeps something in itself, in its class and in a default argument."""
-
-    heard: str | None = None
-    lately: ClassVar[list[str]] = []
-
-    @cached_property
-    def fixed(self) -> str:
-        """Keep what never changes."""
-        return "spoke"
-
-    def fire(self, state: str, timer: object, said: list[str] = []) -> Step[str]:  # noqa: B006
-        said[:] = self.lately[:] = [self.fixed]
-        object.__setattr__(self, "heard", state)
-        return super().fire(state, timer)
-
-
-@both_explorers
-def test_handlers_with_hidden_state(explore: Explore) -> None:
-    Remembering.lately.clear()
-    Remembering.fire.__defaults__[0].clear()  # type: ignore[index]
-    found = [each.split(":")[0] for each in told(explore, modelled(Remembering()))][:3]
-
-    assert found == [f"handlers changed Remembering.{it}" for it in ("fire", "heard", "lately")]
 
 
 @both_explorers

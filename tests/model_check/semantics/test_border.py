@@ -369,11 +369,11 @@ def lazily(*_: object) -> Iterator[bool]:
 
 
 @both_explorers
-@pytest.mark.parametrize("answer", [lazily(), (False,), never, "no", 0, None])
+@pytest.mark.parametrize("answer", [lazily, (False,), never, "no", 0, None])
 def test_a_predicate_must_return_a_truth_value(explore: Explore, answer: Any) -> None:
     def predicate(*_: object) -> Any:
         """Whatever."""
-        return answer
+        return lazily() if answer is lazily else answer
 
     for model in (
         asking(Subject.NODE, predicate),
@@ -390,7 +390,7 @@ def test_truth_values_of_numpy_are_accepted(explore: Explore) -> None:
         """Some."""
         return np.array([1, 0]).any()
 
-    assert explore(asking(Subject.NODES, some)).verdict is Verdict.HOLDS
+    assert explore(asking(Subject.NODES, some, observe=str)).verdict is Verdict.HOLDS
 
 
 @dataclass(frozen=True, slots=True)
@@ -513,8 +513,8 @@ def test_a_monitor_and_observe_must_be_pure(explore: Explore) -> None:
         observe=tuple,
         properties=(always(Subject.NODE)(is_shown),),
     )
-    for model in (counting, ordering):
-        with pytest.raises(ModelError, match="the same input gave two outputs"):
+    for model, reason in ((counting, "keeps state"), (ordering, "order of a set")):
+        with pytest.raises(ModelError, match=reason):
             explore(model)
 
 

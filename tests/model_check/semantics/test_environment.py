@@ -8,7 +8,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Persist, Protocol, Send, Step
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.model.model import Model, ModelError, Network, Requests
-from paxiom.model_check.semantics.environment import group_concurrent, partial_effects
+from paxiom.model_check.semantics.environment import partial_effects
 from support.agreement import both_hold
 from support.rumours import rumours
 
@@ -18,7 +18,7 @@ TO_1, TO_2, TO_3, AGAIN = Send(N1, "m"), Send(N2, "m"), Send(N3, "m"), Send(N1, 
 
 
 def cut_short(*effects: Effect) -> set[tuple[Effect, ...]]:
-    return set(partial_effects(group_concurrent((N1, N2, N3), effects)))
+    return set(partial_effects(effects))
 
 
 def test_effects_are_carried_out_in_order() -> None:
@@ -35,14 +35,14 @@ def test_messages_to_different_nodes_leave_at_the_same_time() -> None:
 
 def test_messages_to_one_node_leave_in_order() -> None:
     assert cut_short(TO_1, AGAIN) == {(), (TO_1,)}
-    assert cut_short(TO_1, TO_2, AGAIN) == {(), (TO_1,), (TO_2,), (TO_1, TO_2)}
+    assert cut_short(TO_1, TO_2, AGAIN) == {(), (TO_1,), (TO_2,), (TO_1, TO_2), (TO_1, AGAIN)}
 
 
 def test_partial_effects_do_not_depend_on_the_names_of_receivers() -> None:
     more = Send(N2, "more")
 
-    assert cut_short(TO_1, AGAIN, TO_2) == {(), (TO_1,), (TO_1, AGAIN), (TO_1, TO_2)}
-    assert cut_short(TO_2, more, TO_1) == {(), (TO_2,), (TO_2, more), (TO_2, TO_1)}
+    assert cut_short(TO_1, AGAIN, TO_2) == {(), (TO_1,), (TO_2,), (TO_1, AGAIN), (TO_1, TO_2)}
+    assert cut_short(TO_2, more, TO_1) == {(), (TO_2,), (TO_1,), (TO_2, more), (TO_2, TO_1)}
 
 
 def test_earlier_groups_of_effects_are_complete() -> None:

@@ -109,9 +109,9 @@ REMEDY = (
             id="a state that equals only itself",
         ),
         pytest.param(
-            lambda _: Step(next(NUMBERS)),
+            lambda _: Step(next(globals()["NUMBERS"])),  # hidden from the scan before the search
             "the same input gave two outputs",
-            "Handlers must be pure functions of their arguments",
+            "must be a pure function of its arguments",
             id="an answer that depends on the past",
         ),
         pytest.param(

@@ -40,7 +40,7 @@ from paxiom.model_check.semantics.environment import (
     outcomes,
     sort_concurrent,
 )
-from paxiom.model_check.semantics.purity import intern
+from paxiom.model_check.semantics.purity import intern, logging_to
 
 HANDLER = 1 << 63
 
@@ -54,7 +54,7 @@ class Answers(Outcomes):
         # In order: (local << 32 | event, HANDLER) or (local << 32 | operation, its result).
         # Unlike component numbers, these numbers survive a restart of the search.
         self.calls: list[tuple[int, int]] = []
-        self._unwatched = replace(model, protocol=model.memory["protocol"].get("", model.protocol))
+        self._speculative = replace(model)  # with caches of its own, for calls that may never occur
         self._renamings = symmetry.order if symmetry else 1
         self._alike: list[dict[int, bool]] = [{} for _ in self.generators]
         self._effect_images = [
@@ -118,7 +118,7 @@ class Answers(Outcomes):
                 return None
             step = Step(state.state, effects)
         self.handler_calls += 1
-        if not answers_by(self._unwatched, local, self.envelopes[there & LOW], step):
+        if not answers_by(model, local, self.envelopes[there & LOW], step):
             return None
         words = self.renamed_words(generator, answer.words)
         return Answer(words, after=after, effects=effects)
@@ -232,7 +232,8 @@ class Answers(Outcomes):
         event = Deliver(self.envelopes[key & LOW])
         self.handler_calls += 1
         try:
-            found = outcomes(self._unwatched, self.model.nodes[slot], local, event, once=True)
-            return any(has_effect(local, each) for each in found)
+            with logging_to(None):
+                found = outcomes(self._speculative, self.model.nodes[slot], local, event, once=True)
+                return any(has_effect(local, each) for each in found)
         except ModelError:
             return True

@@ -25,7 +25,6 @@ from paxiom.model_check.model.model import Delivery, Model, ModelError
 from paxiom.model_check.semantics.environment import (
     Envelope,
     Local,
-    sort_concurrent,
     violated_bound,
 )
 from paxiom.model_check.semantics.purity import UserCodeError
@@ -247,11 +246,9 @@ class Interned(NativeTables):
         if slot < self.history_slot:
             added = [self._envelope_images.image(generator, each) for each in content]  # type: ignore[arg-type]
             images[word] = self._addition(added, self.slot_images[generator][slot])
-        elif slot == self.history_slot:
-            seen = sort_concurrent(self.model.nodes, self.generators[generator](content))  # type: ignore[type-var]
-            images[word] = self._operation("see", seen, slot)
         else:
-            images[word] = self._operation("cost", self.generators[generator](content), slot)
+            kind = "see" if slot == self.history_slot else "cost"
+            images[word] = self._operation(kind, self.generators[generator](content), slot)
         return images[word]
 
     # Representatives.

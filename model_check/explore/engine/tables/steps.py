@@ -13,9 +13,15 @@ from paxiom.model_check.explore.engine.tables.interning import MOST_OPERATIONS
 from paxiom.model_check.explore.engine.tables.native import MOST_WORDS
 from paxiom.model_check.explore.engine.tables.outcomes import COUNT, LOW
 from paxiom.model_check.explore.symmetry import Symmetry, walk
-from paxiom.model_check.model.model import Happening, Model, ModelError
+from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
-from paxiom.model_check.semantics.environment import Envelope, Local, boot_node, violated_bound
+from paxiom.model_check.semantics.environment import (
+    Envelope,
+    Local,
+    Seen,
+    boot_node,
+    violated_bound,
+)
 from paxiom.model_check.semantics.world import (
     extend_history,
     initial_history,
@@ -27,7 +33,7 @@ from paxiom.spec.property import Subject
 _NONE = int(maps.NONE)
 _ANSWERS = ("outcome_map", "outcomes", "operation_at", "operation_pool", "source", "silent")
 FIRST_LIST = 1 << 10  # runs of steps of one component
-CALL_BATCH = 2048  # handler calls between two checks of the memory limit
+CALL_BATCH = 512  # handler calls between two checks of the memory limit
 
 
 class Tables(Answers):
@@ -81,7 +87,7 @@ class Tables(Answers):
             return records[history, operation]
 
         def record(question: tuple[int, int]) -> int:
-            happenings: tuple[Happening, ...] = self._operations[question[1]]  # type: ignore[assignment]
+            happenings: Seen = self._operations[question[1]]  # type: ignore[assignment]
             return self.local(
                 slot, extend_history(self.model, self.locals[question[0]][1], happenings)
             )

@@ -1,0 +1,362 @@
+"""What a model's code can read besides its arguments: random numbers, clocks and variables.
+
+The scan follows the names in the user's functions to the objects that they refer to. Attributes are
+matched by name, whatever object they are taken from. It calls nothing of the model.
+"""
+
+import datetime as dt
+import os
+import pkgutil
+import random
+import re
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from copy import copy
+from types import (
+    CellType,
+    FunctionType,
+    MemberDescriptorType,
+    MethodType,
+    ModuleType,
+    SimpleNamespace,
+)
+from typing import Any
+
+from paxiom.model_check.semantics.user_code import (
+    ANY_ATTRIBUTE,
+    NO_ARGUMENTS,
+    Path,
+    is_users,
+    module_of,
+    reads_of,
+)
+
+RANDOM = "draws random numbers", "Offer each choice as a timer: the checker tries them all"
+CLOCK = "reads a clock", "Model a timeout as a timer, or count ticks with tick() and skew="
+STATE = (
+    "keeps state outside the nodes",
+    "Keep it in the state of a node or in a monitor; to memoize, use functools.cache",
+)
+SOURCES = {  # by qualified name; "()" where an argument would make the call deterministic
+    RANDOM: re.compile(
+        rf"{os.name}\.(urandom|getrandom)|uuid\.uuid[1467]|secrets\.(token_|randbelow)"
+        r"|random\.SystemRandom|random\.Random\(\)|numpy\.random\..*\(\)"
+    ),
+    CLOCK: re.compile(
+        r"time\.(time|monotonic|perf_counter|process_time|thread_time|clock_gettime|strftime)"
+        rf"|time\.(localtime|gmtime|ctime|asctime)\(\)|{os.name}\.times"
+    ),
+}
+SOURCE_MODULES = {"datetime", "numpy", "numpy.random", "os", "random", "secrets", "time", "uuid"}
+# Where methods, properties and the wrappers of functools keep what they call.
+WRAPPED = "__func__ __self__ __wrapped__ fget func args keywords dispatcher registry".split()  # noqa: SIM905
+CONSTRUCTORS = {"__new__", "__init__", "__post_init__"}
+CONTAINERS = dict, list, set, deque, bytearray
+
+
+def describe(function: object) -> str:
+    """Name a function and its place: ``Raft.fire (raft.py, line 12)``."""
+    name = getattr(function, "__qualname__", type(function).__name__).rpartition("<locals>.")[2]
+    code = getattr(function, "__code__", None)
+    return (
+        f"{name} ({code.co_filename.rpartition(os.sep)[2]}, line {code.co_firstlineno})"
+        if code
+        else name
+    )
+
+
+def complaint(function: object, fault: tuple[str, str], through: str) -> str:
+    """Say how a function is impure, and what to do instead."""
+    return f"{describe(function)} {fault[0]}: {through}. {fault[1]}"
+
+
+class Container:
+    """A mutable collection that ``reader`` reads, with a snapshot of its contents."""
+
+    def __init__(self, value: Any, name: str, reader: object) -> None:
+        self.value, self.saved, self.name, self.reader = value, copy(value), name, reader
+
+    def change(self) -> str | None:
+        """Return a complaint if it has changed since the snapshot."""
+        return None if _same(self.value, self.saved) else complaint(self.reader, STATE, self.name)
+
+    def restore(self) -> None:
+        """Undo all changes since the snapshot."""
+        self.value.clear()
+        (self.value.update if isinstance(self.value, dict | set) else self.value.extend)(self.saved)
+
+
+class Bindings:
+    """The variables of a module, class, instance or closure cell, with a snapshot of their values.
+
+    Only those count that are keys of ``readers``. ``template`` makes a full name of such a key.
+    """
+
+    def __init__(self, owner: Any, template: str, readers: Mapping[str, object]) -> None:
+        self.owner, self.template, self.readers = owner, template, readers
+        self.saved = _variables(owner)
+
+    def _changed(self) -> list[str]:
+        now, saved = _variables(self.owner), self.saved
+        read = sorted(self.readers.keys() & (now.keys() | saved.keys()))
+        return [name for name in read if not _same(now.get(name, ...), saved.get(name, ...))]
+
+    def change(self) -> str | None:
+        """Return a complaint if one of them has changed since the snapshot."""
+        for name in self._changed():
+            return complaint(self.readers[name], STATE, self.template.format(name))
+        return None
+
+    def restore(self) -> None:
+        """Undo all changes since the snapshot."""
+        assign: Any
+        delete: Any
+        if isinstance(self.owner, dict):
+            assign, delete = dict.__setitem__, dict.__delitem__
+        elif isinstance(self.owner, type):
+            assign, delete = setattr, delattr
+        else:  # it may be frozen
+            assign, delete = object.__setattr__, object.__delattr__
+        for name in self._changed():
+            if name in self.saved:
+                assign(self.owner, name, self.saved[name])
+            else:
+                delete(self.owner, name)
+
+
+def _variables(owner: Any) -> dict[str, Any]:
+    """Return a copy of the attributes that an object holds itself; of a dict, the items."""
+    if type(owner) is dict:
+        return dict(owner)
+    if isinstance(owner, type | FunctionType | ModuleType):
+        return dict(vars(owner))
+    found = dict(getattr(owner, "__dict__", {}))
+    slots = ["cell_contents"] * isinstance(owner, CellType) or [
+        name
+        for kind in type(owner).__mro__[:-1]
+        for name, each in vars(kind).items()
+        if isinstance(each, MemberDescriptorType)
+    ]
+    for name in slots:
+        with suppress(AttributeError, ValueError):  # not assigned yet
+            found[name] = getattr(owner, name)
+    return found
+
+
+def _same(one: object, other: object) -> bool:
+    with suppress(ValueError):  # arrays have no truth value
+        return one is other or bool(one == other)
+    return False
+
+
+class Dependencies:
+    """All that the user's code can reach from ``roots``, which are functions or objects.
+
+    Attributes:
+        functions: The user's functions.
+        sources: A complaint for each source of random numbers or time that they refer to.
+        variables: The mutable objects that they read, each with a snapshot.
+    """
+
+    def __init__(self, roots: Iterable[object]) -> None:
+        self.functions: list[FunctionType] = []
+        self.sources: list[str] = []
+        self.variables: list[Container | Bindings] = []
+        self._attributes: dict[str, object] = {}  # name -> a function that reads it
+        self._globals: dict[int, dict[str, object]] = {}  # the same, for each module
+        self._unread: list[tuple[str, str, object]] = []  # owner, attribute, value
+        self._pending = deque[tuple[Any, str, object]]((each, "", None) for each in roots)
+        self._classes: set[type] = set()
+        visited = dict[tuple[int, bool], object]()
+        while self._pending or self._follow_attributes():
+            value, name, reader = self._pending.popleft()
+            if (key := (id(value), reader is None)) not in visited:
+                visited[key] = value
+                self._visit(value, name, reader)
+
+    def _follow_attributes(self) -> bool:
+        unread, self._unread = self._unread, []
+        for owner, name, value in unread:
+            if reader := self._attributes.get(name) or self._attributes.get(ANY_ATTRIBUTE):
+                self._attributes[name] = reader
+                self._pending.append((value, f"{owner}.{name}", reader))
+            else:
+                self._unread.append((owner, name, value))
+        return bool(self._pending)
+
+    def _visit(self, value: Any, name: str, reader: object) -> None:
+        """Visit an object that the user's function ``reader`` reads; None if a library holds it."""
+        if value is None or type(value) in (bool, int, float, str, bytes):
+            return
+        if fault := _fault_of(value):
+            self.sources.append(complaint(reader or value, fault, name))
+            return
+        parts = _contents(value) if reader or not isinstance(value, CONTAINERS) else []
+        if reader and isinstance(value, CONTAINERS):
+            self.variables.append(Container(value, name, reader))
+        if is_users(value) or isinstance(value, SimpleNamespace):
+            self._visit_users(value, name)
+        elif isinstance(value, type | ModuleType):
+            if module_of(value) in SOURCE_MODULES:
+                self._unread += ((name, *each) for each in _sources_in(value))
+        else:
+            if module_of(value) in ("builtins", "functools") or callable(value):
+                wrapped = (getattr(value, each, None) for each in WRAPPED)
+                parts += [each for each in wrapped if not isinstance(each, ModuleType)]
+            if module_of(value).startswith("paxiom."):
+                holders = getattr(value, "__closure__", None) or [value]
+                held = (part for each in holders for part in _variables(each).values())
+                self._pending += ((each, name, None) for each in held)
+        self._pending += ((each, name, reader) for each in parts)
+
+    def _visit_users(self, value: Any, name: str) -> None:
+        if isinstance(value, type):
+            self._visit_class(value)
+            self._pending += (
+                (getattr(value, each, None), name, None) for each in sorted(CONSTRUCTORS)
+            )
+            return
+        name = name or getattr(value, "__name__", type(value).__name__)
+        bindings = Bindings(value, f"{name}.{{}}", self._attributes)
+        self.variables.append(bindings)
+        if isinstance(value, FunctionType):
+            self._visit_function(value)
+        elif not isinstance(value, ModuleType):
+            self._visit_class(type(value))
+        for attribute, each in bindings.saved.items():
+            self._offer(type(value), name, attribute, each)
+
+    def _visit_class(self, kind: type) -> None:
+        if kind in self._classes:
+            return
+        self._classes.add(kind)
+        bases = [*filter(is_users, kind.__mro__)]
+        overridden = set[str]()
+        delegated = {  # through super()
+            attribute
+            for base in bases
+            for each in vars(base).values()
+            if isinstance(each, FunctionType)
+            for first, *attributes in reads_of(each.__code__).paths
+            if first == "super"
+            for attribute in attributes or reads_of(each.__code__).attributes
+        }
+        for base in bases:
+            self.variables.append(Bindings(base, f"{base.__name__}.{{}}", self._attributes))
+            for attribute, each in vars(base).items():
+                if attribute not in overridden or attribute in delegated:
+                    self._offer(kind, base.__name__, attribute, each)
+            overridden.update(vars(base))
+
+    def _offer(self, kind: type, owner: str, attribute: str, value: object) -> None:
+        """Follow an attribute now if paxiom or Python uses it, and again once the user reads it."""
+        if attribute.startswith("__"):
+            is_written = isinstance(value, FunctionType) and "<" not in value.__code__.co_filename
+            implicit = is_written and attribute not in CONSTRUCTORS  # not generated by dataclass
+        else:
+            implicit = any(attribute in vars(base) for base in kind.__mro__ if not is_users(base))
+            self._unread.append((owner, re.sub(r"^_[^_]\w*?(?=__)", "", attribute), value))
+        if implicit:
+            self._pending.append((value, f"{owner}.{attribute}", None))
+
+    def _visit_function(self, function: FunctionType) -> None:
+        self.functions.append(function)
+        code, reads = function.__code__, reads_of(function.__code__)
+        for attribute in reads.attributes:
+            self._attributes.setdefault(attribute, function)
+        cells = dict(zip(code.co_freevars, function.__closure__ or (), strict=True))
+        positional = code.co_varnames[: code.co_argcount]
+        defaults = dict(zip(positional[::-1], (function.__defaults__ or ())[::-1], strict=False))
+        defaults |= function.__kwdefaults__ or {}
+        for path in sorted(reads.paths):
+            name, value = path[0], None
+            if name in reads.imports:
+                with suppress(ImportError, AttributeError):
+                    value = pkgutil.resolve_name(reads.imports[name])
+            elif name in cells:
+                self.variables.append(Bindings(cells[name], name, {"cell_contents": function}))
+                value = _variables(cells[name]).get("cell_contents")
+            elif name in code.co_varnames + code.co_cellvars:
+                value = defaults.get(name)
+            else:
+                value = self._read_global(function.__globals__, name, function)
+            self._follow(value, path, function)
+
+    def _read_global(self, namespace: dict[str, Any], name: str, reader: object) -> object:
+        if id(namespace) not in self._globals:
+            self._globals[id(namespace)] = {}
+            self.variables.append(Bindings(namespace, "{}", self._globals[id(namespace)]))
+        self._globals[id(namespace)].setdefault(name, reader)
+        return namespace.get(name)
+
+    def _follow(self, value: Any, path: Path, reader: FunctionType) -> None:
+        """Follow a path through modules and library classes, as far as it is certain."""
+        name = path[0]
+        for attribute in path[1:]:
+            if attribute == NO_ARGUMENTS:
+                if fault := _fault_of(value, NO_ARGUMENTS):
+                    self.sources.append(complaint(reader, fault, f"{name}()"))
+                break
+            if isinstance(value, ModuleType) and is_users(value):
+                value = self._read_global(vars(value), attribute, reader)
+            elif isinstance(value, ModuleType | type) and not is_users(value):
+                value = getattr(value, attribute, None)
+            else:
+                break
+            name += f".{attribute}"
+        self._pending.append((value, name, reader))
+
+
+def _contents(value: object) -> list[Any]:
+    if isinstance(value, Mapping):
+        return [*value, *value.values()]
+    return [*value] if isinstance(value, (tuple, frozenset, *CONTAINERS)) else []
+
+
+def _sources_in(owner: type | ModuleType) -> Iterator[tuple[str, object]]:
+    """Yield the attributes of a library's module or class that lead to randomness or time."""
+    for name in dir(owner) if isinstance(owner, type) else [*vars(owner)]:
+        value = getattr(owner, name, None)
+        if name in ("random", "datetime", "date") or _fault_of(value):
+            yield name, value
+
+
+def _fault_of(value: Any, call: str = "") -> tuple[str, str] | None:
+    """Return how using a library's object makes a function impure, if it does."""
+    owner = getattr(value, "__self__", value) if callable(value) else value
+    if isinstance(owner, random.Random) or module_of(type(owner)).startswith("numpy.random"):
+        return RANDOM
+    if isinstance(value, Iterator) and module_of(value) in ("builtins", "itertools"):
+        return STATE
+    if not callable(value):
+        return None
+    name = getattr(value, "__name__", "")
+    if isinstance(owner, type) and issubclass(owner, dt.date):
+        return CLOCK if name in ("now", "utcnow", "today") else None
+    qualified = f"{getattr(value, '__module__', '')}.{name}{call}"
+    return next((fault for fault, names in SOURCES.items() if names.match(qualified)), None)
+
+
+_runs_user_code: dict[tuple[int, int], tuple[object, bool]] = {}  # keeps the function alive
+MAX_REMEMBERED = 1024
+
+
+def identity(function: object) -> tuple[int, int]:
+    """Identify a live function; a bound method is a new object each time that it is looked up."""
+    if isinstance(function, MethodType):
+        return id(function.__func__), id(function.__self__)
+    return id(function), 0
+
+
+def runs_user_code(function: Callable[..., Any]) -> bool:
+    """Whether ``function`` is the user's, or may call the user's, such as an overridden rule."""
+    key = identity(function)
+    if (known := _runs_user_code.get(key)) is None:
+        if len(_runs_user_code) >= MAX_REMEMBERED:
+            _runs_user_code.clear()
+        found = (
+            is_users(getattr(function, "__func__", function)) or Dependencies([function]).functions
+        )
+        known = _runs_user_code[key] = function, bool(found)
+    return known[1]

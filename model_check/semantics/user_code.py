@@ -1,0 +1,204 @@
+"""Which code is the user's, and what a function reads according to its source."""
+
+import ast
+import linecache
+import site
+import sys
+import sysconfig
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from functools import cache, lru_cache
+from types import CodeType, FunctionType, ModuleType
+
+Definition = ast.FunctionDef | ast.Lambda
+Path = tuple[str, ...]  # a variable and the attributes taken from it: ("time", "monotonic")
+
+NO_ARGUMENTS = "()"  # ends a path that is called without arguments
+ANY_ATTRIBUTE = "*"  # an attribute whose name is computed
+LOGGING = {"print", "pprint", "log", "debug", "info", "warn", "warning", "error", "critical"}
+APPENDING = {"append", "add", "extend"}
+INSTALLED = (sysconfig.get_path("stdlib"), site.getusersitepackages(), *site.getsitepackages())
+
+
+def module_of(value: object) -> str:
+    """Return the name of the module that defines a function, a class, or an instance's class."""
+    if isinstance(value, FunctionType):
+        return str(value.__globals__.get("__name__"))  # functools.wraps overwrites __module__
+    if isinstance(value, ModuleType):
+        return value.__name__
+    return str((value if isinstance(value, type) else type(value)).__module__)
+
+
+def is_users(value: object) -> bool:
+    """Whether ``value`` is defined by the user, rather than by paxiom or a library."""
+    return _is_users_package(module_of(value).partition(".")[0])
+
+
+@cache
+def _is_users_package(name: str) -> bool:
+    """An installed package is a library unless it imports from paxiom."""
+    if name == "paxiom" or name in sys.builtin_module_names:
+        return False
+    package = sys.modules.get(name)
+    place = getattr(package, "__file__", None) or next(iter(getattr(package, "__path__", ())), "")
+    return not place.startswith(INSTALLED) or any(
+        type(value) is not str and module_of(value).partition(".")[0] == "paxiom"
+        for each, module in [*sys.modules.items()]
+        if each.partition(".")[0] == name and name not in sys.stdlib_module_names
+        for value in getattr(module, "__dict__", {}).values()
+    )
+
+
+def definitions_in(filename: str) -> list[Definition]:
+    """Return all functions in a file or notebook cell, outer ones first."""
+    linecache.checkcache(filename)
+    return _definitions("".join(linecache.getlines(filename)))
+
+
+@lru_cache(64)
+def _definitions(source: str) -> list[Definition]:
+    try:
+        return [node for node in ast.walk(ast.parse(source)) if isinstance(node, Definition)]
+    except SyntaxError:  # the file has changed since it was imported
+        return []
+
+
+def definition(code: CodeType) -> Definition | None:
+    """Return the syntax tree of a function, or None if its source is not available."""
+    last = max((line or 0, column or 0) for line, _, column, _ in code.co_positions())
+    for node in reversed(definitions_in(code.co_filename)):
+        if isinstance(node, ast.FunctionDef):
+            found = node.name, (*node.decorator_list, node)[0].lineno
+        else:  # several lambdas may share a line
+            end = node.end_lineno or 0, node.end_col_offset or 0
+            inside = (node.body.lineno, node.body.col_offset) <= last < end
+            found = "<lambda>" * inside, node.lineno
+        if found == (code.co_name, code.co_firstlineno):
+            return node
+    return None
+
+
+def never_returns(function: object) -> bool:
+    """Whether the source of a function has no ``return`` with a value."""
+    node = definition(function.__code__) if isinstance(function, FunctionType) else None
+    return isinstance(node, ast.FunctionDef) and not any(
+        isinstance(each, ast.Return) and each.value for each in ast.walk(node)
+    )
+
+
+@dataclass
+class Reads:
+    """What the result of a function may depend on."""
+
+    paths: set[Path] = field(default_factory=set)
+    attributes: set[str] = field(default_factory=set)  # of any object
+    imports: dict[str, str] = field(default_factory=dict)  # inside the function: alias -> target
+
+
+@lru_cache(4096)
+def reads_of(code: CodeType) -> Reads:
+    """Return what a function reads, other than to log it. Without source, every name counts."""
+    node = definition(code)
+    if node is None:
+        names = {name for each in _nested(code) for name in each.co_names}
+        return Reads({(name,) for name in (*names, *code.co_freevars, *code.co_varnames)}, names)
+    reader = _Reader({n for each in _nested(code) for n in each.co_varnames + each.co_cellvars})
+    for part in node.body if isinstance(node, ast.FunctionDef) else [node.body]:
+        reader.visit(part)
+    while used := reader.assigned.keys() & {path[0] for path in reader.reads.paths}:
+        for value in reader.assigned.pop(min(used)):
+            reader.visit(value)
+    return reader.reads
+
+
+def _nested(code: CodeType) -> Iterator[CodeType]:
+    yield code
+    for each in code.co_consts:
+        if isinstance(each, CodeType):
+            yield from _nested(each)
+
+
+class _Reader(ast.NodeVisitor):
+    """Collects reads, skipping log statements and the targets of blind writes."""
+
+    def __init__(self, local_names: set[str]) -> None:
+        self.local_names, self.reads = local_names, Reads()
+        self.assigned: dict[str, list[ast.expr]] = {}  # read only if the local variable is
+
+    def visit(self, node: ast.AST) -> None:
+        match node:
+            case ast.stmt() if _only_logs(node):
+                pass
+            case ast.Assign([ast.Name(name)], value) if name in self.local_names:
+                self.assigned.setdefault(name, []).append(value)
+            case ast.Assign([target], value):
+                self._write(target, [value], accumulates=_updates(target, value))
+            case ast.AugAssign(target, _, value):
+                self._write(target, [value], accumulates=True)
+            case ast.Expr(ast.Call(ast.Attribute(target, name), values, [])) if name in APPENDING:
+                self.reads.attributes.add(name)
+                self._write(target, values, accumulates=True)
+            case ast.Import(aliases):
+                self.reads.imports |= {
+                    each.asname or top: each.name if each.asname else top
+                    for each in aliases
+                    for top in each.name.split(".")[:1]
+                }
+            case ast.ImportFrom(module, aliases, 0):
+                self.reads.imports |= {a.asname or a.name: f"{module}.{a.name}" for a in aliases}
+            case ast.Call(ast.Name("getattr" | "hasattr"), [_, attribute, *_]):
+                is_literal = isinstance(attribute, ast.Constant)
+                self.reads.attributes.add(
+                    ast.literal_eval(attribute) if is_literal else ANY_ATTRIBUTE
+                )
+                self.generic_visit(node)
+            case _ if path := _path(node):
+                self.reads.paths.add(path)
+                self.reads.attributes.update(path[1:])
+            case _:
+                self.generic_visit(node)
+                if isinstance(node, ast.Attribute):
+                    self.reads.attributes.add(node.attr)
+
+    def _write(self, target: ast.expr, values: list[ast.expr], *, accumulates: bool) -> None:
+        """Visit a write. What accumulates in a global variable is a log, unless that is read."""
+        while isinstance(target, ast.Attribute | ast.Subscript):
+            values = [*values, target.slice] if isinstance(target, ast.Subscript) else values
+            target = target.value
+        if not isinstance(target, ast.Name) or target.id in self.local_names:
+            values = [*values, target]
+        elif accumulates:
+            return
+        for value in values:
+            self.visit(value)
+
+
+def _updates(target: ast.expr, value: ast.expr) -> bool:
+    """Whether an assignment has the form ``n = n + ...`` or ``d[k] = d.get(...) + ...``."""
+    name = ast.unparse(target).partition("[")[0]
+    left = ast.unparse(value.left) if isinstance(value, ast.BinOp) else ""
+    return left == ast.unparse(target) or left.startswith(f"{name}.get(")
+
+
+def _only_logs(node: ast.stmt) -> bool:
+    match node:
+        case ast.If(_, body, otherwise):
+            return all(map(_only_logs, body + otherwise))
+        case ast.Expr(ast.Call(ast.Attribute(ast.Attribute(_, "stdout" | "stderr"), "write"))):
+            return True
+        case ast.Expr(ast.Call(ast.Attribute(_, name) | ast.Name(name))):
+            return name in LOGGING
+        case _:
+            return False
+
+
+def _path(node: ast.AST) -> Path:
+    match node:
+        case ast.Name(name):
+            return (name,)
+        case ast.Attribute(value, name) if path := _path(value):
+            return (*path, name)
+        case ast.Call(function, [] | [ast.Constant(None)], []) if path := _path(function):
+            return (*path, NO_ARGUMENTS)
+        case _:
+            return ()

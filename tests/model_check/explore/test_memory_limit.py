@@ -1,0 +1,48 @@
+"""The memory limit covers buffers and tables, not only the visited set."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+SEARCH = """
+import psutil
+from paxiom import explore
+from support.scripted import Scripted, model_of
+
+explore(model_of(Scripted(lambda state, timer: timer)))
+limit = psutil.Process().memory_info().rss + 200_000_000
+
+class Wide(Scripted):
+    def timers(self, state):
+        return range({width}) if state == "idle" else range({depth})
+
+result = explore(model_of(Wide(lambda state, timer: {state}), observe=bool), max_memory=limit)
+peak = 1024 * int(open("/proc/self/status").read().split("VmHWM:")[1].split()[0])
+print(result.verdict.name, peak / limit)
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory from /proc")
+@pytest.mark.parametrize(
+    ("shape", "verdict"),
+    [
+        ({"width": 6000, "depth": 0, "state": "timer"}, "HOLDS"),
+        (
+            {"width": 20000, "depth": 1, "state": "timer if state == 'idle' else f'{state:30000}'"},
+            "INCOMPLETE",
+        ),
+    ],
+    ids=["many successors of one state", "large local states"],
+)
+def test_peak_memory_stays_near_the_limit(shape: dict[str, object], verdict: str) -> None:
+    found, share = subprocess.check_output(  # noqa: S603 - our own interpreter
+        [sys.executable, "-P", "-c", SEARCH.format(**shape)],
+        env=os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)},
+        text=True,
+    ).split()
+
+    assert found == verdict
+    assert float(share) < 1.1

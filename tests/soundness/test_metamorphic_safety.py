@@ -1,0 +1,137 @@
+"""Relations between the verdicts on related random models.
+
+They need no oracle, so they also test the semantics that both explorers share.
+"""
+
+import os
+import pickle
+import subprocess
+import sys
+from dataclasses import replace
+from inspect import unwrap
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import pytest
+from hypothesis import assume, given, settings
+from hypothesis import strategies as st
+
+from paxiom import Delivery, Model, Subject, explore
+from paxiom.model_check.explore import reference
+from support.agreement import essence, exhausted
+from support.random.protocols import random_models
+from support.reduction import telling
+from support.resuming import explore_in_stages
+from support.scripted import invariant
+
+pytestmark = pytest.mark.thorough
+
+MAX_STATES = 3_000
+fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
+
+
+@st.composite
+def small_models(draw: st.DrawFn) -> Model:
+    """Draw a model in which each node takes at most two steps that change something."""
+    model: Any = draw(random_models(symmetric=draw(st.booleans()), small=False))
+    steps = 1 if len(model.nodes) == 3 else 2
+    small: Model = replace(model, protocol=replace(model.protocol, steps=steps))
+    return small
+
+
+def observable(model: Model) -> set[object]:
+    """Return all that an invariant can see of a model: one that excludes any of it is violated."""
+    seen = set[object]()
+
+    def record(*observed: object) -> bool:
+        seen.add(observed)
+        return True
+
+    spy = invariant(record, Subject.NODES if model.monitor.initial() is None else Subject.ALL)
+    spying = replace(model, properties=(spy,), observe=lambda state: state.phase)
+    assume(explore(spying, symmetry=False, max_states=MAX_STATES))
+    return seen
+
+
+def weaker_environments(model: Model) -> list[Model]:
+    faults, network = model.faults, model.network
+    more_faults = [
+        replace(faults, **{kind: getattr(faults, kind) + 1})
+        for kind in ("crashes", "stops", "amnesias")
+    ]
+    delivery = Delivery.ONCE if network.delivery is Delivery.FIFO else Delivery.DUPLICATING
+    networks = [replace(network, delivery=delivery), replace(network, lossy=True, drops=None)]
+    return [
+        *(replace(model, network=each) for each in networks if each != network),
+        *(replace(model, faults=each) for each in more_faults),
+    ]
+
+
+@fewer_examples
+@given(small_models(), st.data())
+def test_more_faults_or_a_weaker_network_hide_no_violation(
+    model: Model, data: st.DataObject
+) -> None:
+    weaker = data.draw(st.sampled_from(weaker_environments(model)))
+
+    assert observable(model) <= observable(weaker)
+
+
+@fewer_examples
+@given(small_models(), st.integers(1, 8))
+def test_stopping_and_resuming_changes_nothing(model: Model, rounds: int) -> None:
+    expected = explore(model, max_states=MAX_STATES // 10)
+    assume(exhausted(expected))
+    with TemporaryDirectory() as directory:
+        result, _ = explore_in_stages(model, Path(directory), rounds)
+
+    # A search that stops in the middle of a level reports the first violation that it has found.
+    compared = ("verdict", "length") if expected.violation else ("verdict", "witnesses", "warnings")
+    assert [telling(result)[key] for key in compared] == [
+        telling(expected)[key] for key in compared
+    ]
+
+
+@fewer_examples
+@given(small_models())
+def test_diagnostics_change_nothing(model: Model) -> None:
+    diagnosed = reference.explore(model, max_states=200)
+    bare = unwrap(reference.explore)(model, max_states=200)
+
+    assert essence(bare) == essence(replace(diagnosed, warnings=()))
+
+
+SEARCH_ALL = """
+import pickle, sys
+from paxiom import explore
+from paxiom.model_check.explore.rerun import steps_of
+from support.scripted import invariant, model_of
+for protocol, parts in pickle.load(sys.stdin.buffer):
+    model = model_of(protocol, invariant(lambda s: len(s.known) < 2), **parts)
+    found = explore(model, max_states=500)
+    print(found.verdict, found.states, found.violation and steps_of(found.violation.trace))
+"""
+
+
+def test_the_hash_seed_changes_nothing() -> None:
+    models = []
+
+    @fewer_examples
+    @given(small_models())
+    def collect(model: Model) -> None:
+        names = "network", "faults", "requests", "monitor", "symmetry"
+        models.append((model.protocol, {name: getattr(model, name) for name in names}))
+
+    collect()
+    one, other = (
+        subprocess.check_output(  # noqa: S603 - our own interpreter
+            [sys.executable, "-P", "-c", SEARCH_ALL],
+            input=pickle.dumps(models),
+            env=os.environ | {"PYTHONHASHSEED": seed, "PYTHONPATH": os.pathsep.join(sys.path)},
+        ).splitlines()
+        for seed in ("1", "2")
+    )
+
+    assert len(one) == len(models)
+    assert one == other
