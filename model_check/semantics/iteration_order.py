@@ -183,8 +183,9 @@ HOOKS = {
 @lru_cache(256)
 def _memoized_copy(function: Any, _places: int) -> Callable[..., Any]:
     """Give each order a cache of its own: the function's would hide the difference."""
+    size: int | None = function.cache_parameters()["maxsize"]
 
-    @lru_cache(**function.cache_parameters())
+    @lru_cache(size, typed=True)
     def compute(*arguments: Any, **named: Any) -> tuple[Any, int]:
         return rotating(function.__wrapped__)(*arguments, **named), rotation.orders
 

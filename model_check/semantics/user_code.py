@@ -68,7 +68,7 @@ def definition(code: CodeType) -> Definition | None:
     last = max((line or 0, column or 0) for line, _, column, _ in code.co_positions())
     for node in reversed(definitions_in(code.co_filename)):
         if isinstance(node, ast.FunctionDef):
-            found = node.name, (*node.decorator_list, node)[0].lineno
+            found = node.name, (node.decorator_list[0] if node.decorator_list else node).lineno
         else:  # several lambdas may share a line
             end = node.end_lineno or 0, node.end_col_offset or 0
             inside = (node.body.lineno, node.body.col_offset) <= last < end
