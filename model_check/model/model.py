@@ -321,6 +321,7 @@ class Model:
     scope: tuple[str, ...] = ()  # further assumptions, in words
     steps: tuple[str, ...] = ()  # kinds of step expected; a warning reports those never taken
     refines: Scope | None = None
+    own: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
     made_by: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
     memory: dict[str, dict[Any, Any]] = field(  # caches of the explorers
         init=False, default_factory=lambda: defaultdict(dict), compare=False, repr=False
@@ -335,6 +336,13 @@ class Model:
     def nodes(self) -> tuple[NodeId, ...]:
         """The protocol's nodes."""
         return self.protocol.nodes
+
+    def unrefined(self) -> "Model":
+        """Return the model with its own monitor and properties instead of a refinement's."""
+        if self.own is None:
+            return self
+        monitor, properties = self.own
+        return replace(self, monitor=monitor, properties=properties, refines=None, own=None)
 
     @property
     def all_properties(self) -> tuple[Property, ...]:

@@ -63,9 +63,9 @@ class SpecStep:
 class NoInstanceError(ModelError):
     """The model is not an instance of the spec: it violates an axiom, such as that quorums meet."""
 
-    def __init__(self, message: str, system: System) -> None:
+    def __init__(self, message: str, scope: Scope) -> None:
         super().__init__(message)
-        self.system = system
+        self.scope = scope
 
 
 class Refinement:
@@ -90,7 +90,7 @@ class Refinement:
         sizes = {sort: len(names) for sort, names in elements.items()}
         self.elements, self.steps = elements, steps
         try:
-            self.scope = Scope(system, sizes, rigid, functions)
+            self.scope = Scope(system, sizes, rigid, functions, elements)
         except FalseAxiomError as error:
             raise self._no_instance(error) from error
         except LogicError as error:
@@ -112,7 +112,7 @@ class Refinement:
         why = Reasons(error.scope, ()).of(system.axioms[error.axiom], {})
         because = ", ".join(each.describe(self._shown) for each in why)
         return NoInstanceError(
-            f"the model is not an instance of {error}, because {because}", system
+            f"the model is not an instance of {error}, because {because}", error.scope
         )
 
     def state(self, facts: Facts) -> State:
@@ -303,6 +303,7 @@ def refines(system: System) -> str:
 def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
     """Return ``model`` with the properties that it refines a spec, instead of its own.
 
+    ``paxiom verify`` checks its own in a second search, which avoids the product of two histories.
     ModelError if the nodes do not start in an initial state of the spec.
     """
     made = replace(
@@ -310,6 +311,7 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         monitor=Attentive(monitor),
         properties=refinement.properties(),
         refines=refinement.scope,
+        own=model.own or (model.monitor, model.properties),
     )
     booted = initial_world(made).history
     assert isinstance(booted, frozenset)

@@ -22,12 +22,18 @@ from paxiom.spec.logic.formulas import Formula, Relation, exists
 
 
 def consensus(paxos: FlexiblePaxos) -> Abstraction:
-    """A value is chosen if it is decided in some round."""
+    """A value is proposed or chosen if it is proposed or decided in some round."""
     one = Consensus()
     return Abstraction(
         one.system,
-        (one.chosen.becomes(lambda v: exists(Round, lambda r: paxos.decision(r, v))),),
-        {"decide": lambda _r, v, _q: ("choose", (v,))},
+        (
+            one.proposed.becomes(lambda v: exists(Round, lambda r: paxos.proposal(r, v))),
+            one.chosen.becomes(lambda v: exists(Round, lambda r: paxos.decision(r, v))),
+        ),
+        {
+            "propose": lambda _r, _q, _highest, v: ("propose", (v,)),
+            "decide": lambda _r, v, _q: ("choose", (v,)),
+        },
     )
 
 
@@ -40,7 +46,16 @@ def consensus_of_votes(paxos: LamportPaxos) -> Abstraction:
     chosen = one.chosen.becomes(
         lambda v: exists(Quorum, Round, lambda q, r: paxos.is_chosen(q, r, v))
     )
-    return Abstraction(one.system, (chosen,), {"cast": lambda _n, _r, v: ("choose", (v,))})
+    proposed = one.proposed.becomes(lambda v: exists(Round, lambda r: paxos.proposal(r, v)))
+    return Abstraction(
+        one.system,
+        (proposed, chosen),
+        {
+            "propose": lambda _r, v, _q, _highest: ("propose", (v,)),
+            "propose_any": lambda _r, v, _q: ("propose", (v,)),
+            "cast": lambda _n, _r, v: ("choose", (v,)),
+        },
+    )
 
 
 def log(paxos: FlexibleMultiPaxos) -> Abstraction:

@@ -1,8 +1,9 @@
 """Consensus and replicated logs: what the other specs implement.
 
-There are no nodes and no messages, only chosen values.
+There are no nodes and no messages, only values.
 
 Source: Lamport, the TLA+ module Consensus (github.com/tlaplus/Examples, specifications/Paxos).
+Validity is the first safety requirement of his "Paxos Made Simple" (2001), section 2.1.
 """
 
 from paxiom.spec.logic.formulas import Formula, Relation, Sort, forall, implies
@@ -18,21 +19,34 @@ class Index(Sort):
 
 
 class Consensus(Spec):
-    """At most one value is chosen."""
+    """At most one value is chosen, and it was proposed."""
 
+    proposed: Relation[Value]
     chosen: Relation[Value]
 
     @action
+    def propose(self, v: Value) -> Action:
+        """Propose any value."""
+        return when().then(self.proposed.add(v))
+
+    @action
     def choose(self, v: Value) -> Action:
-        """Choose a value, once."""
-        return when(forall(Value, lambda w: ~self.chosen(w))).then(self.chosen.add(v))
+        """Choose a proposed value, once."""
+        return when(self.proposed(v), forall(Value, lambda w: ~self.chosen(w))).then(
+            self.chosen.add(v)
+        )
+
+    @safety
+    def validity(self, v: Value) -> Formula:
+        """Only a proposed value is chosen."""
+        return implies(self.chosen(v), self.proposed(v))
 
     @safety
     def agreement(self, v: Value, w: Value) -> Formula:
         """At most one value is chosen."""
         return implies(self.chosen(v) & self.chosen(w), v == w)
 
-    @reachable("choose")
+    @reachable("propose", "choose")
     def a_choice(self, v: Value) -> Formula:
         return self.chosen(v)
 

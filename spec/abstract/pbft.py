@@ -78,7 +78,7 @@ class Pbft(Spec):
     commit: Relation[Node, View, Slot, Value]
     decision: Relation[Node, View, Slot, Value]
 
-    @axiom(because="Byzantine quorums share an honest node")
+    @axiom(because="⌈(n+f+1)/2⌉ share an honest node")
     def quorums_share_an_honest_node(self, p: Quorum, q: Quorum) -> Formula:
         """Of 3f+1 nodes, any two sets of 2f+1 share f+1, of which at most f are Byzantine."""
         return exists(Node, lambda n: self.honest(n) & self.member(n, p) & self.member(n, q))

@@ -4,8 +4,8 @@ The elements of a sort are the numbers from 0, in the order of the sort if it ha
 compiled, once per scope, to Python functions of a state and of the values of parameters.
 """
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Hashable, Iterator, Mapping
+from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import product
 
@@ -39,13 +39,15 @@ class Scope:
     """A finite instance of a spec: the size of each sort, and the interpretation of rigid symbols.
 
     ``rigid`` lists the tuples of each rigid relation except orders; ``functions`` maps arguments to
-    results, and () to the value of a constant. LogicError if something is missing or unknown.
+    results, and () to the value of a constant. ``names`` lists what the elements of each sort stand
+    for in a model. LogicError if something is missing or unknown.
     """
 
     system: System
     sizes: Mapping[type[Sort], int]
     rigid: Mapping[str, Rows]
     functions: Mapping[str, Mapping[Row, int]]
+    names: Mapping[type[Sort], tuple[Hashable, ...]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         """Refuse a scope that does not fit the spec or violates an axiom."""

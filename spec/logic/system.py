@@ -145,8 +145,8 @@ def axiom(*, because: str) -> Callable[[Method], Method]: ...
 def axiom(method: Any = None, /, *, because: str = "") -> Any:
     """Mark an assumption on rigid symbols.
 
-    ``because`` names the theorem of :mod:`paxiom.proofs.quorum.theorems` that it follows from, or
-    is :data:`ORDER`.
+    ``because`` names the theorem of :mod:`paxiom.proofs.quorum.theorems` that it is an instance
+    of, or is :data:`ORDER`. ``paxiom verify`` checks this: see :mod:`paxiom.proofs.axioms`.
     """
 
     def mark(each: Method) -> Method:

@@ -58,7 +58,8 @@ def chosen_where(said: Callable[[FlexiblePaxos, Value], Formula]) -> Abstraction
     """Take for chosen what is not."""
     paxos, one = FlexiblePaxos(), Consensus()
     chosen = one.chosen.becomes(lambda v: said(paxos, v))
-    return replace(consensus(paxos), relations=(chosen,))
+    mapping = consensus(paxos)
+    return replace(mapping, relations=(mapping.relations[0], chosen))
 
 
 PAXOS = FlexiblePaxos().system
@@ -73,7 +74,7 @@ def test_proposals_and_votes_are_not_choices() -> None:
 
 
 def test_an_action_without_an_abstract_step_must_stutter() -> None:
-    assert refuted(PAXOS, replace(consensus(FlexiblePaxos()), steps={})) == ["decide"]
+    assert refuted(PAXOS, replace(consensus(FlexiblePaxos()), steps={})) == ["propose", "decide"]
 
 
 def test_the_initial_states_must_correspond() -> None:
@@ -112,7 +113,9 @@ def test_every_guard_of_commit_is_needed_for_refinement(place: int) -> None:
 
 
 def test_an_undefined_relation_is_refused() -> None:
-    with pytest.raises(LogicError, match=r"Consensus: define the relations \['chosen'\]"):
+    with pytest.raises(
+        LogicError, match=r"Consensus: define the relations \['chosen', 'proposed'\]"
+    ):
         replace(consensus(FlexiblePaxos()), relations=())
 
 

@@ -4,6 +4,7 @@
 2. The spec is safe: any number of nodes, by solvers.
 3. What the spec assumes of quorums is true: any number of nodes, by theorems about counts.
 4. The spec, where it is known as one, is consensus, or a replicated log: any number of nodes.
+5. The model's own properties hold: within bounds, by a second search.
 
 Each link says what it claims and what it assumes. A chain holds if every link does.
 """
@@ -29,16 +30,25 @@ from paxiom.model_check.explore.result import Verdict as Searched
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.facts import EXPECTED
 from paxiom.model_check.refinement.refinement import required, some
+from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
 from paxiom.proofs.prove import Options
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.abstract.abstractions import ABSTRACTIONS
 from paxiom.spec.logic.abstraction import Abstraction
+from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import ORDER, System
 from paxiom.spec.logic.text import system_lines, text, update_line
 
+BOUNDS: Final = "the bounds hide no violation"
+ATOMIC: Final = "handlers are atomic, except for faults between two effects"
 INDUCTION: Final = "induction over steps, which is done outside the solver"
 SOLVERS: Final = "the solvers and our translation to them"
+SEARCHES: Final = {
+    Searched.HOLDS: ChainVerdict.HOLDS,
+    Searched.VIOLATED: ChainVerdict.BROKEN,
+    Searched.UNREACHED: ChainVerdict.BROKEN,
+}
 LINKS: Final = {  # from verdicts on proofs
     Verdict.PROVED: ChainVerdict.HOLDS,
     Verdict.NOT_TIGHT: ChainVerdict.HOLDS,
@@ -50,10 +60,12 @@ LINKS: Final = {  # from verdicts on proofs
 def chain_of(name: str, system: System, links: list[Link]) -> ChainRecord:
     """Make a chain of its links; it is as good as the worst of them."""
     verdict = worst(each.verdict for each in links)
+    if verdict is ChainVerdict.ASSUMED:
+        verdict = ChainVerdict.INCOMPLETE
     return ChainRecord(name=name, spec=system.name, verdict=verdict, links=links)
 
 
-# --- 1: the code refines the spec --------------------------------------------------------------
+# --- 1 and 5: searches -------------------------------------------------------------------------
 
 
 def missing_properties(model: Model, system: System) -> list[str]:
@@ -63,25 +75,42 @@ def missing_properties(model: Model, system: System) -> list[str]:
 
 
 def refinement_link(model: Model, result: Result) -> Link:
-    """Judge a search of a model that refines a spec."""
+    """Return the link for the ``result`` of searching a ``model`` that refines a spec."""
     assert model.refines is not None
     code, system = type(model.protocol).__name__, model.refines.system
-    record = record_of(model, result)
-    verdict = ChainVerdict.BROKEN
-    if result.stopped == INTERRUPTED:
-        verdict = ChainVerdict.INTERRUPTED
-    elif result.verdict in (Searched.HOLDS, Searched.INCOMPLETE):
-        verdict = ChainVerdict(result.verdict.value)
-    prop = record.trace.property if record.trace else None
-    broken = " ".join(filter(None, (prop.sentence, prop.explanation))) if prop else ""
+    link = properties_link(model, result)
+    broken = link.broken
     unseen = [each for each in system.relations if not result.witnesses.get(some(each))]
     if result.verdict is Searched.UNREACHED and unseen:
         broken = (
             f"No {' and no '.join(unseen)} was ever seen: these bounds are too small, or {code} "
             f"does it in a way that the monitor does not record ({EXPECTED})."
         )
+    return _refinement(code, system, link.scope, link.verdict, broken, link.search)
+
+
+def properties_link(model: Model, result: Result) -> Link:
+    """Return the link for the ``result`` of checking the properties of ``model``."""
+    record = record_of(model, result)
+    verdict = SEARCHES.get(result.verdict, ChainVerdict.INCOMPLETE)
+    broken = ""
+    if result.violation and record.trace and (prop := record.trace.property):
+        broken = " ".join(filter(None, (prop.sentence, prop.explanation)))
+    elif result.verdict is Searched.UNREACHED:
+        unreached = (name for name, reached in result.witnesses.items() if not reached)
+        broken = f"Never reached: {', '.join(unreached)}."
+    names = ", ".join(each.name for each in model.all_properties)
     visited = "the states visited" if result.stopped else "every reachable state"
-    return _refinement(code, system, f"{visited} within these bounds", verdict, broken, record)
+    return Link(
+        title="the model's own properties hold",
+        claim=f"{type(model.protocol).__name__} satisfies {names}.",
+        scope=f"{visited} within these bounds",
+        assumed=[BOUNDS, ATOMIC],
+        verdict=ChainVerdict.INTERRUPTED if result.stopped == INTERRUPTED else verdict,
+        seconds=record.seconds,
+        broken=broken,
+        search=record,
+    )
 
 
 def no_instance_link(name: str, system: System, message: str) -> Link:
@@ -104,9 +133,9 @@ def _refinement(
         "it, and every state satisfies the invariants that link 2 proves.",
         scope=scope,
         assumed=[
-            "the bounds hide no violation",
+            BOUNDS,
             "the monitor records what the relations of the spec mean",
-            "handlers are atomic, except for faults between two effects",
+            ATOMIC,
         ],
         verdict=verdict,
         seconds=search.seconds if search else 0.0,
@@ -118,8 +147,9 @@ def _refinement(
 # --- 2 to 4: proofs of the spec, its axioms and refinement ---------------------------------------
 
 
-def proved_links(system: System, how: Options, watch: Counting) -> Iterator[Link]:
+def proved_links(scope: Scope, how: Options, watch: Counting) -> Iterator[Link]:
     """Prove link after link, until one is interrupted."""
+    system = scope.system
     proofs = prove_spec(system.name, system, how, watch)
     safety = "; ".join(f"{name}: {text(formula)}" for name, formula in system.safety.items())
     yield Link(
@@ -133,7 +163,7 @@ def proved_links(system: System, how: Options, watch: Counting) -> Iterator[Link
     )
     if not proofs.complete:
         return
-    link = _axioms_link(system, watch, second=how.second)
+    link = _axioms_link(scope, watch, second=how.second)
     yield link
     abstraction = _abstraction_of(system)
     if abstraction and link.verdict is not ChainVerdict.INTERRUPTED:
@@ -144,14 +174,15 @@ def _any_number(system: System) -> str:
     return f"any number of each of {', '.join(sort.__name__ for sort in system.sorts)}"
 
 
-def _axioms_link(system: System, watch: Counting, *, second: bool) -> Link:
-    """Prove the theorems that the axioms of a spec follow from."""
+def _axioms_link(scope: Scope, watch: Counting, *, second: bool) -> Link:
+    """Check that each axiom is an instance of its theorem, and prove that theorem."""
+    system = scope.system
     began, count = time.perf_counter(), watch("quorums", "axioms")
     axioms: list[Axiom] = []
     rest = ChainVerdict.HOLDS
     try:
         for name in system.axioms:
-            axioms.append(_axiom(system, name, second=second))
+            axioms.append(_axiom(scope, name, second=second))
             count(len(axioms))
     except KeyboardInterrupt:
         rest = ChainVerdict.INTERRUPTED
@@ -160,7 +191,7 @@ def _axioms_link(system: System, watch: Counting, *, second: bool) -> Link:
         claim=f"The axioms of {system.name} hold for the quorums of the code.",
         scope="any number of nodes",
         assumed=[
-            "each axiom follows from the theorem it names, for the quorums of the code",
+            "the theorems' hypotheses, checked at the model's size, also hold at other sizes",
             SOLVERS,
         ],
         verdict=worst([rest, *(each.verdict for each in axioms)]),
@@ -169,17 +200,25 @@ def _axioms_link(system: System, watch: Counting, *, second: bool) -> Link:
     )
 
 
-def _axiom(system: System, name: str, *, second: bool) -> Axiom:
-    reason = system.theorems[name]
-    theorem = prove_one(THEOREMS[reason], second=second) if reason in THEOREMS else None
-    verdict = ChainVerdict.HOLDS if reason == ORDER else ChainVerdict.INCOMPLETE
-    if theorem:
+def _axiom(scope: Scope, name: str, *, second: bool) -> Axiom:
+    formula, reason = scope.system.axioms[name], scope.system.theorems[name]
+    if reason == ORDER:
+        unproved = order_mismatch(formula, scope)
+    elif reason in THEOREMS:
+        unproved = quorum_mismatch(formula, THEOREMS[reason], scope)
+    else:
+        unknown = f"no theorem is called {reason!r}" if reason else "it names no theorem"
+        unproved = f"{unknown}; paxiom prove quorum --show lists the names for @axiom(because=...)"
+    theorem, verdict = None, ChainVerdict.ASSUMED if unproved else ChainVerdict.HOLDS
+    if reason in THEOREMS and not unproved:
+        theorem = prove_one(THEOREMS[reason], second=second)
         verdict = LINKS.get(theorem.verdict, ChainVerdict.BROKEN)
     return Axiom(
         name=name,
-        formula=text(system.axioms[name]),
+        formula=text(formula),
         because=reason,
         theorem=theorem,
+        unproved=unproved,
         verdict=verdict,
     )
 

@@ -31,6 +31,7 @@ class ChainVerdict(StrEnum):
     BROKEN = "BROKEN"
     INTERRUPTED = "INTERRUPTED"
     INCOMPLETE = "INCOMPLETE"
+    ASSUMED = "ASSUMED"  # of an axiom and its link; the chain is then incomplete
     HOLDS = "HOLDS"
 
 
@@ -163,6 +164,7 @@ class Axiom(Struct, frozen=True, kw_only=True):
     formula: str
     because: str
     theorem: Theorem | None
+    unproved: str | None  # why the axiom is only assumed
     verdict: ChainVerdict
 
 
@@ -195,5 +197,6 @@ class ChainRecord(Struct, frozen=True, kw_only=True):
 
     @property
     def warnings(self) -> list[str]:
-        """The warnings of the search that is link 1."""
-        return [text for link in self.links if link.search for text in link.search.warnings]
+        """The warnings of all searches, without duplicates."""
+        searches = (link.search for link in self.links if link.search is not None)
+        return list(dict.fromkeys(text for search in searches for text in search.warnings))

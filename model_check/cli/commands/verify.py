@@ -9,6 +9,7 @@ from paxiom.model_check.analyses.chain.chain import (
     chain_of,
     missing_properties,
     no_instance_link,
+    properties_link,
     proved_links,
     refinement_link,
 )
@@ -51,20 +52,21 @@ def verify(
 
     Link 1 is a search within the bounds of MODEL. Link 2 proves the spec, link 3 what it assumes
     of quorums, link 4 that it refines consensus, where that applies: all for any number of nodes.
+    The last link checks the properties of MODEL itself, as paxiom check does.
     MODEL has the option --refinement, or is your own model, made by
     paxiom.model_check.refinement.refinement.refined.
 
     Exit codes: 0 every link holds, 1 one is broken, or there is a warning and --strict, 2 the
     command or the model is wrong, 3 one is incomplete: a search was cut short, a solver gave up, or
-    paxiom has no theorem for one of your axioms, 130 interrupted.
+    an axiom is not an instance of the theorem that it names, 130 interrupted.
 
     :param second: Check each proof with cvc5 as well; default: if it is installed.
     """
     name, words = require_model(model)
     proving = Options(second=_use_cvc5(wanted=second), workers=how.workers)
     chain = _chain(name, words, how, proving, quiet=quiet)
-    searched = chain.links[0].search
-    save_run(run, searched.trace if searched else None, page_of)
+    traces = (link.search.trace for link in chain.links if link.search is not None)
+    save_run(run, next(filter(None, traces), None), page_of)
     suite = suite_of_chain(chain)
     reports.publish([suite.strict() if strict else suite])
     show_result(chain, lambda width: chain_lines(chain, width, view_of(run.view)), as_json=as_json)
@@ -92,19 +94,22 @@ def _chain(
     try:
         model = make(found, [*words, *([OPTION] if _has_option(found) else [])])
     except NoInstanceError as error:
-        system = error.system
-        links = [no_instance_link(name, system, str(error))]
+        scope, own = error.scope, None
+        links = [no_instance_link(name, scope.system, str(error))]
     else:
         if model.refines is None:
             raise UserError(_not_refining(name))
-        system = model.refines.system
+        scope, system = model.refines, model.refines.system
+        own = make(found, [word for word in words if word != OPTION]).unrefined()
         if missing := missing_properties(model, system):
             raise UserError(f"{name} refines {system.name}, but lacks the property {missing[0]}")
         links = [refinement_link(model, search(model, how, quiet=quiet, found=found))]
     if links[0].verdict is not ChainVerdict.INTERRUPTED:
         with counting(quiet=quiet) as watch:
-            links += proved_links(system, proving, watch)
-    return chain_of(name, system, links)
+            links += proved_links(scope, proving, watch)
+    if own and own.properties and links[-1].verdict is not ChainVerdict.INTERRUPTED:
+        links.append(properties_link(own, search(own, how, quiet=quiet, found=found)))
+    return chain_of(name, scope.system, links)
 
 
 def _has_option(found: Target) -> bool:

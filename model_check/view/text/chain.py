@@ -99,7 +99,6 @@ def _reason(axiom: Axiom) -> Row:
         tight = "; tight" if theorem.tight else ""
         proof = f"{theorem.outcome}{both}{tight}"
         return "because", f"{theorem.name}: {theorem.statement} ({proof})"
-    if axiom.verdict is ChainVerdict.HOLDS:
-        return "because", axiom.because
-    unknown = f"no theorem is called {axiom.because!r}" if axiom.because else "it names no theorem"
-    return Text("open", OPEN), f"{unknown}: @axiom(because=...)"
+    if axiom.unproved:
+        return Text("unproved", OPEN), axiom.unproved
+    return "because", axiom.because

@@ -98,7 +98,7 @@ def test_what_is_proved_exits_with_0(paxiom: Run) -> None:
     heads, *rows = ran.out.splitlines()[:3]
     assert heads.split()[:4] == ["spec", "obligations", "proved", "time"]
     assert [row.split()[:3] for row in rows] == [
-        ["consensus", "2", "2"],
+        ["consensus", "6", "6"],
         ["replicated-log", "2", "2"],
     ]
     assert "Assumed: the axioms; induction over steps" in one_line(ran.out)

@@ -99,6 +99,7 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
         "2 the spec is safe HOLDS",
         "3 the axioms of the spec hold HOLDS",
         "4 the spec refines Consensus HOLDS",
+        "5 the model's own properties hold HOLDS",
     ):
         assert title in out
     assert "every reachable state within these bounds protocol Paxos on n1 and n2" in out
@@ -114,7 +115,7 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
 def test_json_has_every_link(paxiom: Run) -> None:
     ran = paxiom("verify", "paxos", *SMALL[:-1], "--json")  # with cvc5, which is installed
     document = json.loads(ran.out)
-    refinement, spec, axioms, abstraction = document["links"]
+    refinement, spec, axioms, abstraction, own = document["links"]
 
     assert ran.code == 0
     assert (document["format"], document["version"]) == ("paxiom chain", 2)
@@ -127,8 +128,12 @@ def test_json_has_every_link(paxiom: Run) -> None:
     meet = next(each for each in axioms["axioms"] if each["name"] == "quorums meet")
     assert meet["theorem"]["second"] == "proved"
     assert meet["because"] == "flexible quorums meet"
-    assert abstraction["definitions"] == ["chosen(v) := \N{THERE EXISTS} r: Round. decision(r, v)"]
+    assert abstraction["definitions"] == [
+        "proposed(v) := \N{THERE EXISTS} r: Round. proposal(r, v)",
+        "chosen(v) := \N{THERE EXISTS} r: Round. decision(r, v)",
+    ]
     assert [each["verdict"] for each in abstraction["proofs"]["proofs"]] == ["proved"] * 6
+    assert "validity" in {each["name"] for each in own["search"]["properties"]}
     assert all(link["assumed"] for link in document["links"])
 
 
@@ -192,7 +197,7 @@ def test_the_chain_of_pbft_holds(paxiom: Run) -> None:
     assert ran.code == 0
     assert "scope only n2 may lie" in out
     assert "1 the code refines the spec HOLDS" in out
-    assert "because Byzantine quorums share an honest node:" in out
+    assert "because ⌈(n+f+1)/2⌉ share an honest node:" in out
     assert "4 the spec refines ReplicatedLog HOLDS" in out
 
 
@@ -247,12 +252,12 @@ def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
 
 @pytest.mark.thorough
 def test_quorums_that_do_not_meet_break_link_1(paxiom: Run) -> None:
-    """The model is no instance of the spec; what the theorems say is true all the same."""
+    """The model is no instance of the spec, nor of the theorem."""
     ran = paxiom("verify", "paxos", "--phase1", "1", "--no-second", "--json")
     broken = json.loads(ran.out)["links"][0]["broken"]
 
     assert ran.code == 1
-    assert verdicts(ran) == ["BROKEN", "HOLDS", "HOLDS", "HOLDS"]
+    assert verdicts(ran) == ["BROKEN", "HOLDS", "ASSUMED", "HOLDS"]
     assert "violates the axiom 'quorums meet', because" in broken
     assert "promises(n, {n1}) \N{LOGICAL AND} votes(n, {n2, n3})" in broken
 
@@ -301,7 +306,7 @@ def test_a_solver_that_does_not_know_leaves_the_chain_open(
     ran = paxiom("verify", "paxos", *SMALL, "--json")
 
     assert ran.code == 3
-    assert verdicts(ran) == ["HOLDS", "INCOMPLETE", "HOLDS", "HOLDS"]
+    assert verdicts(ran) == ["HOLDS", "INCOMPLETE", "HOLDS", "HOLDS", "HOLDS"]
 
 
 def test_after_an_interrupt_nothing_more_is_done(
@@ -395,5 +400,5 @@ def test_reports_have_a_case_for_each_link(paxiom: Run, own: str) -> None:
     failed = [case.find("failure") is not None for case in suite.iter("testcase")]
 
     assert ran.code == 1
-    assert failed == [False, True, False]
+    assert failed == [False, True, False, False]
     assert ran.err.startswith("::error title=own.py%3Aeager%3A the spec is safe%3A BROKEN::")

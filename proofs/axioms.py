@@ -1,0 +1,254 @@
+"""Decide whether an axiom is an instance of the theorem that it names.
+
+Two things must match. The formula must be the theorem's conclusion; that is independent of size.
+And the model's interpretation of the symbols must satisfy the theorem's hypotheses; that is checked
+in the model's scope. The axiom then holds at every size at which the hypotheses do.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cache, partial
+from itertools import product
+from typing import Any, NamedTuple
+
+import z3
+
+from paxiom.proofs.quorum.counting import (
+    Atom,
+    Combined,
+    Comparison,
+    Measure,
+    Named,
+    Nodes,
+    Statement,
+    names_in,
+    shown,
+)
+from paxiom.proofs.quorum.solving import answer_of, total
+from paxiom.proofs.solving import Answer, satisfiable
+from paxiom.spec.logic.formulas import (
+    LE,
+    And,
+    Exists,
+    ForAll,
+    Formula,
+    Holds,
+    Implies,
+    Not,
+    Ordered,
+    Sort,
+    Terms,
+    conjunction,
+    implies,
+)
+from paxiom.spec.logic.rewriting import unbound
+from paxiom.spec.logic.structure import Row, Scope
+from paxiom.spec.logic.system import total_order
+
+# --- orders -------------------------------------------------------------------------------------
+
+
+def order_mismatch(axiom: Formula, scope: Scope) -> str | None:
+    """Return why ``axiom`` does not follow from how ``scope`` orders its sorts, or None."""
+    if satisfiable(scope.system, (*_order_facts(scope), ~axiom)).answer is Answer.UNSAT:
+        return None
+    return "it does not follow from total orders and their least elements"
+
+
+def _order_facts(scope: Scope) -> Iterator[Formula]:
+    """Yield the facts about orders that do not depend on the size of the scope.
+
+    Orders are total. A constant that denotes the first element is the least. If a sort consists of
+    tuples in lexicographic order, the projection onto their first component is monotone.
+    """
+    system = scope.system
+    yield from (total_order(sort) for sort in system.sorts if issubclass(sort, Ordered))
+    for name, function in system.functions.items():
+        table, result = scope.functions[name], function.result
+        if not issubclass(result, Ordered):
+            continue
+        z = result("z")
+        match function.sorts:
+            case () if table[()] == 0:
+                yield ForAll((z,), function() <= z)
+            case (sort,) if issubclass(sort, Ordered):
+                x, y = sort("x"), sort("y")
+                images = [table[at,] for at in range(scope.sizes[sort])]
+                firsts = [each[:1] for each in scope.names[sort] if isinstance(each, tuple)]
+                if firsts == [(scope.names[result][at],) for at in images] and images == sorted(
+                    images
+                ):
+                    yield ForAll((x, y), implies(x <= y, function(x) <= function(y)))
+                    if images[0] == 0:
+                        yield ForAll((x, z), implies(ForAll((y,), x <= y), function(x) <= z))
+            case _:
+                pass
+
+
+# --- quorums ------------------------------------------------------------------------------------
+
+
+class _Intersection(NamedTuple):
+    """For all ``variables``, if ``premise``, some ``node`` satisfies all ``literals``."""
+
+    variables: Terms
+    premise: Formula
+    node: Sort
+    literals: tuple[Formula, ...]
+
+
+def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | None:
+    """Return why ``axiom``, as ``scope`` interprets it, is no instance of ``theorem``, or None."""
+    claim = _intersection(axiom)
+    matches = list(_matches(claim, theorem)) if claim else []
+    if not claim or not matches:
+        return f"it does not state the conclusion of {theorem.name!r}, {shown(theorem.goals)}"
+    for goal, sets in matches:
+        hypotheses = (*theorem.given, goal.right >= 1)
+        if all(
+            _satisfied(hypotheses, cases, scope.sizes[type(claim.node)], any_voters=bool(key))
+            for key, cases in _configurations(claim, sets, scope).items()
+        ):
+            return None
+    return (
+        f"the model's quorums do not satisfy {shown(theorem.given)}, as {theorem.name!r} requires"
+    )
+
+
+def _intersection(formula: Formula) -> _Intersection | None:
+    """Take a formula apart. Equality and orders are excluded: they could constrain sizes."""
+    variables: Terms = ()
+    premise = conjunction()
+    while isinstance(formula, ForAll | Implies):
+        if isinstance(formula, ForAll):
+            variables, formula = variables + formula.variables, formula.body
+        else:
+            premise, formula = premise & formula.one, formula.other
+    if not isinstance(formula, Exists) or len(formula.variables) != 1:
+        return None
+    node, literals = formula.variables[0], _conjuncts(formula.body)
+    atoms = (
+        *_conjuncts(premise),
+        *(each.body if isinstance(each, Not) else each for each in literals),
+    )
+    if not all(isinstance(each, Holds) and not each.symbol.name.endswith(LE) for each in atoms):
+        return None
+    if not all(node in set(unbound(each)) for each in literals):
+        return None
+    return _Intersection(variables, premise, node, literals)
+
+
+def _conjuncts(formula: Formula) -> tuple[Formula, ...]:
+    return formula.parts if isinstance(formula, And) else (formula,)
+
+
+def _matches(
+    claim: _Intersection, theorem: Statement
+) -> Iterator[tuple[Comparison, dict[str, Formula]]]:
+    """Yield each goal with definitions of its sets that make it a bound on the claim's nodes."""
+    positive = [each for each in claim.literals if isinstance(each, Holds)]
+    fixed = [each for each in claim.literals if not unbound(each, (claim.node,))]
+    for goal in theorem.goals:
+        match goal.left.terms, goal.left.constant, goal.sign:
+            case ((Measure("size", nodes), 1),), 0, "≥" if factors := _factors(nodes):
+                for chosen in product(*(positive if kept else fixed for kept in factors.values())):
+                    if len(set(chosen)) == len(claim.literals):
+                        pairs = zip(factors, chosen, strict=True)
+                        yield goal, {name: each if factors[name] else ~each for name, each in pairs}
+            case _:
+                pass
+
+
+def _factors(nodes: Nodes) -> dict[str, bool]:
+    """For a set like A ∩ B - F, map intersected names to True and subtracted ones to False."""
+    match nodes:
+        case Named(name):
+            return {name: True}
+        case Combined("∩" | "-" as operation, one, Named(name)) if rest := _factors(one):
+            return rest | {name: operation == "∩"}
+        case _:
+            return {}
+
+
+Case = Mapping[str, frozenset[int]]  # the members of each set in the goal of a theorem
+
+
+def _configurations(
+    claim: _Intersection, sets: Mapping[str, Formula], scope: Scope
+) -> dict[Row, list[Case]]:
+    """Evaluate ``sets`` wherever the premise holds, grouped by the variables that only it has."""
+    outer = set(unbound(claim.premise)) - set(unbound(conjunction(*claim.literals)))
+    members = {
+        name: scope.rows_where((claim.node,), each, claim.variables) for name, each in sets.items()
+    }
+    found = defaultdict[Row, list[Case]](list)
+    for row in sorted(scope.rows_where(claim.variables, claim.premise)(())):
+        key = tuple(
+            at for variable, at in zip(claim.variables, row, strict=True) if variable in outer
+        )
+        found[key].append(
+            {name: frozenset(n for (n,) in of((), *row)) for name, of in members.items()}
+        )
+    return found
+
+
+def _satisfied(
+    hypotheses: Sequence[Comparison], cases: Sequence[Case], size: int, *, any_voters: bool
+) -> bool:
+    """Whether one choice of the theorem's other numbers, sets and weights fits all ``cases``.
+
+    The theorem is applied to the voters among the ``size`` nodes. They include each node that makes
+    a difference to some quorum; with ``any_voters``, as in a configuration, they need not.
+    """
+    context = z3.Context()
+    voters = [z3.Bool(f"voter {node}", context) for node in range(size)]
+    formulas = [z3.Or(voters)]
+    if not any_voters:
+        families = [{case[name] for case in cases} for name in cases[0]]
+        formulas += [
+            voter
+            for node, voter in enumerate(voters)
+            if any(each ^ {node} not in family for family in families for each in family)
+        ]
+
+    @cache
+    def natural(name: str) -> Any:
+        formulas.append(z3.Int(name, context) >= 0)
+        return z3.Int(name, context)
+
+    def value(case: Case, atom: Atom) -> Any:
+        if isinstance(atom, str):
+            return natural(atom)
+        return total(
+            z3.If(
+                z3.And(voter, _contains(atom.nodes, node, case, context)),
+                1 if atom.kind == "size" else natural(f"weight {node}"),
+                0,
+            )
+            for node, voter in enumerate(voters)
+        )
+
+    for excess in (each.excess for each in hypotheses):
+        names = [
+            name
+            for atom, _ in excess.terms
+            if isinstance(atom, Measure)
+            for name in names_in(atom.nodes)
+        ]
+        distinct = {tuple(map(case.get, names)): case for case in cases}
+        formulas += [excess.value(partial(value, case)) >= 0 for case in distinct.values()]
+    return answer_of(formulas, context) is Answer.SAT
+
+
+def _contains(nodes: Nodes, node: int, case: Case, context: z3.Context) -> Any:
+    """Return membership as a Z3 formula; the solver chooses the sets that ``case`` omits."""
+    match nodes:
+        case Named(name) if name in case:
+            return z3.BoolVal(node in case[name], context)
+        case Named(name):
+            return z3.Bool(f"{node} in {name}", context)
+        case Combined(operation, one, other):
+            a, b = (_contains(each, node, case, context) for each in (one, other))
+            return {"∩": z3.And(a, b), "-": z3.And(a, z3.Not(b)), "^": z3.Xor(a, b)}[operation]
+        case _:
+            return z3.BoolVal(val=True, ctx=context)

@@ -1,0 +1,218 @@
+"""``paxiom verify`` claims only what it has shown."""
+
+import json
+from collections.abc import Callable, Iterable
+from itertools import combinations
+from typing import Any
+
+import pytest
+
+from paxiom.model_check.targets.models import built_in
+from paxiom.proofs.abstraction import abstraction_obligations
+from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
+from paxiom.proofs.prove import Outcome, prove
+from paxiom.proofs.quorum import THEOREMS
+from paxiom.spec.abstract.abstractions import consensus
+from paxiom.spec.abstract.consensus import Value
+from paxiom.spec.abstract.paxos import FlexiblePaxos, Phase2, Round
+from paxiom.spec.logic.formulas import (
+    Formula,
+    Function,
+    Ordered,
+    Relation,
+    Rigid,
+    Sort,
+    conjunction,
+    exists,
+    forall,
+    implies,
+)
+from paxiom.spec.logic.structure import Scope
+from paxiom.spec.logic.system import ORDER, Action, Spec, action, safety, when
+from support.command import Run, write
+
+
+class Node(Sort):
+    """A node."""
+
+
+class Quorum(Sort):
+    """A set of nodes."""
+
+
+class Term(Ordered):
+    """A term."""
+
+
+class Symbols(Spec):
+    """Symbols for the axioms below."""
+
+    member: Rigid[Node, Quorum]
+    faulty: Rigid[Node]
+    first: Term
+    last: Term
+    parity: Function[Term, Term]
+    voted: Relation[Node]
+
+    @action
+    def vote(self, n: Node) -> Action:
+        return when(~self.faulty(n)).then(self.voted.add(n))
+
+    @safety
+    def voters_are_honest(self, n: Node) -> Formula:
+        return implies(self.voted(n), ~self.faulty(n))
+
+
+S = Symbols()
+MAJORITIES, BYZANTINE = "majorities meet", "Byzantine quorums share an honest node"
+
+
+def scope(nodes: int, quorums: Iterable[tuple[int, ...]], faulty: tuple[int, ...] = ()) -> Scope:
+    member = frozenset((n, at) for at, quorum in enumerate(quorums) for n in quorum)
+    return Scope(
+        S.system,
+        {Node: nodes, Quorum: len({at for _, at in member}), Term: 2},
+        {"member": member, "faulty": frozenset((n,) for n in faulty)},
+        {"first": {(): 0}, "last": {(): 1}, "parity": {(0,): 0, (1,): 1}},
+        {Term: (0, 1)},
+    )
+
+
+def intersect(*more: Callable[[Node], Formula]) -> Formula:
+    def common(n: Node, p: Quorum, q: Quorum) -> Formula:
+        return conjunction(S.member(n, p), S.member(n, q), *(each(n) for each in more))
+
+    return forall(Quorum, Quorum, lambda p, q: exists(Node, lambda n: common(n, p, q)))
+
+
+HONEST = intersect(lambda n: ~S.faulty(n))
+TRUE_OF_ONE_NODE = {
+    "at most two nodes": forall(Node, Node, Node, lambda a, b, c: (a == b) | (b == c) | (a == c)),
+    "three quorums": forall(Quorum, lambda r: intersect(lambda n: S.member(n, r))),
+    "swapped quantifiers": exists(Node, lambda n: forall(Quorum, lambda q: S.member(n, q))),
+    "equality": forall(
+        Node, Quorum, lambda m, q: exists(Node, lambda n: S.member(n, q) & (n == m))
+    ),
+    "unused witness": forall(Node, Quorum, lambda m, q: exists(Node, lambda _: S.member(m, q))),
+    "premise on size": forall(Node, Node, lambda a, b: implies(a != b, intersect())),
+    "another theorem": HONEST,
+}
+
+
+@pytest.mark.parametrize("axiom", TRUE_OF_ONE_NODE.values(), ids=TRUE_OF_ONE_NODE)
+def test_an_axiom_must_state_the_conclusion_of_its_theorem(axiom: Formula) -> None:
+    alone = scope(1, [(0,)])
+
+    assert alone.compiled(axiom)(())
+    assert "conclusion" in str(quorum_mismatch(axiom, THEOREMS[MAJORITIES], alone))
+
+
+HUB = [(0, 1), (0, 2), (0, 3), (1, 2, 3)]  # majorities if node 0 has two votes
+
+
+@pytest.mark.parametrize(
+    ("axiom", "theorem", "model", "expected"),
+    [
+        (intersect(), MAJORITIES, scope(3, combinations(range(3), 2)), True),
+        (intersect(), MAJORITIES, scope(3, [(0,)]), False),
+        (intersect(), MAJORITIES, scope(4, HUB), False),
+        (intersect(), "flexible quorums meet", scope(4, HUB), False),
+        (intersect(), "overlap", scope(4, HUB), False),
+        (intersect(), "weighted majorities meet", scope(4, HUB), True),
+        (HONEST, BYZANTINE, scope(4, combinations(range(4), 3), faulty=(0,)), True),
+        (HONEST, BYZANTINE, scope(3, combinations(range(3), 2)), False),
+    ],
+)
+def test_quorums_must_satisfy_the_hypotheses(
+    axiom: Formula, theorem: str, model: Scope, *, expected: bool
+) -> None:
+    assert model.compiled(axiom)(())
+    assert (quorum_mismatch(axiom, THEOREMS[theorem], model) is None) is expected
+
+
+@pytest.mark.parametrize(
+    ("axiom", "expected"),
+    [
+        (forall(Term, lambda t: S.first <= t), True),
+        (forall(Term, lambda t: t <= S.last), False),
+        (forall(Term, Term, lambda s, t: implies(s <= t, S.parity(s) <= S.parity(t))), False),
+        (intersect(), False),
+    ],
+)
+def test_an_order_axiom_must_follow_from_the_order(axiom: Formula, *, expected: bool) -> None:
+    model = scope(1, [(0,)])
+
+    assert model.compiled(axiom)(())
+    assert (order_mismatch(axiom, model) is None) is expected
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("name", "bounds"),
+    [
+        *((name, {}) for name in ("multi-paxos", "raft", "vr", "zab", "pbft", "raft-whole")),
+        ("paxos", {"nodes": 4, "phase1": 3, "phase2": 2}),
+        ("paxos", {"nodes": 4, "acceptors": 3}),
+        ("pbft", {"nodes": 5}),
+        ("raft-membership", {"nodes": 2, "remove": 1}),
+    ],
+)
+def test_built_in_axioms_are_instances(name: str, bounds: dict[str, Any]) -> None:
+    model = built_in()[name](refinement=True, **bounds).refines
+    assert model
+    for title, axiom in model.system.axioms.items():
+        if (reason := model.system.theorems[title]) == ORDER:
+            assert order_mismatch(axiom, model) is None
+        else:
+            assert quorum_mismatch(axiom, THEOREMS[reason], model) is None
+
+
+@pytest.mark.thorough
+def test_grid_quorums_leave_a_theorem_about_sizes_assumed(paxiom: Run) -> None:
+    ran = paxiom("verify", "paxos", "--nodes=4", "--rows=2", "--ballots=1", "--no-second")
+
+    assert ran.code == 3
+    assert ran.out.startswith("INCOMPLETE")
+    assert "the axioms of the spec hold  ASSUMED" in ran.out
+
+
+@pytest.mark.thorough
+def test_a_spec_that_decides_an_unproposed_value_is_not_consensus() -> None:
+    class Invents(FlexiblePaxos):
+        @action
+        def decide(self, r: Round, v: Value, q: Phase2) -> Action:
+            first = forall(Round, Value, lambda s, w: ~self.decision(s, w))
+            return when(first).then(self.decision.add(r, v))
+
+    spec = Invents()
+    (step,) = (
+        o for o in abstraction_obligations(spec.system, consensus(spec)) if o.action == "decide"
+    )
+
+    assert prove(spec.system, step).outcome is Outcome.REFUTED
+
+
+SWAPS = """
+from paxiom import Value
+from paxiom.impl.paxos import Paxos
+from paxiom.model_check.protocols.paxos.model import paxos
+
+class Swaps(Paxos):
+    def request(self, state, command):
+        return super().request(state, Value("a" if command == "b" else "b"))
+
+model = paxos(protocol=Swaps, nodes=1, ballots=1, refinement=True)
+"""
+
+
+@pytest.mark.thorough
+def test_a_violated_property_of_the_model_breaks_the_chain(paxiom: Run) -> None:
+    ran = paxiom("verify", write("swaps.py", SWAPS), "--no-second", "--json", "--trace", "t.json")
+    *others, own = json.loads(ran.out)["links"]
+    replayed = paxiom("replay", "t.json", "swaps.py")
+
+    assert ran.code == 1
+    assert {link["verdict"] for link in others} == {"HOLDS"}
+    assert own["search"]["trace"]["property"]["name"] == "validity"
+    assert replayed.code == 1
+    assert "validity" in replayed.out
