@@ -251,11 +251,21 @@ class Emitted:
     effect: Effect
 
 
+@dataclass(frozen=True, slots=True)
+class OutOfOrder(Effect):
+    """A ghost effect, seen only by monitors: an Apply had ``index`` when ``expected`` was next."""
+
+    index: int
+    expected: int
+
+
 Happening = Requested | Received | Emitted
 
 
 class Monitor(ABC):
     """Records a ghost history, which the protocol cannot see."""
+
+    checks_apply_order = False  # whether it is shown the effect OutOfOrder
 
     @abstractmethod
     def initial(self) -> Hashable:

@@ -2,6 +2,7 @@
 # ruff: noqa: D102 - the methods are those of Monitor, explained there
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
+from dataclasses import replace
 from functools import partial
 from itertools import count, takewhile
 from typing import Any
@@ -10,7 +11,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Decide, Lead, Reply
 from paxiom.impl.requests import Read, Request, Write
 from paxiom.impl.service import Answer, Forgotten, only_reads
-from paxiom.model_check.model.model import Emitted, Happening, Monitor, Requested
+from paxiom.model_check.model.model import Emitted, Happening, Monitor, OutOfOrder, Requested
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.consensus import History
@@ -43,6 +44,8 @@ class ConsensusMonitor(Monitor):
 class LogMonitor(Monitor):
     """Records leaders, client commands and applied entries."""
 
+    checks_apply_order = True
+
     def __init__(
         self, shown: Callable[[Any], Hashable] = lambda entry: entry, asked: Iterable[Hashable] = ()
     ) -> None:
@@ -54,7 +57,7 @@ class LogMonitor(Monitor):
 
     def watches(self, happening: Happening) -> bool:
         match happening:
-            case Requested() | Emitted(effect=Lead() | Apply()):
+            case Requested() | Emitted(effect=Lead() | Apply() | OutOfOrder()):
                 return True
             case _:
                 return False
@@ -68,8 +71,34 @@ class LogMonitor(Monitor):
                 return history.lead(term, node)
             case Emitted(effect=Apply(index, entry, term)):
                 return history.apply(index, self.shown(entry), term)
+            case Emitted(node, OutOfOrder(index, expected)) if not history.misapplied:
+                return replace(history, misapplied=replication.Misapplied(node, index, expected))
             case _:
                 return history
+
+
+class LoggedCallMonitor(Monitor):
+    """Records what the monitor ``calls`` does, and the first entry applied out of order."""
+
+    checks_apply_order = True
+
+    def __init__(self, calls: "CallMonitor | RequestMonitor") -> None:
+        self.calls = calls
+
+    def initial(self) -> replication.LoggedCalls:
+        return replication.LoggedCalls()
+
+    def watches(self, happening: Happening) -> bool:
+        is_ghost = isinstance(happening, Emitted) and isinstance(happening.effect, OutOfOrder)
+        return is_ghost or self.calls.watches(happening)
+
+    def record(self, history: Hashable, happening: Happening) -> linearizability.Calls:
+        assert isinstance(history, replication.LoggedCalls)
+        match happening:
+            case Emitted(node, OutOfOrder(index, expected)) if not history.misapplied:
+                return replace(history, misapplied=replication.Misapplied(node, index, expected))
+            case _:
+                return self.calls.record(history, happening)
 
 
 class CallMonitor(Monitor):

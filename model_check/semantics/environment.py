@@ -14,7 +14,7 @@ from itertools import chain, groupby, product, zip_longest
 from typing import Any, TypeVar, TypeVarTuple
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Effect, Persist, Send, Step
+from paxiom.impl.protocol import Apply, Effect, Persist, Restore, Send, Step
 from paxiom.model_check.model.codec import sort_key, to_json
 from paxiom.model_check.model.model import (
     BYZANTINE,
@@ -25,6 +25,7 @@ from paxiom.model_check.model.model import (
     Happening,
     Model,
     ModelError,
+    OutOfOrder,
     Received,
     Requested,
     Status,
@@ -50,13 +51,18 @@ Question = TypeVarTuple("Question")
 
 @dataclass(frozen=True, slots=True)
 class Local(HashedOnce):
-    """The local state of a node: its running state (None while it is down) and its disk."""
+    """The local state of a node: its running state (None while it is down) and its disk.
+
+    ``applied`` is a ghost variable: the index of the last Apply or Restore since the node started.
+    It adds no states if the node keeps that index in its state, as the built-in logs do.
+    """
 
     __hash__ = HashedOnce.__hash__
 
     status: Status
     state: Any
     disk: Hashable = None
+    applied: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -410,8 +416,9 @@ def _run(
     sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
     ordered = ordered and any(is_watched(model, each) for each in sends)
     effects = step.effects if ordered else sort_concurrent(model.nodes, step.effects)
-    whole = _carry_out(model, node, local.disk, effects, call.cause, ordered=ordered)
-    up = Local(Status.UP, step.state, whole[0])
+    whole = _carry_out(model, node, local, effects, call.cause, ordered=ordered)
+    applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
+    up = Local(Status.UP, step.state, whole[0], next(applied, local.applied))
     yield Outcome(call.action, up, whole[1], whole[2], call.costs, effects)
     if call.action == "start":
         return
@@ -420,7 +427,7 @@ def _run(
             continue
         seen = set()
         for done in partial_effects(effects):
-            part = _carry_out(model, node, local.disk, done, call.cause, ordered=ordered)
+            part = _carry_out(model, node, local, done, call.cause, ordered=ordered)
             if part not in seen:
                 seen.add(part)
                 disk, sent, watched = part
@@ -501,7 +508,7 @@ def _without_send_order(model: Model, node: NodeId, step: object) -> object:
 def _carry_out(
     model: Model,
     node: NodeId,
-    disk: Hashable,
+    local: Local,
     effects: tuple[Effect, ...],
     cause: Happening | None,
     *,
@@ -515,8 +522,11 @@ def _carry_out(
         if isinstance(each, Send | Forward)
         if (node, each.to) not in broken and (each.to, node) not in broken
     )
+    disk = local.disk
     for effect in effects:
         disk = effect.record if isinstance(effect, Persist) else disk
+    if model.monitor.checks_apply_order:
+        effects = (*effects, *out_of_order(local.applied, effects))
     seen: list[Happening | Concurrent] = [cause] if cause and is_watched(model, cause) else []
     for batch in _batches(effects):
         watched = [each for each in batch if is_watched(model, Emitted(node, each))]
@@ -525,6 +535,15 @@ def _carry_out(
         else:
             seen.append(frozenset(tuple(Emitted(node, each) for each in it) for it in channels))
     return disk, sent, tuple(seen)
+
+
+def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder]:
+    """Yield a ghost effect for each Apply that does not continue a log ``applied`` that far."""
+    for effect in effects:
+        if isinstance(effect, Apply) and effect.index != applied + 1:
+            yield OutOfOrder(effect.index, applied + 1)
+        if isinstance(effect, Apply | Restore):
+            applied = effect.index
 
 
 def is_watched(model: Model, happening: Happening) -> bool:
@@ -616,5 +635,5 @@ def _dishonest(model: Model, node: NodeId, name: str, call: Invocation) -> Outco
     )
     sends = (each for each in step.effects if isinstance(each, Send | Forward))
     effects = tuple(in_order(model, sends))
-    _, sent, _ = _carry_out(model, node, None, effects, None)
+    _, sent, _ = _carry_out(model, node, Local(Status.FAULTY, None), effects, None)
     return Outcome("", Local(Status.FAULTY, step.state), sent, done=effects)

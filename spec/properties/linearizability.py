@@ -55,7 +55,7 @@ class Calls:
         }
         before = frozenset((other, count) for other, count in returned if count)
         calls[client] = (*own, Call(operation, before))
-        return Calls(frozenset(calls.items()))
+        return replace(self, of=frozenset(calls.items()))
 
     def respond(self, client: Hashable, value: Hashable) -> "Calls":
         """Record that the open call of ``client`` returns ``value``."""
@@ -64,7 +64,7 @@ class Calls:
         if not own or own[-1].result is not None:
             raise ValueError(f"{value} is returned to {client}, which has no open call")
         calls[client] = (*own[:-1], replace(own[-1], result=Returned(value)))
-        return Calls(frozenset(calls.items()))
+        return replace(self, of=frozenset(calls.items()))
 
 
 class SequentialObject(Protocol):

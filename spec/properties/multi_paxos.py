@@ -12,6 +12,7 @@ from typing import Any
 from paxiom.spec.properties.replicated_log import (
     History,
     Names,
+    applied_in_order,
     applied_was_requested,
     state_machine_safety,
 )
@@ -191,4 +192,5 @@ SAFETY = (
     applied_was_requested,
     monotone_promise,
     decided_is_kept,
+    applied_in_order,
 )

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Hashable, Sequence
 
 from paxiom.spec.properties.replicated_log import (
+    applied_in_order,
     applied_was_requested,
     some_commit,
     state_machine_safety,
@@ -37,4 +38,11 @@ def some_result_is_accepted(replicas: Sequence[Executed | None]) -> bool:
     return any(3 * count > len(replicas) for count in executed.values())
 
 
-PROPERTIES = (state_machine_safety, same_order, executed_once, applied_was_requested, some_commit)
+PROPERTIES = (
+    state_machine_safety,
+    same_order,
+    executed_once,
+    applied_was_requested,
+    applied_in_order,
+    some_commit,
+)

@@ -13,6 +13,7 @@ from paxiom.spec.properties.replicated_log import (
     Committed,
     History,
     Names,
+    applied_in_order,
     commit_is_committed,
     commit_within_log,
     committed_is_kept,
@@ -154,6 +155,7 @@ SAFETY = (
     commit_within_log,
     next_above_match,
     commit_is_committed,
+    applied_in_order,
 )
 
 

@@ -11,6 +11,7 @@ from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
 from typing import ClassVar
 
+from paxiom.spec.properties.linearizability import Calls
 from paxiom.spec.property import (
     Finding,
     Subject,
@@ -32,12 +33,29 @@ class Committed:
 
 
 @dataclass(frozen=True, slots=True)
+class Misapplied:
+    """``node`` applied the entry at ``index`` when the one at ``expected`` was next."""
+
+    node: Hashable
+    index: int
+    expected: int
+
+
+@dataclass(frozen=True, slots=True)
+class LoggedCalls(Calls):
+    """The calls of clients to a replicated log, and the first entry applied out of order."""
+
+    misapplied: Misapplied | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class History:
     """All leaders, commands requested and entries applied so far, by nodes that crashed too."""
 
     leaders: frozenset[tuple[int, Hashable]] = frozenset()  # term, node
     proposed: frozenset[Hashable] = frozenset()
     committed: frozenset[Committed] = frozenset()
+    misapplied: Misapplied | None = None  # the first entry applied out of order
 
     def lead(self, term: int, node: Hashable) -> "History":
         """Record that ``node`` became leader in ``term``."""
@@ -67,6 +85,23 @@ def state_machine_safety(history: History) -> bool:
     """No two nodes ever apply different entries at the same index."""
     applied = {(each.index, each.entry) for each in history.committed}
     return len({index for index, _ in applied}) == len(applied)
+
+
+def _out_of_order(history: History | LoggedCalls) -> Finding:
+    first = history.misapplied
+    assert first is not None
+    return Finding(
+        f"{first.node} applied index {first.index} when index {first.expected} was next.", (first,)
+    )
+
+
+@always(Subject.HISTORY, explain=_out_of_order)
+def applied_in_order(history: History | LoggedCalls) -> bool:
+    """Each node applies entries in index order, without gaps or repetitions.
+
+    It starts at index 1, again after a restart, and continues after any snapshot that it restores.
+    """
+    return history.misapplied is None
 
 
 def _not_asked_for(history: History) -> Finding:

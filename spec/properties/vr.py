@@ -12,6 +12,7 @@ from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
     History,
     Names,
+    applied_in_order,
     applied_was_requested,
     commit_is_committed,
     commit_within_log,
@@ -102,5 +103,6 @@ SAFETY = (
     committed_is_kept,
     commit_within_log,
     commit_is_committed,
+    applied_in_order,
 )
 WITNESSES = (some_commit, a_log_is_carried, a_commit_in_a_later_view)

@@ -16,6 +16,7 @@ from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
     Committed,
     Names,
+    applied_in_order,
     commit_is_committed,
     commit_within_log,
     committed_is_kept,
@@ -250,6 +251,7 @@ SAFETY = (
     monotone_term,
     monotone_commit,
     committed_is_kept,
+    applied_in_order,
 )
 
 

@@ -26,7 +26,7 @@ from enum import Enum, auto
 from typing import assert_never
 
 from paxiom.impl.names import NodeId, Round
-from paxiom.impl.protocol import Apply, Effect, Protocol, Reply, Send, Step, broadcast
+from paxiom.impl.protocol import Apply, Effect, Protocol, Reply, Restore, Send, Step, broadcast
 from paxiom.impl.quorum import QuorumSystem, liars
 from paxiom.impl.requests import Request, last_number
 
@@ -370,8 +370,8 @@ class NormalCase(Protocol[Replica, Message]):
     def take_checkpoint(self, replica: Replica) -> Step[Replica]:
         """Tell all the state after every K-th slot (PBFT 4.3)."""
         own = Checkpoint(replica.executed, replica.state)
-        step = self.on_checkpoint(replica, replica.id, own)
-        return Step(step.state if step else replica, self.send_to_others(replica, own))
+        step = self.on_checkpoint(replica, replica.id, own) or Step(replica)
+        return Step(step.state, (*self.send_to_others(replica, own), *step.effects))
 
     def on_checkpoint(
         self, replica: Replica, source: NodeId, checkpoint: Checkpoint
@@ -387,14 +387,18 @@ class NormalCase(Protocol[Replica, Message]):
             return None
         votes = replica.checkpoints | {vote}
         if self.is_stable(frozenset(node for node, each in votes if each == checkpoint)):
-            return self.execute(self.adopt(replica, Stable(checkpoint.slot, checkpoint.state)))
+            adopted = self.adopt(replica, Stable(checkpoint.slot, checkpoint.state))
+            step = self.execute(adopted.state)
+            return Step(step.state, (*adopted.effects, *step.effects))
         return Step(replace(replica, checkpoints=votes))
 
-    def adopt(self, replica: Replica, stable: Stable) -> Replica:
+    def adopt(self, replica: Replica, stable: Stable) -> Step[Replica]:
         """Forget all up to a stable checkpoint; fetch its state if that is missing (PBFT 4.3)."""
         if stable.slot <= replica.stable.slot:
-            return replica
+            return Step(replica)
+        effects: tuple[Effect, ...] = ()
         if stable.slot > replica.executed:
+            effects = (Restore(stable.slot, stable.state),)
             done = frozenset(stable.state)
             replica = replace(
                 replica,
@@ -402,7 +406,7 @@ class NormalCase(Protocol[Replica, Message]):
                 state=stable.state,
                 waiting=replica.waiting - done,
             )
-        return replace(
+        after = replace(
             replica,
             stable=stable,
             log=frozenset(each for each in replica.log if each.slot > stable.slot),
@@ -411,6 +415,7 @@ class NormalCase(Protocol[Replica, Message]):
                 each for each in replica.checkpoints if each[1].slot > stable.slot
             ),
         )
+        return Step(after, effects)
 
     # Views.
 

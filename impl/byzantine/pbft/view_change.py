@@ -17,7 +17,7 @@ from paxiom.impl.byzantine.pbft.core import (
     ViewChange,
 )
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Effect, Step
+from paxiom.impl.protocol import Step
 
 Reported = frozenset[tuple[NodeId, Prepared]]  # certificates for a slot, and who reports them
 
@@ -163,15 +163,16 @@ class ViewChanges(NormalCase):
     def enter_view(self, replica: Replica, message: NewView) -> Step[Replica]:
         """Take over the latest checkpoint, and accept all proposals (PBFT 4.4)."""
         stable: Stable = max((each.stable for _, each in message.reports), key=lambda s: s.slot)
+        adopted = self.adopt(replica, stable)
         after = replace(
-            self.adopt(replica, stable),
+            adopted.state,
             view=message.view,
             active=True,
             log=frozenset(),
             reports=frozenset(),
             ahead=frozenset(),
         )
-        effects: list[Effect] = []
+        effects = list(adopted.effects)
         for slot, request in sorted(message.proposals, key=lambda each: each[0]):
             if self.is_in_window(after, slot):
                 step = self.accept(after, Entry(message.view, slot, request))

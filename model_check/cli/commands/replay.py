@@ -29,7 +29,11 @@ def replay(file: TraceFile, /, *model: ModelWords, run: RunOptions = RunOptions(
     """
     document = read_trace(file)
     with model_of(document.made_by, model) as made:
-        free = unbounded(made, len(document.steps))
+        own = made.unrefined()  # paxiom verify saves traces of both
+        is_own = document.property and document.property.sentence in {
+            each.sentence for each in own.properties
+        }
+        free = unbounded(own if is_own else made, len(document.steps))
         again = replayed(free, document)
         second = compared(free, document, again)
 

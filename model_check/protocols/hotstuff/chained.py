@@ -13,7 +13,7 @@ lock, which keeps a replica from voting later. It is left out unless it comes wi
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
-from itertools import chain, combinations
+from itertools import combinations
 from typing import Never
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
@@ -21,9 +21,15 @@ from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Proposal, Replica, Vo
 from paxiom.impl.names import MOST_LABELS, NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
-from paxiom.model_check.model.model import Model, require_counts
+from paxiom.model_check.model.model import Emitted, Happening, Model, require_counts
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.spec.properties.replicated_log import some_commit, state_machine_safety
+from paxiom.model_check.semantics.environment import out_of_order
+from paxiom.spec.properties.replicated_log import (
+    History,
+    applied_in_order,
+    some_commit,
+    state_machine_safety,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +52,32 @@ class Show:
 @dataclass(frozen=True, slots=True)
 class Skip:
     """The view ends without a certificate."""
+
+
+@dataclass(frozen=True, slots=True)
+class Execute(Effect):
+    """A replica that had ``applied`` that many blocks applies more."""
+
+    applied: int
+    effects: tuple[Effect, ...]
+
+
+class ExecutionMonitor(LogMonitor):
+    """Unpacks Execute: the replicas share a node, but each has its own state machine."""
+
+    def watches(self, happening: Happening) -> bool:
+        """Watch Execute, the only effect."""
+        return isinstance(happening, Emitted)
+
+    def record(self, history: Hashable, happening: Happening) -> History:
+        """Record the effects of one replica."""
+        assert isinstance(history, History)
+        assert isinstance(happening, Emitted)
+        assert isinstance(happening.effect, Execute)
+        applied, effects = happening.effect.applied, happening.effect.effects
+        for effect in (*effects, *out_of_order(applied, effects)):
+            history = super().record(history, Emitted(happening.node, effect))
+        return history
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,12 +120,17 @@ class Views(Protocol[Replicas, Never]):
         if not isinstance(timer, Show):
             return Step(self.next_view(state))
         steps = [answer(self.protocol, state.states[at], timer.block) for at in timer.places]
+        executed = tuple(
+            Execute(len(state.states[at].decided.branch), tuple(decisions(step)))
+            for at, step in zip(timer.places, steps, strict=True)
+            if decisions(step)
+        )
         after = dict(enumerate(state.states))
         after |= {at: step.state for at, step in zip(timer.places, steps, strict=True)}
         state = replace(state, states=in_order(after.values()))
         if sum(map(has_voted, steps)) >= self.needed:
             state = self.next_view(replace(state, certified=state.certified | {timer.block}))
-        return Step(state, tuple(chain.from_iterable(map(decisions, steps))))
+        return Step(state, executed)
 
     @property
     def needed(self) -> int:
@@ -153,8 +190,8 @@ def hotstuff_chained(
     return Model(
         name="hotstuff-chained",
         protocol=Views(protocol=replicas, views=views),
-        properties=(state_machine_safety, some_commit),
-        monitor=LogMonitor(),
+        properties=(state_machine_safety, applied_in_order, some_commit),
+        monitor=ExecutionMonitor(),
         scope=(f"{replicas.tolerates} of {nodes} replicas are faulty, and lead every view",),
     )
 

@@ -12,7 +12,11 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.spec.properties.replicated_log import some_commit, state_machine_safety
+from paxiom.spec.properties.replicated_log import (
+    applied_in_order,
+    some_commit,
+    state_machine_safety,
+)
 
 
 def hotstuff(
@@ -43,7 +47,7 @@ def hotstuff(
             leaders=names[:1] * views,
             commands=values(value_count),
         ),
-        properties=(state_machine_safety, some_commit),
+        properties=(state_machine_safety, applied_in_order, some_commit),
         network=network,
         faults=faults,
         monitor=LogMonitor(),

@@ -14,10 +14,11 @@ from paxiom.model_check.model.model import (
     extended,
     require_counts,
 )
-from paxiom.model_check.model.monitors import CallMonitor
+from paxiom.model_check.model.monitors import CallMonitor, LoggedCallMonitor
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties import multi_paxos as spec
+from paxiom.spec.properties.replicated_log import applied_in_order
 
 
 def multi_paxos_lease(
@@ -78,8 +79,9 @@ def multi_paxos_lease(
             spec.agreement_in_a_slot,
             spec.applied_without_gaps,
             spec.leader_leaves_no_gap,
+            applied_in_order,
             linearizability.some_value_is_read,
             linearizability.some_value_of_another_is_read,
         ),
-        monitor=CallMonitor(),
+        monitor=LoggedCallMonitor(CallMonitor()),
     )

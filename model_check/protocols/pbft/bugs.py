@@ -163,7 +163,7 @@ class ExecutesAgain(Pbft):
         return True
 
 
-@bugs.add("PB13", breaks="same order", length=13, examples=400, **TWO_SLOTS)
+@bugs.add("PB13", breaks="applied in order", length=7, examples=400, **TWO_SLOTS)
 class ExecutesOutOfOrder(Pbft):
     """A replica does not wait for earlier slots."""
 

@@ -20,7 +20,7 @@ from paxiom.impl.byzantine.pbft import (
     ViewChange,
 )
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Apply, Reply, Send
+from paxiom.impl.protocol import Apply, Reply, Restore, Send
 from paxiom.impl.requests import Request
 from paxiom.model_check.model.model import Emitted, Happening, Monitor
 from paxiom.model_check.protocols.quorums import members, quorums
@@ -44,7 +44,7 @@ class PbftFacts(Monitor):
         match happening:
             case Emitted(effect=Send(_, PrePrepare() | Prepare() | Commit())):
                 return True
-            case Emitted(effect=Send(_, ViewChange() | NewView()) | Apply() | Reply()):
+            case Emitted(effect=Send(_, ViewChange() | NewView()) | Apply() | Reply() | Restore()):
                 return True
             case _:
                 return False
@@ -68,8 +68,10 @@ class PbftFacts(Monitor):
                 return facts | {Fact("left", (node, lower)) for lower in range(view)}
             case Emitted(effect=Apply(slot, value, view)):
                 return facts | {Fact("decision", (node, view, slot, value))}
-            case Emitted(effect=Reply(request) as reply):
-                return facts if is_decided(facts, request) else facts | unknown(reply)
+            case Emitted(effect=(Reply(value) | Restore(_, value)) as effect):
+                requests = value if isinstance(value, tuple) else (value,)
+                decided = all(is_decided(facts, each) for each in requests)
+                return facts if decided else facts | unknown(effect)
             case _:
                 return facts
 

@@ -24,7 +24,7 @@ from paxiom.spec.properties.raft_partition import (
     one_side_goes_on,
     two_leaders,
 )
-from paxiom.spec.properties.replicated_log import state_machine_safety
+from paxiom.spec.properties.replicated_log import applied_in_order, state_machine_safety
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -63,7 +63,13 @@ def raft_partition(
     model = replace(
         extended(plain, protocol, witnesses=last),
         name="raft-partition",
-        properties=(state_machine_safety, cut_off_write(apart), two_leaders, one_side_goes_on),
+        properties=(
+            state_machine_safety,
+            applied_in_order,
+            cut_off_write(apart),
+            two_leaders,
+            one_side_goes_on,
+        ),
         network=Network(delivery=Delivery.DUPLICATING, broken=broken),
         observe=partial(replica_with_data, frozenset(last)),
         symmetry=(*(each for each in (ours[1:], data, last) if len(each) > 1), *plain.symmetry[1:]),

@@ -17,7 +17,12 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
-from paxiom.spec.properties.replicated_log import some_commit, some_leader, state_machine_safety
+from paxiom.spec.properties.replicated_log import (
+    applied_in_order,
+    some_commit,
+    some_leader,
+    state_machine_safety,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +82,7 @@ def raft_recovery(
     return replace(
         model,
         name="raft-recovery",
-        properties=(state_machine_safety, some_leader, some_commit),
+        properties=(state_machine_safety, applied_in_order, some_leader, some_commit),
         requests=asked,
         symmetry=(),
     )

@@ -19,12 +19,13 @@ from paxiom.model_check.model.model import (
     extended,
     require_counts,
 )
-from paxiom.model_check.model.monitors import RequestMonitor
+from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.copies import of_server
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties import services as spec
 from paxiom.spec.properties.linearizability import linearizable
+from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import DOWN, Down
 
 
@@ -111,11 +112,12 @@ def raft_sessions(
             spec.copies_agree,
             spec.same_answer_again,
             linearizable(spec.Queue()),
+            applied_in_order,
             expiry,
             spec.some_request_again,
         ),
         requests=Requests(nodes=plain.nodes, commands=commands, each=requests),
-        monitor=RequestMonitor(),
+        monitor=LoggedCallMonitor(RequestMonitor()),
         observe=copy_of,
         bounds=tuple(map(of_server, plain.bounds)),
         symmetry=(plain.nodes,),

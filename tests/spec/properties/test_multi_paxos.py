@@ -6,6 +6,8 @@ from paxiom.spec.properties import multi_paxos as spec
 from paxiom.spec.properties.multi_paxos import Leading, Replica
 from paxiom.spec.properties.replicated_log import (
     History,
+    Misapplied,
+    applied_in_order,
     applied_was_requested,
     state_machine_safety,
 )
@@ -27,6 +29,7 @@ def leader(
 
 PAST = History().lead(1, "n1").propose("a").apply(1, "a", 1)
 OBEYED: list[tuple[Property, tuple[object, ...]]] = [
+    (applied_in_order, (PAST,)),
     (spec.agreement_in_a_slot, (node(A1, B2), node(A1))),
     (spec.agreement_in_a_slot, (node(A1), node(B2))),
     (spec.applied_without_gaps, (node(A1, B2, applied=2),)),
@@ -47,6 +50,11 @@ OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (state_machine_safety, (PAST.apply(2, "a", 1),)),
 ]
 BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
+    (
+        applied_in_order,
+        (History(misapplied=Misapplied("n1", 3, 2)),),
+        "n1 applied index 3 when index 2 was next.",
+    ),
     (
         spec.agreement_in_a_slot,
         (node(A1, B2), node(NOOP1)),

@@ -7,6 +7,8 @@ from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.raft import Entry, Progress, Replica
 from paxiom.spec.properties.replicated_log import (
     History,
+    Misapplied,
+    applied_in_order,
     some_commit,
     some_leader,
     state_machine_safety,
@@ -26,6 +28,7 @@ def leader(term: int = 3, *log: Entry, commit: int = 0, match: int = 0, ahead: i
 
 PAST = History().lead(1, "n1").propose("a").apply(1, A, 1)
 OBEYED: list[tuple[Property, tuple[object, ...]]] = [
+    (applied_in_order, (PAST,)),
     (replication.election_safety, (PAST.lead(1, "n1").lead(2, "n2"),)),
     (replication.leader_append_only, (leader(2, A), leader(2, A, B))),
     (replication.leader_append_only, (leader(2, A, B), follower(3, A))),
@@ -55,6 +58,7 @@ OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (some_commit, (PAST,)),
 ]
 BROKEN: list[tuple[Property, tuple[object, ...]]] = [
+    (applied_in_order, (History(misapplied=Misapplied("n1", 3, 2)),)),
     (replication.election_safety, (PAST.lead(1, "n2"),)),
     (replication.leader_append_only, (leader(2, A, B), leader(2, A))),
     (replication.leader_append_only, (leader(2, A), leader(2, B, B))),

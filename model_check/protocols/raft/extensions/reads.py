@@ -9,10 +9,11 @@ from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.impl.requests import Client, Read, Request, Write
 from paxiom.impl.service import Answer, Copy, Replicated
 from paxiom.model_check.model.model import Faults, Model, Network, Requests, Rounds, require_counts
-from paxiom.model_check.model.monitors import RequestMonitor
+from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.copies import of_server
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties import linearizability
+from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Subject, always_eventually
 
 WRITER, READER = Client("writer"), Client("reader")
@@ -95,10 +96,11 @@ def raft_reads(
         plain,
         properties=(
             linearizability.linearizable(Variable()),
+            applied_in_order,
             linearizability.some_value_is_returned,
         ),
         requests=Requests(nodes=plain.nodes, commands=commands, each=requests),
-        monitor=RequestMonitor(),
+        monitor=LoggedCallMonitor(RequestMonitor()),
         bounds=tuple(map(of_server, plain.bounds)),
         **copies,
     )
