@@ -184,7 +184,7 @@ def test_an_interrupted_proof_reports_partial_results(
     ran = paxiom("prove", "consensus", "paxos")
 
     assert ran.code == 130
-    assert "1 of 2 obligations tried before Ctrl-C" in one_line(ran.out)
+    assert "1 of 6 obligations tried before Ctrl-C" in one_line(ran.out)
     assert "paxos" not in ran.out
 
 

@@ -102,6 +102,7 @@ def test_states_that_violate_a_property(prop: Property, observed: tuple[object, 
 # What each case of BROKEN that is a matter of safety is said to have found, in its order.
 FOUND = (
     """
+n1 applied index 3 when index 2 was next.
 n1 and n2 both became leader in term 1.
 n1, leader of term 2, had entry b of term 2 at index 2, and now nothing.
 n1, leader of term 2, had entry a of term 1 at index 1, and now entry b of term 2.
