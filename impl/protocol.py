@@ -188,7 +188,7 @@ class Protocol(ABC, Generic[State, Message]):
 
         Only protocols with certificates, which are made of the signatures of others, need this.
         ``collected`` is the state of the last such step, None at first. A faulty node forwards
-        messages in any case, except those in ``to_all``.
+        messages in any case; those in ``to_all`` only to their signer.
         """
         return None
 

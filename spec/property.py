@@ -24,7 +24,7 @@ class Kind(Enum):
     EVENTUALLY_ALWAYS = "eventually always"  # <>[]P
     LEADS_TO = "leads to"  # [](premise => <>P)
     STAYS_REACHABLE = "stays reachable"  # in some run from every reachable state
-    DEAD_END = "dead end"  # in every state without a next step
+    DEAD_END = "dead end"  # in every terminal state
 
     @property
     def of_runs(self) -> bool:
@@ -288,5 +288,9 @@ def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Propert
 
 
 def at_dead_ends(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
-    """Declare a predicate that must hold in every state without a next step."""
+    """Declare a predicate that must hold in every terminal state; otherwise it is a deadlock.
+
+    A state is terminal if no fair step and no client request changes it. Faults, message loss and
+    Byzantine nodes need not act, so they do not count.
+    """
     return _decorator(Kind.DEAD_END, subject)

@@ -116,7 +116,9 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     """Return the verdict on each property that this search allows, and no better one."""
     violated = result.violation.name if result.violation else None
     complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.OPEN)
-    complete |= result.runs is not None  # a search that was stopped later has visited every state
+    # Temporal properties are checked once every state is visited, but GST starts another search.
+    last = model.calm or model
+    complete |= any(result.runs and each.name in result.runs.obligations for each in last.of_runs)
     obligations = result.runs.obligations if result.runs else {}
     properties = [(each.name, each.sentence, each.kind) for each in model.all_properties]
     properties.append((RAISED, "No handler raises an exception.", Kind.STEP))
@@ -160,7 +162,7 @@ def warnings(model: Model, result: Result) -> list[str]:
     if result.verdict is Verdict.INCOMPLETE:
         return list(result.warnings)
     found = [] if __debug__ else ["Python ignores every assert of the model: run it without -O"]
-    if all(prop.kind is Kind.REACHABLE for prop in model.properties):
+    if all(prop.kind is Kind.REACHABLE for prop in model.all_properties):
         found.append("no property says what must hold: only exceptions in handlers were checked")
     kinds = {part for action in result.actions for part in action.split(", ")}
     found += [

@@ -4,6 +4,8 @@ import time
 from collections import Counter, deque
 from collections.abc import Iterable
 
+import psutil
+
 from paxiom.model_check.explore import result
 from paxiom.model_check.explore.liveness.questions import judge_runs
 from paxiom.model_check.explore.result import Result, Violation
@@ -13,6 +15,8 @@ from paxiom.model_check.semantics import world
 from paxiom.model_check.semantics.run import Trace
 from paxiom.model_check.semantics.world import Transition, World
 from paxiom.spec.property import Kind, Property
+
+MEASURE_EVERY = 1_000  # states between two measurements of memory
 
 
 class Search:
@@ -32,8 +36,11 @@ class Search:
         for start in self.parents:
             self._judge(world.violated_by_state(model, start), start, None)
 
-    def visit_all(self, max_states: int | None, max_seconds: float | None) -> None:
+    def visit_all(
+        self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
+    ) -> None:
         """Visit state after state, until a level has a violation or a limit is reached."""
+        measured = 0
         try:
             while self.frontier and not self.found and not self.stopped:
                 while self.frontier and not self.stopped:
@@ -42,6 +49,10 @@ class Search:
                         self.stopped = f"reached {max_states:,} states"
                     if max_seconds and time.monotonic() - self.began > max_seconds:
                         self.stopped = f"reached {max_seconds:g} seconds"
+                    if max_memory and len(self.parents) >= measured + MEASURE_EVERY:
+                        measured = len(self.parents)
+                        if psutil.Process().memory_info().rss > max_memory:
+                            self.stopped = f"reached {max_memory / 1e9:.2f} GB of memory"
                 self.depth += bool(self.following)
                 self.frontier, self.following = self.frontier + self.following, deque()
                 self.stopped = self.stopped if self.frontier else ""
@@ -51,6 +62,7 @@ class Search:
     def visit_next(self) -> None:
         """Take every step from the next state of the frontier."""
         here, leaves = self.frontier.popleft(), False
+        self.states.probe(here)
         for step in self.states.successors(here):
             leaves |= step.world != here
             if step.cut:

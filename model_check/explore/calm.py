@@ -7,7 +7,7 @@ from paxiom.model_check.explore.breadth_first import Search
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.run import Trace, retaken
-from paxiom.model_check.semantics.world import World, calmed, reconnected
+from paxiom.model_check.semantics.world import World, reconnected
 
 WORST_FIRST = (Verdict.VIOLATED, Verdict.INCOMPLETE, Verdict.OPEN, Verdict.UNREACHED, Verdict.HOLDS)
 
@@ -17,28 +17,28 @@ def continued(
     model: Model,
     reached: Iterable[World],
     run_to: Callable[[World], Trace],
+    max_states: int | None,
     max_seconds: float | None,
+    max_memory: int | None = None,
 ) -> Result:
-    """Search on from the states that a search has ``reached``, now that the network is calm.
+    """Search after GST, from all states that the search ``before`` it has ``reached``.
 
-    ``run_to`` returns a run to one of them, or to one that symmetry makes the same.
+    ``run_to`` returns a trace to one of them. ``max_states`` limits each search, the other limits
+    both together.
     """
-
-    def search(starts: Iterable[World]) -> Result:
-        assert model.calm
-        search = Search(model.calm, starts)
-        search.visit_all(None, max_seconds)
-        return search.result(dead_end=False)
+    assert model.calm
+    search = Search(model.calm, reached)
+    search.began -= before.seconds
+    search.visit_all(max_states, max_seconds, max_memory)
 
     def whole(run: Trace) -> Trace:
         """Return the same run from the initial state on."""
         way = run_to(run.initial)
-        run = _shown(search([calmed(model, way.end)])) or run
         steps = retaken(model.reconnected, reconnected(model, way.end), run.steps)
         loop = None if run.loop is None else len(way) + run.loop
         return replace(way, steps=(*way.steps, *steps), loop=loop, calm=len(way))
 
-    after = search(reached)
+    after = search.result(dead_end=False)
     violation, runs = after.violation, after.runs
     if violation:
         violation = replace(violation, trace=whole(violation.trace))
@@ -52,15 +52,8 @@ def continued(
         verdict=min(before.verdict, after.verdict, key=WORST_FIRST.index),
         violation=violation,
         runs=runs or before.runs,
-        stopped=before.stopped or after.stopped,
+        stopped=after.stopped,
         witnesses=before.witnesses | after.witnesses,
         calm_states=after.states,
-        seconds=before.seconds + after.seconds,
+        seconds=after.seconds,
     )
-
-
-def _shown(found: Result) -> Trace | None:
-    """Return the run that a result shows, if any."""
-    if found.violation:
-        return found.violation.trace
-    return found.runs.exit if found.runs else None

@@ -27,8 +27,11 @@ def explore(
     search = Search(model, [start or initial_world(model)])
     search.visit_all(max_states, max_seconds)
     found = search.result(dead_end=dead_end)
-    if not model.calm or found.violation:
+    if not model.calm or found.violation or found.stopped:
         return found
-    quiet = (each for each in search.parents if not (model.network.loses_nothing and each.flight))
-    reached = {calmed(model, each): each for each in quiet}
-    return continued(found, model, reached, lambda each: search.run(reached[each]), max_seconds)
+    reached: dict[World, World] = {}
+    for each in search.parents:
+        reached.setdefault(calmed(model, each), each)
+    return continued(
+        found, model, reached, lambda each: search.run(reached[each]), max_states, max_seconds
+    )

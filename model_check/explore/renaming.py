@@ -3,14 +3,14 @@
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from enum import Enum, auto
-from functools import cache, partial
-from inspect import signature
+from functools import partial
 from operator import is_
 from types import NoneType
 from typing import Any, NoReturn, TypeVar, get_args, get_origin, get_type_hints
 
 from paxiom.impl.names import Label
 from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.semantics.values import rebuilt
 
 REMEDY = "Remove symmetry= from the model or run with --no-symmetry."
 
@@ -178,23 +178,6 @@ def shape(kind: type) -> Shape:
     if issubclass(kind, str):
         return Shape.TEXT
     return Shape.ATOM if issubclass(kind, (int, float, bytes, NoneType)) else Shape.UNKNOWN
-
-
-@cache
-def _constructor(kind: type) -> Callable[..., Any] | None:
-    """Return the class itself if its constructor takes exactly its fields."""
-    names = {field.name for field in fields(kind)}
-    return kind if set(signature(kind).parameters) == names else None
-
-
-def rebuilt(kind: type, parts: Mapping[str, Any]) -> Any:
-    """Build a record from its fields."""
-    if constructor := _constructor(kind):
-        return constructor(**parts)
-    record: Any = object.__new__(kind)
-    for name, part in parts.items():
-        object.__setattr__(record, name, part)
-    return record
 
 
 def is_ordered(kind: type) -> bool:

@@ -5,7 +5,7 @@ before it. The current handlers decide its outcome.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -97,13 +97,17 @@ def rerun(
     taken: list[int] = []
     left_out = began = None
     violation = violation_at_end(model, initial, Trace(initial, ()), name)
-    for number, wanted in enumerate(schedule, start=1):
+    for number, wanted in enumerate([*schedule, None], start=1):  # GST may follow the last step
         if violation or world is None:
             break
-        if calm is not None and number == calm + 1:
+        if model.calm and calm == number - 1:
             quiet, began = calmed(model, world), len(steps)
+            if at_gst := violation_at_end(model.calm, quiet, Trace(quiet, ()), name):
+                violation = replace(at_gst, trace=Trace(initial, tuple(steps), calm=began))
             world = reconnected(model, world)
             model = model.reconnected
+        if violation or wanted is None:
+            break
         step = _same_step(model, world, wanted, exactly=exactly)
         if step and quiet and freely:
             also = same_step(freely, quiet, step)

@@ -7,20 +7,20 @@ every state is renamed: below the lowest such round, gaps are closed; above it, 
 Tallies, which only bounds read, are set back to 0.
 
 The search holds the protocol to this: each renamed state must allow the same steps, and satisfy the
-same properties, as the original.
+same properties, as the original. :mod:`~paxiom.model_check.explore.round_probes` tests the higher
+rounds that the search never visits.
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import fields, is_dataclass, replace
-from functools import cache
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import chain
-from typing import Any, get_args, get_origin, get_type_hints
+from typing import Any
 
-from paxiom.impl.names import ROUND, TALLY
-from paxiom.model_check.explore.renaming import rebuilt
+from paxiom.model_check.explore.round_probes import Probes
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.environment import the_same
+from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.run import Trace
 from paxiom.model_check.semantics.world import Transition, World, satisfied, steps_at, successors
 from paxiom.spec.property import Kind
@@ -34,6 +34,7 @@ class States:
     def __init__(self, model: Model) -> None:
         self.model, self.rounds = model, model.rounds
         self.starts: dict[World, World] = {}  # as renamed -> as they were
+        self._probes = model.rounds and Probes(model, model.rounds)
         self._low: dict[World, World] = {}
         self._compared = set[World]()  # with what stands for them
         self._steps: dict[World, tuple[Transition, ...]] = {}
@@ -53,6 +54,22 @@ class States:
             self._compared.add(world)
             self._require_same(world, renamed)
         return renamed
+
+    def probe(self, world: World) -> None:
+        """Reject a model that behaves differently in the states that ``world`` represents."""
+        if not (self.rounds and self._probes):
+            return
+        for local in world.locals:
+            if (
+                local.state is not None
+                and self.rounds.last(local.state)
+                and not self._rounds_in(local)
+            ):
+                raise ModelError(
+                    f"model {self.model.name!r}: {local.state!r} has no field of type Round: keep "
+                    "the round in such a field of a dataclass or named tuple, or remove rounds="
+                )
+        self._probes.check(world, tuple(self.successors(world)), self._lowest(world))
 
     def successors(self, world: World) -> Iterator[Transition]:
         """Yield every step that is possible in ``world``; the states after it are not renamed."""
@@ -143,7 +160,7 @@ class States:
         def renamed(part: Any) -> Any:
             key = part, tuple(each for each in images if each[0] in self._rounds_in(part))
             if key not in self._renamed:
-                image = _with_rounds(part, None, dict(((0, 0), *images)).__getitem__)
+                image = with_rounds(part, dict(((0, 0), *images)).__getitem__)
                 self._renamed[key] = the_same(self.model, image)
             return self._renamed[key]
 
@@ -181,60 +198,3 @@ class States:
             f"model {self.model.name!r}: {what} rounds by more than their order, so they cannot be "
             f"renamed: remove rounds= and bound them instead\n  {states}"
         )
-
-
-# --- inside values -------------------------------------------------------------------------------
-
-
-def rounds_in(value: Any) -> frozenset[int]:
-    """Return the rounds inside ``value``."""
-    found = set[int]()
-
-    def note(number: int) -> int:
-        found.add(number)
-        return number
-
-    _with_rounds(value, None, note)
-    return frozenset(found)
-
-
-def _with_rounds(value: Any, hint: Any, image: Callable[[int], int]) -> Any:
-    """Replace each round inside ``value``, which is declared as ``hint`` if that is known."""
-    if type(value) is int:
-        return 0 if _is(TALLY, hint) else image(value) if _is(ROUND, hint) else value
-    if isinstance(value, tuple | frozenset):
-        hints = _hints_of_members(hint, type(value))
-        parts = [
-            _with_rounds(each, hints[min(at, len(hints) - 1)], image)
-            for at, each in enumerate(value)
-        ]
-        return type(value)(parts) if not hasattr(value, "_make") else value._make(parts)
-    if is_dataclass(value):
-        kind: Any = type(value)
-        before = {name: getattr(value, name) for name in _hints_of_fields(kind)}
-        after = {
-            name: _with_rounds(before[name], hint, image)
-            for name, hint in _hints_of_fields(kind).items()
-        }
-        return rebuilt(kind, after) if after != before else value
-    return value
-
-
-@cache
-def _is(mark: str, hint: Any) -> bool:
-    return mark in getattr(hint, "__metadata__", ()) or any(_is(mark, e) for e in get_args(hint))
-
-
-@cache
-def _hints_of_fields(kind: Any) -> dict[str, Any]:
-    hints = get_type_hints(kind, include_extras=True)
-    return {field.name: hints[field.name] for field in fields(kind)}
-
-
-@cache
-def _hints_of_members(hint: Any, kind: type) -> tuple[Any, ...]:
-    """Return what is declared for the members of a tuple or set; the last one is for the rest."""
-    for each in (hint, *get_args(hint)):
-        if get_origin(each) is kind:
-            return tuple(member for member in get_args(each) if member is not ...) or (None,)
-    return (None,)

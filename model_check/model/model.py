@@ -57,8 +57,9 @@ class Network:
     and equal messages from different nodes are interchangeable.
 
     ``capacity`` is a bound: steps are cut off if they leave more messages in flight to one node (on
-    a duplicating network: more different messages). ``broken`` are pairs of nodes that cannot reach
-    each other: what one of them sends to the other is lost.
+    a duplicating network: more different messages; with temporal properties, one that is sent again
+    after its delivery counts twice). ``broken`` are pairs of nodes that cannot reach each other:
+    what one of them sends to the other is lost.
     """
 
     delivery: Delivery = Delivery.ONCE
@@ -82,11 +83,6 @@ class Network:
             raise ModelError(
                 "Network(senders=False) cannot be FIFO: messages are ordered by their sender"
             )
-
-    @property
-    def loses_nothing(self) -> bool:
-        """Whether every message arrives, sooner or later."""
-        return self.delivery is Delivery.FIFO and not self.lossy
 
     @property
     def overwrites(self) -> bool:
@@ -196,7 +192,7 @@ class Bound:
 class Rounds:
     """Rounds without a limit: states that differ only by how many there have been are one.
 
-    Messages must not pile up either: of each kind, the network holds the newest between two nodes,
+    Messages must not pile up either: a message replaces one that differs from it only in rounds,
     and what its receiver ignores is gone. Such runs are those of a network that loses messages.
     A protocol that needs each message gives ``late(state, message)``: whether a node that ignores a
     message always will. Then only such messages are gone, and none is lost.
@@ -328,6 +324,8 @@ class Model:
     restarts: bool = False  # every node that crashes restarts sooner or later
     calm: "Model | None" = None  # what it is once the network is calm: see once_calm()
     patient: tuple[Hashable, ...] | None = None  # the network is calm; timers that heartbeats stop
+    drop_at_gst: bool = False  # messages in flight are lost at GST: see once_calm()
+    backlog: int | None = 0  # after GST, copies of an ignored message that stay in flight
     scope: tuple[str, ...] = ()  # further assumptions, in words
     steps: tuple[str, ...] = ()  # kinds of step expected; a warning reports those never taken
     refines: Scope | None = None
@@ -363,12 +361,27 @@ class Model:
     def reconnected(self) -> "Model":
         """The same model with the connections that there are once the network is calm."""
         broken = self.calm.network.broken if self.calm else self.network.broken
-        return replace(self, network=replace(self.network, broken=broken))
+        return replace(self, network=replace(self.network, broken=broken), rounds=None)
 
     @property
     def keeps_newest(self) -> bool:
-        """Whether a message replaces the last one of its kind between two nodes: see Rounds."""
+        """Whether a message replaces one that differs from it only in rounds: see Rounds."""
         return bool(self.rounds and not self.rounds.late) and self.patient is None
+
+    @property
+    def tracks_optional(self) -> bool:
+        """Whether states tell messages that must arrive from duplicates and Byzantine messages.
+
+        Safety does not depend on the difference, which multiplies the number of states.
+        """
+        if self.network.delivery is not Delivery.DUPLICATING:
+            return False
+        return bool(self.of_runs or (self.calm and not (self.drop_at_gst or self.calm.keeps_all)))
+
+    @property
+    def keeps_all(self) -> bool:
+        """Whether rounds are unbounded, and only stale messages are dropped: see Rounds."""
+        return bool(self.rounds and self.rounds.late)
 
     @property
     def of_runs(self) -> tuple[Property, ...]:
@@ -398,13 +411,36 @@ def refuse_whole_runs(model: Model, asker: str) -> None:
 
 
 def once_calm(
-    model: Model, *properties: Property, patient: tuple[Hashable, ...] = (), **changes: Any
+    model: Model,
+    *properties: Property,
+    patient: tuple[Hashable, ...] = (),
+    drop_at_gst: bool = False,
+    **changes: Any,
 ) -> Model:
-    """Require ``properties`` from every state of ``model`` on if its network is calm from then on.
+    """Return ``model`` with properties to check under partial synchrony.
 
-    See :mod:`paxiom.model_check.semantics.calm`, also for timers that are ``patient``. Nothing is
-    bounded then, unless ``changes`` say so.
+    The global stabilization time (GST) may occur in any reachable state. After it, no node fails
+    and the network is synchronous: see :mod:`paxiom.model_check.semantics.calm`.
+
+    Args:
+        model: The model before GST.
+        properties: Checked on the part of each behaviour that starts at GST.
+        patient: Timers that heartbeats reset, such as election timeouts.
+        drop_at_gst: Assume that messages in flight at GST are lost, as are those that a receiver
+            ignores later. This leaves far fewer states, and suits protocols that retransmit.
+        changes: Fields of the model after GST, which by default has no bounds and no monitor.
+
+    Raises:
+        ModelError: If ``model`` has Byzantine nodes.
+
+    Example::
+
+        once_calm(model, somebody_leads, patient=(Timer.ELECTION,))
+
     """
+    backlog = 1 if model.network.delivery is Delivery.DUPLICATING else model.network.capacity
+    if drop_at_gst or changes.get("rounds", model.rounds):
+        backlog = 0
     in_order = model.network.delivery is Delivery.FIFO
     calm: dict[str, Any] = {
         "properties": properties,
@@ -418,9 +454,9 @@ def once_calm(
         "symmetry": (),
         "steps": (),
         "patient": patient,
+        "backlog": backlog,
     }
-    then = "the network may become calm in any state; then there are no more faults or losses"
-    return replace(model, scope=(*model.scope, then), calm=replace(model, **calm | changes))
+    return replace(model, drop_at_gst=drop_at_gst, calm=replace(model, **calm | changes))
 
 
 def extended(model: Model, protocol: Callable[..., Protocol[Any, Any]], **parts: object) -> Model:
@@ -486,6 +522,9 @@ def _complaints(model: Model) -> list[str]:
         found.append(f"it allows crashes, but {kind} does not define recover(node, record)")
     if model.faults.byzantine:
         found += _complaints_about_liars(model)
+    fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.calm or model)}
+    if len(fifo) > 1 and not model.drop_at_gst:
+        found.append("its network is FIFO on one side of GST only: pass drop_at_gst=True")
     if model.skew is not None:
         found += _complaints_about_clocks(model)
     if strange := {each for pair in model.network.broken for each in pair} - set(protocol.nodes):
@@ -537,6 +576,11 @@ def _complaints_about_clocks(model: Model) -> list[str]:
 def _complaints_about_liars(model: Model) -> list[str]:
     """List what keeps a model from covering all that Byzantine nodes can do."""
     kind, network, found = type(model.protocol), model.network, []
+    if model.calm or model.patient is not None:
+        found.append(
+            "once_calm() does not cover what Byzantine nodes do after GST: put the temporal "
+            "properties in properties=, or check silent nodes only, with Faults(stops=...)"
+        )
     if kind.signable is Protocol.signable:
         found.append(
             f"it has Byzantine nodes, but {kind.__name__} does not define signable(node): return "

@@ -30,7 +30,23 @@ class Turn:
     node: NodeId
 
 
-Cost = Fault | Loss | NodeId | Tick | FirstStep | Turn  # a NodeId: a request to it
+@dataclass(frozen=True, slots=True)
+class Corrupt:
+    """Records that ``node`` is Byzantine, for :class:`Sender`."""
+
+    node: NodeId
+
+
+@dataclass(frozen=True, slots=True)
+class Sender:
+    """A guard: enables a delivery only if its sender is Byzantine, or only if it is not."""
+
+    node: NodeId
+    byzantine: bool
+
+
+# A NodeId is the cost of a request to that node.
+Cost = Fault | Loss | NodeId | Tick | FirstStep | Turn | Corrupt | Sender
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +87,11 @@ class Budgets:
                     return None
             elif isinstance(cost, FirstStep):
                 left.pop(BYZANTINE, None)
+            elif isinstance(cost, Corrupt):
+                left[cost] = 1
+            elif isinstance(cost, Sender):
+                if (Corrupt(cost.node) in left) != cost.byzantine:
+                    return None
             elif left.get(cost):
                 left[cost] -= 1
             else:

@@ -30,7 +30,7 @@ from paxiom.model_check.model.model import (
     Requested,
     Status,
 )
-from paxiom.model_check.semantics.budgets import Cost, FirstStep, Loss, Tick
+from paxiom.model_check.semantics.budgets import Corrupt, Cost, FirstStep, Loss, Sender, Tick
 from paxiom.model_check.semantics.dependencies import runs_user_code
 from paxiom.model_check.semantics.purity import (
     Invocation,
@@ -74,6 +74,16 @@ class Envelope(HashedOnce):
     source: Any  # a NodeId; None if the network has no senders
     to: NodeId
     message: Hashable
+
+
+@dataclass(frozen=True, slots=True)
+class OptionalEnvelope(Envelope):
+    """A message that may arrive, but need not: a duplicate, or one that a Byzantine node controls.
+
+    It occurs only where ``Model.tracks_optional``.
+    """
+
+    __hash__ = HashedOnce.__hash__
 
 
 @dataclass(frozen=True, slots=True)
@@ -288,7 +298,7 @@ def outcomes(
             if call and model.faults.byzantine and has_not_moved(model, node, local):
                 call = replace(call, costs=(*call.costs, FirstStep()))
             for outcome in _run(model, node, local, call, once=once) if call else ():
-                yield outcome
+                yield from _split_by_sender(model, event, outcome)
             ignored, fifo = call and outcome is None, model.network.delivery is Delivery.FIFO
             if ignored and fifo and isinstance(event, Deliver):
                 yield Outcome(f"discard {kind_name(event.envelope.message)}", local)
@@ -300,6 +310,17 @@ def known_outcomes(model: Model, node: NodeId, local: Local, event: Event) -> It
     for each in outcomes(model, node, local, event):
         sent = tuple(the_same(model, envelope) for envelope in each.sent)
         yield replace(each, local=the_same(model, each.local), sent=sent)
+
+
+def duplicate_left(model: Model, event: Event, outcome: Outcome) -> OptionalEnvelope | None:
+    """Return the duplicate that replaces a message in flight when ``event`` delivers it, if any."""
+    if isinstance(event, Deliver) and model.tracks_optional:
+        return None if outcome.local.status is Status.FAULTY else _optional(event.envelope)
+    return None
+
+
+def _optional(envelope: Envelope) -> OptionalEnvelope:
+    return OptionalEnvelope(envelope.source, envelope.to, envelope.message)
 
 
 def the_same(model: Model, value: Anything) -> Anything:
@@ -566,10 +587,27 @@ def _failed(fault: Fault, disk: Hashable) -> Local:
 
 def has_not_moved(model: Model, node: NodeId, local: Local) -> bool:
     """Whether a node is in the state after its first boot."""
-    known = model.memory["boot"]
+    return _first_boot(model, node).local == local
+
+
+def _first_boot(model: Model, node: NodeId) -> Outcome:
+    known: dict[NodeId, Outcome] = model.memory["boot"]
     if node not in known:
-        known[node] = boot_node(model, node).local
-    return bool(known[node] == local)
+        known[node] = boot_node(model, node)
+    return known[node]
+
+
+def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outcome]:
+    """Split the delivery of an initial message in two, by whether its sender is Byzantine.
+
+    Such a message is in flight before the Byzantine nodes are chosen, who may yet withhold it.
+    """
+    if isinstance(event, Deliver) and model.faults.byzantine and model.tracks_optional:
+        source = event.envelope.source
+        if event.envelope in _first_boot(model, source).sent:
+            guards = (Sender(source, byzantine) for byzantine in (False, True))
+            return [replace(outcome, costs=(*outcome.costs, guard)) for guard in guards]
+    return [outcome]
 
 
 def _lie(model: Model, node: NodeId) -> Outcome:
@@ -583,16 +621,18 @@ def _lie(model: Model, node: NodeId) -> Outcome:
     outcome = _dishonest(
         model, node, f"signable({node})", Invocation(model.protocol.signable, (node,), to_others)
     )
-    return replace(outcome, action=BYZANTINE.label, costs=(BYZANTINE,), fault=BYZANTINE)
+    costs = (BYZANTINE, Corrupt(node)) if model.tracks_optional else (BYZANTINE,)
+    return replace(outcome, action=BYZANTINE.label, costs=costs, fault=BYZANTINE)
 
 
 def _collect(
     model: Model, node: NodeId, collected: Hashable, envelope: Envelope
 ) -> Iterator[Outcome]:
-    """Pass a message on, and send the certificates that it completes."""
+    """Replay a message, also to its signer, and send the certificates that it completes."""
     source, message = envelope.source, envelope.message
-    receivers = () if isinstance(message, model.protocol.to_all) else model.protocol.others(node)
-    copies = tuple(Forward(source, to, message) for to in receivers if to != source)
+    all_have_it = isinstance(message, model.protocol.to_all) and not model.network.broken
+    receivers = (to for to in model.protocol.others(node) if to == source or not all_have_it)
+    copies = tuple(Forward(source, to, message) for to in receivers)
 
     def with_copies(step: Step[Hashable] | None) -> Step[Hashable]:
         step = step or Step(collected)
@@ -636,4 +676,6 @@ def _dishonest(model: Model, node: NodeId, name: str, call: Invocation) -> Outco
     sends = (each for each in step.effects if isinstance(each, Send | Forward))
     effects = tuple(in_order(model, sends))
     _, sent, _ = _carry_out(model, node, Local(Status.FAULTY, None), effects, None)
+    if model.tracks_optional:
+        sent = tuple(map(_optional, sent))
     return Outcome("", Local(Status.FAULTY, step.state), sent, done=effects)

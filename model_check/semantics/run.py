@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.semantics.environment import Lose
+from paxiom.model_check.semantics.environment import Deliver, Lose
 from paxiom.model_check.semantics.world import (
     Transition,
     World,
@@ -89,9 +89,14 @@ def retaken(model: Model, start: World, steps: Sequence[Transition]) -> tuple[Tr
 
 def same_step(model: Model, here: World, wanted: Transition) -> Transition | None:
     """Return the step with the event and outcome of another, if it is possible ``here``."""
-    same = wanted.event, wanted.outcome.local
+
+    def identity(step: Transition) -> tuple[object, ...]:
+        if isinstance(step.event, Deliver):  # a duplicate may stand in for the original
+            return step.event.envelope.source, step.event.envelope.message, step.outcome.local
+        return step.event, step.outcome.local
+
     possible = steps_at(model, here, model.nodes.index(wanted.node))
-    return next((each for each in possible if (each.event, each.outcome.local) == same), None)
+    return next((each for each in possible if identity(each) == identity(wanted)), None)
 
 
 def _steps_to(model: Model, world: World, goal: Goal, length: int) -> tuple[Transition, ...]:

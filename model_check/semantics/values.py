@@ -1,9 +1,10 @@
 """Looking inside immutable values, where ``==`` is not precise enough."""
 
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import fields, is_dataclass
 from functools import cache
+from inspect import signature
 from itertools import zip_longest
 from typing import Any
 
@@ -69,6 +70,23 @@ def _parts(one: Any, other: Any) -> Iterable[Pair]:
 def field_names(kind: type) -> tuple[str, ...]:
     """Return the fields of a dataclass; none for any other class."""
     return tuple(each.name for each in fields(kind)) if is_dataclass(kind) else ()
+
+
+@cache
+def _constructor(kind: type) -> Callable[..., Any] | None:
+    """Return the class itself if its constructor takes exactly its fields."""
+    names = {field.name for field in fields(kind)}
+    return kind if set(signature(kind).parameters) == names else None
+
+
+def rebuilt(kind: type, parts: Mapping[str, Any]) -> Any:
+    """Build a record from its fields."""
+    if constructor := _constructor(kind):
+        return constructor(**parts)
+    record: Any = object.__new__(kind)
+    for name, part in parts.items():
+        object.__setattr__(record, name, part)
+    return record
 
 
 def _by_key(members: Any) -> dict[Hashable, Any]:

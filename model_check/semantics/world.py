@@ -6,7 +6,7 @@ This is the reference semantics: the engine must agree with it, and every trace 
 from collections import Counter
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, cast
 
 from paxiom.impl.names import NodeId
@@ -23,9 +23,11 @@ from paxiom.model_check.semantics.environment import (
     Local,
     Lose,
     Next,
+    OptionalEnvelope,
     Outcome,
     Seen,
     boot_node,
+    duplicate_left,
     found_once,
     interleaved,
     known_outcomes,
@@ -34,6 +36,7 @@ from paxiom.model_check.semantics.environment import (
     violated_bound,
 )
 from paxiom.model_check.semantics.purity import call_pure, call_user_code, evaluate, intern
+from paxiom.model_check.semantics.rounds import with_rounds
 from paxiom.model_check.semantics.values import HashedOnce
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 
@@ -92,7 +95,7 @@ def successors(model: Model, world: World) -> Iterator[Transition]:
 def steps_at(model: Model, world: World, position: int) -> Iterator[Transition]:
     """Yield the possible steps of one node, and of the network that concern it."""
     node, local = model.nodes[position], world.locals[position]
-    for event in _events_at(model, world, position):
+    for event in events_at(model, world, position):
         for outcome in known_outcomes(model, node, local, event):
             budgets = world.budgets.spend(outcome.costs)
             if budgets is not None:
@@ -101,7 +104,7 @@ def steps_at(model: Model, world: World, position: int) -> Iterator[Transition]:
                 yield transition(model, world, position, event, outcome, budgets)
 
 
-def _events_at(model: Model, world: World, position: int) -> Iterator[Event]:
+def events_at(model: Model, world: World, position: int) -> Iterator[Event]:
     """Yield what may happen at a node; on a calm network, nothing comes before arrivals."""
     node, local = model.nodes[position], world.locals[position]
     if model.patient is None:
@@ -138,7 +141,7 @@ def _state_after(
     sent = tuple(the_same(model, Next(each)) for each in outcome.sent) if is_calm else outcome.sent
     after = World(
         (*world.locals[:position], outcome.local, *world.locals[position + 1 :]),
-        the_same(model, add_messages(model, consume(model, world.flight, event), sent)),
+        the_same(model, add_messages(model, consume(model, world.flight, event, outcome), sent)),
         extend_history(model, world.history, outcome.seen),
         budgets,
     )
@@ -155,9 +158,14 @@ def _with_arrivals(model: Model, world: World) -> World:
     for each, copies in world.flight:
         arriving[each.envelope if isinstance(each, Next) else each] += copies
     world = replace(world, flight=the_same(model, frozenset(arriving.items())))
-    handled = _next_receiver(model, world) is not None
-    needed = handled or (model.rounds and model.rounds.late)
-    return world if needed else replace(world, flight=frozenset())
+    if model.keeps_all or _next_receiver(model, world) is not None:
+        return world
+    waiting = (
+        (each, min(copies, model.backlog or copies))
+        for each, copies in world.flight
+        if world.locals[model.nodes.index(each.to)].status is not Status.STOPPED
+    )
+    return replace(world, flight=frozenset(() if model.backlog == 0 else waiting))
 
 
 def _next_receiver(model: Model, world: World) -> int | None:
@@ -210,7 +218,7 @@ def network_events(model: Model, flight: Flight, node: NodeId) -> Iterator[Event
     if model.network.delivery is Delivery.FIFO:
         heads = [Envelope(source, to, queue[0]) for (source, to), queue in flight if to == node]
     else:
-        heads = [each for each, _ in flight if type(each) is Envelope and each.to == node]
+        heads = [each for each, _ in flight if isinstance(each, Envelope) and each.to == node]
     for envelope in sorted(heads, key=_message_key):
         yield Deliver(envelope)
         if model.network.lossy:
@@ -218,9 +226,9 @@ def network_events(model: Model, flight: Flight, node: NodeId) -> Iterator[Event
 
 
 @cache
-def _message_key(envelope: Envelope) -> tuple[str, str]:
+def _message_key(envelope: Envelope) -> tuple[str, str, bool]:
     """Sort messages in the same order under every hash seed."""
-    return str(envelope.source), repr(envelope.message)
+    return str(envelope.source), repr(envelope.message), isinstance(envelope, OptionalEnvelope)
 
 
 def add_messages(model: Model, flight: Flight, envelopes: tuple[Any, ...]) -> Flight:
@@ -241,9 +249,14 @@ def add_messages(model: Model, flight: Flight, envelopes: tuple[Any, ...]) -> Fl
             return frozenset(queues.items())
 
 
-def link_of(envelope: Envelope) -> tuple[NodeId, NodeId, type]:
-    """Return what holds one message at a time if rounds have no limit."""
-    return envelope.source, envelope.to, type(envelope.message)
+def link_of(envelope: Envelope) -> tuple[NodeId, NodeId, Hashable]:
+    """Return what messages have in common that differ only in their rounds."""
+    return envelope.source, envelope.to, _without_rounds(envelope.message)
+
+
+@lru_cache(2**16, typed=True)
+def _without_rounds(message: Hashable) -> Hashable:
+    return type(message), with_rounds(message, lambda _: 1)
 
 
 def exceeds_capacity(model: Model, flight: Flight) -> bool:
@@ -262,8 +275,10 @@ def longest_inbox(flight: Flight) -> int:
     return max(waiting.values(), default=0)
 
 
-def consume(model: Model, flight: Flight, event: Event) -> Flight:
+def consume(model: Model, flight: Flight, event: Event, outcome: Outcome) -> Flight:
     """Return the messages in flight after ``event``, which may deliver or lose one of them."""
+    if isinstance(event, Deliver) and (duplicate := duplicate_left(model, event, outcome)):
+        return add_messages(model, remove_message(model, flight, event.envelope), (duplicate,))
     if isinstance(event, Lose) or (
         isinstance(event, Deliver) and model.network.delivery is not Delivery.DUPLICATING
     ):
@@ -326,26 +341,26 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
 
 
 def calmed(model: Model, world: World) -> World:
-    """Return the state in which ``model.calm`` goes on from ``world``.
-
-    Nothing is in flight, except what a protocol needs that relies on each message.
-    """
+    """Return the initial state of ``model.calm`` if GST occurs in ``world``."""
     assert model.calm
     known = {cost for cost, _ in initial_budgets(model.calm).left}
     left = frozenset(each for each in world.budgets.left if each[0] in known)
     history = initial_history(model.calm)
-    calm = World(world.locals, frozenset(), history, replace(world.budgets, left=left))
-    if not (model.calm.rounds and model.calm.rounds.late):
-        return calm
-    return replace(calm, flight=_without_ignored(model.calm, replace(calm, flight=world.flight)))
+    due = (each for each in world.flight if not isinstance(each[0], OptionalEnvelope))
+    flight = frozenset(() if model.drop_at_gst else due)
+    calm = World(world.locals, flight, history, replace(world.budgets, left=left))
+    if model.calm.keeps_all:
+        return replace(calm, flight=_without_ignored(model.calm, calm))
+    return calm
 
 
 def reconnected(model: Model, world: World) -> World:
-    """Return the state in which a run is shown to go on when the network becomes calm.
+    """Return the state from which a trace continues at GST.
 
-    On a FIFO network, what is in flight is lost: otherwise it would arrive before all else.
+    Messages dropped at GST simply never arrive, except that they would block a FIFO queue.
     """
-    return replace(world, flight=frozenset()) if model.network.delivery is Delivery.FIFO else world
+    blocked = model.drop_at_gst and model.network.delivery is Delivery.FIFO
+    return replace(world, flight=frozenset()) if blocked else world
 
 
 # --- properties of whole states ----------------------------------------------------------------

@@ -32,8 +32,8 @@ def own_version() -> str:
 class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """What the network may do; without ``senders``, messages do not carry who sent them.
 
-    With ``newest``, it holds one message of each kind between two nodes. The pairs in ``broken``
-    cannot reach each other.
+    With ``newest``, a message replaces one that differs from it only in rounds. The pairs in
+    ``broken`` cannot reach each other.
     """
 
     delivery: Delivery
@@ -65,6 +65,8 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
     scope: list[str]
     bounds: list[str]
     symmetry: list[list[Json]]
+    drop_at_gst: bool = False
+    assumptions: dict[str, str] = {}  # by topic: fairness, GST ...
 
 
 class BugSummary(Struct, frozen=True, kw_only=True):

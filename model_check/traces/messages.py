@@ -53,9 +53,9 @@ def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Pass
     for each in document.initial.flight:
         for _ in range(each.copies):
             network.send(0, each.source, each.to, each.message)
-    passed = []
+    passed, resets = [], about.delivery is Delivery.FIFO and document.model.drop_at_gst
     for step in document.steps:
-        if about.delivery is Delivery.FIFO and document.calm == step.number - 1:
+        if resets and document.calm == step.number - 1:
             network.flying.clear()  # see semantics.world.reconnected
         passed.append(_take(network, step))
     return tuple(each.message() for each in network.messages), passed
@@ -134,6 +134,11 @@ def _take(network: _Network, step: StepRecord) -> Passed:
         how = "lost" if kind == "Lose" else "discarded" if discards(step) else "delivered"
         ended = network.end(step.number, how, step.source, step.node, step.message)
         received = ended if kind == "Deliver" else None
+        route = _route(step.source, step.node, step.message)
+        if how == "lost" and not network.flying[route]:  # a duplicate may outlive the original
+            left = (_route(each.source, each.to, each.message) for each in step.flight)
+            if route in left:
+                network.flying[route].append(network.messages[ended - 1])
     sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(step))
     return Passed(received, tuple(sent))
 

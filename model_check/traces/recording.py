@@ -14,14 +14,17 @@ import msgspec
 from msgspec import UNSET
 
 from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Send
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.model_check.explore.liveness.loops import duties, failing_group
 from paxiom.model_check.explore.result import RAISED, Violation
 from paxiom.model_check.model.codec import Json, changes, sort_key, to_json
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
+from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.model_check.semantics.environment import (
     Deliver,
     Envelope,
+    Forward,
     Local,
     Lose,
     boot_node,
@@ -148,6 +151,8 @@ def summary_of(model: Model) -> ModelSummary:
         scope=list(model.scope),
         bounds=list(model.bound_names),
         symmetry=to_json(model.symmetry),
+        drop_at_gst=model.drop_at_gst,
+        assumptions=assumptions(model),
     )
 
 
@@ -228,8 +233,13 @@ def _without_idle_lies(trace: Trace) -> Trace:
             flight = frozenset(each for each in world.flight if each[0] not in idle)
             world = replace(world, flight=flight)
         if outcome in lying:
-            sent = zip(done, outcome.sent, strict=True)
-            done = tuple(effect for effect, envelope in sent if envelope in arriving - honest)
+            used = {(each.source, each.to, each.message) for each in arriving - honest}
+            done = tuple(
+                each
+                for each in done
+                if isinstance(each, Send | Forward)
+                and (getattr(each, "source", step.node), each.to, each.message) in used
+            )
         steps.append(replace(step, outcome=replace(outcome, done=done), world=world))
     return Trace(trace.initial, tuple(steps))
 
@@ -255,12 +265,13 @@ def _routes(model: Model, trace: Trace) -> Iterator[tuple[NodeId | None, Flight]
                     each
                     for each in network_events(model, flight, step.node)
                     if isinstance(each, type(event))
+                    and type(each.envelope) is type(event.envelope)
                     and each.envelope.message == event.envelope.message
                 )
             source = event.envelope.source
         if step.world and forgets:
             sent = _signed(step.node, step.outcome.sent)
-            flight = add_messages(model, consume(model, flight, event), sent)
+            flight = add_messages(model, consume(model, flight, event, step.outcome), sent)
         elif step.world:
             flight = step.world.flight
         yield source, flight
@@ -304,8 +315,8 @@ def _flight(model: Model, flight: Flight) -> list[InFlight]:
             for message in queue
         ]
     found = [
-        InFlight(source=str(e.source), to=str(e.to), message=to_json(e.message), copies=copies)
-        for e, copies in flight
+        InFlight(source=str(source), to=str(to), message=to_json(message), copies=copies)
+        for source, to, message, copies in {(e.source, e.to, e.message, n) for e, n in flight}
     ]
     return sorted(found, key=lambda e: sort_key([e.source, e.to, e.message, e.copies]))
 

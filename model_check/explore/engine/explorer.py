@@ -74,7 +74,7 @@ def explore(
         raise ModelError(f"model {model.name!r}: only the reference explorer supports rounds=")
     places = _directories(resume, checkpoint, checkpoint_seconds)
     with rarely_collecting(), places as (old, saved):
-        group = Symmetry.of(model) if symmetry and not model.of_runs else None
+        group = Symmetry.of(model) if symmetry and not (model.of_runs or model.calm) else None
         many = bool(group and group.order > FEW_ELEMENTS)
         began = time.monotonic()
         special = [LARGE_GROUPS] * many + [WHOLE_RUNS] * bool(model.of_runs)
@@ -112,20 +112,21 @@ def explore(
                 run = trace_of(search, Finding(0, nearest))
             result = _result(search, watcher, compiled, runs, violation)
             result = replace(result, dead_ends=count, dead_end=run)
-            if not model.calm or result.violation:
+            if not model.calm or result.violation or result.stopped:
                 return result
-            left = max_seconds and max(max_seconds - watcher.seconds, 0.1)
-            return _once_calm(search, result, left)
+            return _once_calm(search, result, limits)
 
 
-def _once_calm(search: Search, result: Result, seconds: float | None) -> Result:
+def _once_calm(search: Search, result: Result, limits: Limits) -> Result:
     """Go on with a calm network, in every state that was reached."""
     reached = states_once_calm(search)
 
     def path_to(state: World) -> Trace:
         return trace_of(search, Finding(0, reached[state]))
 
-    return continued(result, search.model, reached, path_to, seconds)
+    return continued(
+        result, search.model, reached, path_to, limits.states, limits.seconds, limits.memory
+    )
 
 
 @contextmanager

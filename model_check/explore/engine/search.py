@@ -416,11 +416,8 @@ class Search:
         ranks = self.tables.violated_by_row(self.store.ids(state), slot, row)
         return [Finding(rank, state, (slot, row)) for rank in ranks]
 
-    def dead_ends(self, meant: Sequence[NDArray[np.uint8]] = ()) -> tuple[int, int | None]:
-        """Return the number of states without a next step and the nearest, if all are expanded.
-
-        The nearest is one that is not ``meant`` to be a dead end, which tells for each shard.
-        """
+    def dead_ends(self) -> tuple[int, int | None]:
+        """Count the states without a next step, and return the nearest, if all are expanded."""
         if self.findings or self.stopped or self.tables.reduced:
             return 0, None
         tables, store = self.tables, self.store
@@ -430,9 +427,8 @@ class Search:
         def task(shard: int) -> None:
             words, count = store.shards[shard].words, store.shards[shard].count
             ids = np.empty(store.slots, np.uint32)
-            final = meant[shard] if meant else np.empty(0, np.uint8)
             found[shard] = packed.dead_ends(
-                tables.c, store.slots, store.layout, store.width, words, count, free, final, ids
+                tables.c, store.slots, store.layout, store.width, words, count, free, ids
             )
 
         self.run(task, list(self.peers.own), store.count)

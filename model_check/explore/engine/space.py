@@ -188,6 +188,16 @@ class Space:
         exempt = np.count_nonzero(marks[known & EXEMPT != 0])
         return Walked(marks, int(walk.io[kernel.IO_OWED] - exempt))
 
+    def enabled(self, kinds: Container[Kind]) -> Flags:
+        """Tell which states are changed by a step of one of ``kinds``."""
+        wanted = np.array([kind in kinds for kind in self.names], np.uint8)
+        found = np.zeros(self.count, np.uint8)
+        for at in range(0, self.count, AT_ONCE):
+            if reason := self.interrupted():
+                raise StoppedError(reason)
+            kernel.mark_enabled(*self.tables, self.steps, wanted, at, found[at : at + AT_ONCE])
+        return found.view(np.bool_)
+
     def has_fair_runs(self) -> bool:
         """Whether any fair run stays within the bounds."""
         if not self._has_fair_runs:
@@ -332,6 +342,15 @@ def stays_reachable(space: Space, known: Known) -> Answer:
     if (exits := known & STARTS_BEYOND != 0).any():
         return Answer(Verdict.OPEN, walked.owed, _exit(space, exits))
     return Answer(Verdict.HOLDS, walked.owed)
+
+
+def at_dead_ends(space: Space, known: Known, terminal: Flags) -> Answer:
+    """Check that every ``terminal`` state is a GOAL or EXEMPT."""
+    count = int(np.count_nonzero(terminal))
+    if (deadlocks := terminal & (known & (GOAL | EXEMPT) == 0)).any():
+        state = _first(space, deadlocks)
+        return Answer(Verdict.VIOLATED, count, Run(space.path_to(state), (), state))
+    return Answer(Verdict.HOLDS, count)
 
 
 def _back_from(state: int, before: Marks) -> list[int]:

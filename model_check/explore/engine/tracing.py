@@ -14,7 +14,7 @@ from paxiom.model_check.explore.engine.search import Finding, Search
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.model.model import Delivery, Model
 from paxiom.model_check.semantics.budgets import Budgets
-from paxiom.model_check.semantics.environment import Envelope, Local
+from paxiom.model_check.semantics.environment import Envelope, Local, OptionalEnvelope
 from paxiom.model_check.semantics.run import Trace, replay
 from paxiom.model_check.semantics.world import (
     Flight,
@@ -74,17 +74,15 @@ def states_once_calm(search: Search) -> dict[World, int]:
     """Return every state in which a calm network can begin, with the nearest state before it."""
     tables, store, calm = search.tables, search.store, search.model.calm
     slots = [*range(tables.history_slot), tables.budget_slot]
-    needs_all = calm and calm.rounds and calm.rounds.late
-    kinds = _needed(tables, calm) if calm and needs_all else tables.c.local
+    assert calm
+    kinds = tables.c.local if search.model.drop_at_gst else _needed(tables, calm)
     found = dict[tuple[int, ...], int]()
     for number, shard in enumerate(store.shards):
         words = shard.words[: shard.count * store.width]
         places = store.components(words, slots) * store.slots + slots
-        in_flight = tables.c.box[places].any(axis=1) & search.model.network.loses_nothing
-        quiet = np.flatnonzero(~in_flight)
-        rows = kinds[places[quiet]]
+        rows = kinds[places]
         for row, first in zip(*np.unique(rows, axis=0, return_index=True), strict=True):
-            key, state = tuple(row.tolist()), int(quiet[first]) * SHARDS + number
+            key, state = tuple(row.tolist()), int(first) * SHARDS + number
             if key not in found or store.depth_of(state) < store.depth_of(found[key]):
                 found[key] = state
     nearest_first = sorted(found.values(), key=lambda state: (store.depth_of(state), state))
@@ -101,9 +99,9 @@ def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:
         number, box = int(c.local[place]), int(c.box[place])
         inbox = [tables.envelopes[each] for each in c.pool[c.box_at[box] : c.box_at[box + 1]]]
         local = tables.locals[number][1]
-        needed = frozenset(
-            each for each in inbox if isinstance(local, Local) and not is_gone(calm, local, each)
-        )
+        if calm.keeps_all and isinstance(local, Local):
+            inbox = [each for each in inbox if not is_gone(calm, local, each)]
+        needed = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
         found[place] = numbers.setdefault((number, needed), len(numbers))
     return found
 

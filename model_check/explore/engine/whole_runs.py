@@ -9,7 +9,6 @@ import numpy as np
 from paxiom.model_check.explore.engine import space as spaces
 from paxiom.model_check.explore.engine.judge import Trie
 from paxiom.model_check.explore.engine.kernel import loops, maps
-from paxiom.model_check.explore.engine.kernel.states import SHARDS
 from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.space import (
@@ -86,6 +85,11 @@ class _Judge:
         return Space(tables.c, search.store, kinds, fairness, transitions, self.interrupted)
 
     @cached_property
+    def terminal(self) -> spaces.Flags:
+        """The states in which no step makes progress."""
+        return ~self.space.enabled({self.tables.kinds[each] for each in self.tables.progress})
+
+    @cached_property
     def cuts(self) -> loops.Cuts:
         """The steps that bounds cut off."""
         tables, c = self.tables, self.tables.c
@@ -117,7 +121,7 @@ class _Judge:
             case Kind.STAYS_REACHABLE:
                 answer = spaces.stays_reachable(self.space, known)
             case _:
-                return self._at_dead_ends(known)
+                answer = spaces.at_dead_ends(self.space, known, self.terminal)
         if answer.run is not None and answer.run.end == OUTSIDE:
             return replace(answer, run=self._leaving(answer.run, prop, group))
         return answer
@@ -157,16 +161,6 @@ class _Judge:
             elif reason := space.interrupted():
                 raise StoppedError(reason)
         return known
-
-    def _at_dead_ends(self, known: Known) -> Answer:
-        """Answer whether every state without a next step is a GOAL."""
-        space = self.space
-        meant = np.split(known & (GOAL | EXEMPT), space.first[1:-1])
-        count, nearest = self.search.dead_ends(meant)
-        if nearest is None:
-            return Answer(Verdict.HOLDS, count)
-        state = int(space.first[nearest % SHARDS]) + nearest // SHARDS
-        return Answer(Verdict.VIOLATED, count, Run(space.path_to(state), (), state))
 
     # Runs.
 

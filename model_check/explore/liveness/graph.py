@@ -31,6 +31,7 @@ class Graph:
     beyond: frozenset[int] = frozenset()
     initial: tuple[int, ...] = (0,)
     raising: AbstractSet[tuple[int, Kind]] = frozenset()
+    passive: AbstractSet[Kind] = frozenset()  # do not rule out a deadlock: faults, for example
 
     def changes(self, state: int) -> Iterator[tuple[int, Kind]]:
         """Yield the steps that change something."""
@@ -229,8 +230,12 @@ def leading_to(graph: Graph, goal: AbstractSet[int]) -> set[int]:
 
 
 def at_dead_ends(graph: Graph, goal: AbstractSet[int]) -> Answer:
-    """Answer whether every state without a next step is one of ``goal``."""
-    ends = [s for s in graph.reached if s not in graph.beyond and not any(graph.changes(s))]
+    """Check that every state whose only steps are passive is in ``goal``."""
+    ends = [
+        s
+        for s in graph.reached
+        if s not in graph.beyond and all(kind in graph.passive for _, kind in graph.changes(s))
+    ]
     for state in ends:
         if state not in goal:
             return Answer(Verdict.VIOLATED, len(ends), Run(path(graph.reached, state), (), state))

@@ -9,11 +9,12 @@ from typing import NamedTuple
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind, Run, fair_components
 from paxiom.model_check.explore.result import Obligation, Verdict, Violation, WholeRuns
-from paxiom.model_check.explore.rounds import States, rounds_in
+from paxiom.model_check.explore.rounds import States
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import Deliver, Fire
-from paxiom.model_check.semantics.fairness import Fairness, fairness
+from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
 from paxiom.model_check.semantics.purity import evaluate
+from paxiom.model_check.semantics.rounds import rounds_in
 from paxiom.model_check.semantics.run import Trace
 from paxiom.model_check.semantics.world import (
     Transition,
@@ -67,7 +68,7 @@ def graph_of(states: States, worlds: list[World]) -> Graph:
     steps: list[list[tuple[int, Kind]]] = []
     fair: dict[Kind, Fairness] = {}
     raising = set[tuple[int, Kind]]()
-    beyond = set[int]()
+    beyond, passive = set[int](), set[Kind]()
     for number, here in enumerate(worlds):  # grows during the loop
         steps.append([])
         for step, after in steps_from(states, here) if number not in beyond else ():
@@ -77,13 +78,16 @@ def graph_of(states: States, worlds: list[World]) -> Graph:
                 worlds.append(there)
                 if step.cut:
                     beyond.add(numbers[there])
-            steps[-1].append((numbers[there], kind_of(states.model, step)))
+            kind = kind_of(states.model, step)
+            steps[-1].append((numbers[there], kind))
             if there == here != after:
-                raising.add((number, kind_of(states.model, step)))
+                raising.add((number, kind))
             if how := fairness(states.model, step.event, step.outcome):
-                fair[kind_of(states.model, step)] = how
+                fair[kind] = how
+            elif not is_progress(states.model, step.event, step.outcome):
+                passive.add(kind)
     initial = tuple(numbers[start] for start in states.starts)
-    return Graph(steps, fair, frozenset(beyond), initial, frozenset(raising))
+    return Graph(steps, fair, frozenset(beyond), initial, raising, passive)
 
 
 def steps_from(states: States, world: World) -> Iterator[tuple[Transition, World]]:
@@ -98,14 +102,16 @@ def steps_from(states: States, world: World) -> Iterator[tuple[Transition, World
 def kind_of(model: Model, step: Transition) -> Kind:
     """Return what fairness distinguishes: the node and the event, with its message.
 
-    Where a message replaces the last of its kind, they count as one. So do the timers of a class
-    that name their round, of which each is possible in that round only.
+    With unbounded rounds, messages that differ only in rounds count as one. So do the timers of a
+    class that name their round, of which each is possible in that round only.
     """
+    if step.outcome.fault and model.rounds:
+        return step.node, step.outcome.action
     if isinstance(step.event, Fire) and model.rounds and rounds_in(step.event.timer):
         return step.node, type(step.event.timer)
     if model.rounds and isinstance(step.event, Deliver):
         return link_of(step.event.envelope)
-    return step.node, step.event, step.outcome.fault
+    return step.node, step.event, step.outcome.fault, fairness(model, step.event, step.outcome)
 
 
 def trace_of(states: States, world: Callable[[int], World], run: Run) -> Trace:

@@ -77,5 +77,10 @@ def raft_partition(
     if not calm:
         return model
     return once_calm(
-        model, commits_agree, one_history, patient=(Timer.ELECTION,), bounds=plain.bounds
+        model,
+        commits_agree,
+        one_history,
+        patient=(Timer.ELECTION,),
+        bounds=plain.bounds,
+        drop_at_gst=True,
     )

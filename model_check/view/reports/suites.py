@@ -120,7 +120,7 @@ def _facts(result: ResultRecord, place: Place | None) -> dict[str, str]:
     counts = {name: getattr(result, name) for name in Counts.__struct_fields__}
     facts |= {name: str(each) for name, each in counts.items() if isinstance(each, int | str)}
     for label, text in checked(result):
-        known = facts.get(f"{label}") if label == "bound" else None
+        known = facts.get(f"{label}") if label in {"bound", "scope"} else None
         facts[f"{label}"] = f"{known}; {text}" if known else f"{text}"
     if result.stopped:
         facts["stopped"] = result.stopped

@@ -27,6 +27,7 @@ from paxiom.model_check.view.text.layout import (
     size,
 )
 from paxiom.model_check.view.text.trace import DEFAULT, View, trace_lines
+from paxiom.spec.property import Kind
 
 STYLES = {
     Verdict.HOLDS: "bold green",
@@ -94,7 +95,7 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             walks = count(result.simulation.walks, "random walk")
             reason = f"no violation in {walks}; nothing is claimed about the states not visited"
         case _:
-            reason = "in every reachable state within these bounds"
+            reason = _claim(result)
     head = Text.assemble((result.verdict.value, STYLES[result.verdict]), "  ")
     yield from hang(head, plain(f"{result.model.name}: {reason}"), width)
     for sentence in sentences:
@@ -103,12 +104,25 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
         yield from hang(Text("warning: ", "yellow"), plain(warning), width)
 
 
+def _claim(result: ResultRecord) -> str:
+    """Say where the properties hold."""
+    liveness = any(Kind(each.kind).is_liveness for each in result.properties)
+    where = "every reachable state and fair behaviour" if liveness else "every reachable state"
+    limits = "bounds and assumptions" if result.model.assumptions else "bounds"
+    return f"in {where} within these {limits}"
+
+
 def checked(result: ResultRecord) -> Iterator[Row]:
     """Describe the model that was searched."""
     model = result.model
     yield from (("scope", line) for line in model.scope)
-    if model.scope and len(model.nodes) == 1:  # a node that stands for others
-        return
+    if not model.scope or len(model.nodes) > 1:  # otherwise one node stands for others
+        yield from _environment(result)
+    yield from model.assumptions.items()
+
+
+def _environment(result: ResultRecord) -> Iterator[Row]:
+    model = result.model
     yield "protocol", f"{model.protocol} on {_names(model.nodes)}"
     yield "network", _network(model.network)
     yield "faults", _faults(model.faults)
@@ -138,8 +152,8 @@ def _names(values: list[Json], last: str = "and") -> str:
 def _network(network: NetworkSummary) -> str:
     if network.newest:
         return (
-            "in any order; of each kind, only the newest message between two nodes, and none that "
-            "its receiver would ignore: others are lost"
+            "in any order; a message is lost if its receiver would ignore it, or if a later one "
+            "differs from it only in rounds"
         )
     delivery = {
         Delivery.ONCE: "in any order, each message at most once",

@@ -384,7 +384,7 @@ def _what_is_wrong(document: TraceDocument, prop: ViolatedProperty) -> str:
         case Kind.STAYS_REACHABLE:
             return f"No run within the bounds leads to it, {where}"
         case Kind.DEAD_END:
-            return f"No step is possible, {where}"
+            return f"Deadlock, {where}"
         case _:
             return f"What breaks the property, {where}"
 
@@ -393,7 +393,7 @@ def _duties(loop: Loop, width: int) -> Iterator[Text]:
     """Say why a run is fair: of each step that may have to happen, that it does, or why not."""
     yield from hang("", "This run is fair: it leaves out no step that must happen", width)
     if not loop.duties:
-        yield Text("  No message can arrive, and no timer can fire.")
+        yield Text("  No message has to arrive, and no timer can fire.")
     yield from rows([(why_fair(each), event_text(each)) for each in loop.duties], width)
 
 

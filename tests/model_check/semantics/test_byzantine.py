@@ -58,7 +58,7 @@ def _lies(model: Model, here: World, liar: NodeId) -> Iterator[Envelope]:
     heard = [each for each, _ in here.flight if each.to == liar and each.source != liar]
     for to in model.protocol.others(liar):
         yield from (Envelope(liar, to, message) for message in model.protocol.signable(liar))
-        yield from (replace(each, to=to) for each in heard if each.source != to)
+        yield from (replace(each, to=to) for each in heard)
 
 
 def _seen(world: World, liar: NodeId, place: int) -> Seen:

@@ -176,7 +176,7 @@ def test_a_loop_without_one_of_its_steps_owes_it(models: dict[str, Any]) -> None
 @pytest.mark.parametrize(
     ("name", "code", "says"),
     [
-        ("reliable", 0, "HOLDS  asking: in every reachable state within these bounds"),
+        ("reliable", 0, "HOLDS  asking: in every reachable state and fair behaviour"),
         ("polite", 1, "VIOLATED  polite: somebody goes: steps 1 and 2 repeat for ever"),
         ("asking", 1, "VIOLATED  asking: somebody goes: after step 1 nothing more has to happen"),
         (

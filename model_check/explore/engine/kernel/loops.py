@@ -226,6 +226,14 @@ def steps_of(c, slots, layout, width, visited, state, steps):
     return int64(take_all(c, slots, layout, width, visited, state, steps))
 
 
+@entry(Components, int, Layout, int, Visited, Steps, U8, int, U8, only_for=WHOLE_RUNS, nogil=True)
+def mark_enabled(c, slots, layout, width, visited, steps, wanted, begin, enabled):
+    """Set ``enabled[k]`` if a step of a ``wanted`` kind changes state ``begin + k``."""
+    for k in range(enabled.shape[0]):
+        for step in range(take_all(c, slots, layout, width, visited, begin + k, steps)):
+            enabled[k] |= wanted[steps.kind[step]]
+
+
 # --- goals -------------------------------------------------------------------------------------
 
 

@@ -187,12 +187,11 @@ def enter_answers(pairs, answers, count, paths, given):
     return count
 
 
-@entry(Components, int, Layout, int, U64, int, NDArray[np.bool_], U8, U32, nogil=True)
-def dead_ends(c, slots, layout, width, words, count, free, meant, ids):
+@entry(Components, int, Layout, int, U64, int, NDArray[np.bool_], U32, nogil=True)
+def dead_ends(c, slots, layout, width, words, count, free, ids):
     """Return how many of the first ``count`` states no step leaves, and the first of them.
 
-    The first is one that is not ``meant`` to be a dead end, if that is given. ``free`` remembers
-    components with a step that the rest of the state cannot prevent.
+    ``free`` remembers components with a step that the rest of the state cannot prevent.
     """
     found, first = 0, -1
     for state in range(count):
@@ -207,7 +206,7 @@ def dead_ends(c, slots, layout, width, words, count, free, meant, ids):
             leaves, free[g] = can_leave(c, slots, uint64(slot), ids)
         if not leaves:
             found += 1
-            if first < 0 and not (meant.shape[0] and meant[state]):
+            if first < 0:
                 first = state
     return found, first
 

@@ -27,9 +27,10 @@ from paxiom.model_check.semantics.environment import (
     Local,
     Lose,
     Outcome,
+    duplicate_left,
     in_order,
 )
-from paxiom.model_check.semantics.fairness import Fairness, fairness
+from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
 from paxiom.model_check.semantics.purity import UserCodeError
 from paxiom.model_check.semantics.world import Transition, observation
 from paxiom.spec.property import Subject
@@ -62,6 +63,7 @@ class Outcomes(Interned):
         self.handler_calls = 0
         self.of_runs = bool(model.of_runs)  # then actions tell all apart that fairness does
         self.fair: dict[int, Fairness] = {}  # action -> how fair runs treat it
+        self.progress = set[int]()  # actions that rule out a deadlock
         self.after: dict[int, int] = {}  # local << 32 | action -> local, even beyond a bound
         self.starts: dict[int, int] = {}  # event at a local state -> first word of its outcomes
         self._untold: list[int] = []  # key + 1, start, and so on
@@ -82,18 +84,20 @@ class Outcomes(Interned):
     def encode(self, before: int, event: Event, outcome: Outcome) -> list[int]:
         """Encode an outcome: next local state, action | flags | count, operations."""
         slot, operations, flags = self.locals[before][0], list[int](), 0
+        duplicate = duplicate_left(self.model, event, outcome)
+        sent = (*outcome.sent, duplicate) if duplicate else outcome.sent
         if outcome.costs:
             operations.append(self._operation("cost", outcome.costs, self.budget_slot))
         if outcome.error:
             flags = int(maps.RAISED | maps.FATAL)
         elif self.exceeded_bound(outcome.local):
             flags = int(maps.CUT)
-        elif isinstance(event, Lose):
+        elif isinstance(event, Lose) or duplicate:
             flags = int(maps.LOST)
         if outcome.seen and (self.of_runs or not flags & NO_STATE):
             operations.append(self._operation("see", outcome.seen, self.history_slot))
         if not flags & NO_STATE:
-            operations += self._additions(outcome.sent)
+            operations += self._additions(sent)
         operations.sort(reverse=True)  # budgets, which may disable the step, come first
         action, after = self._action(slot, event, outcome), outcome.local
         if self.of_runs and not flags & maps.RAISED:
@@ -132,6 +136,8 @@ class Outcomes(Interned):
         action = self.action(outcome.action, kind_of(self.model, step))
         if how := fairness(self.model, event, outcome):
             self.fair[action] = how
+        if is_progress(self.model, event, outcome):
+            self.progress.add(action)
         return action
 
     def _violates_step(self, subject: Subject, before: int, after: int) -> bool:

@@ -1,0 +1,204 @@
+"""A test that a model depends on the order of rounds only, as renumbering them requires.
+
+The search visits low rounds only, so it would never reach a branch such as ``term >= 100``.
+Each distinct call of the model's code is therefore repeated with much higher rounds and wider gaps,
+and must give the corresponding result. These rounds are of a subclass of ``int`` that rejects
+comparisons with constants and most arithmetic.
+
+A lookup such as ``term in {7, 9}`` calls no operator of the round. To find those, the first calls
+of each kind are also repeated with each of the next ``NEARBY`` rounds.
+"""
+
+import operator
+from collections import Counter
+from collections.abc import Callable, Hashable, Sequence
+from functools import cache, lru_cache, partial
+from typing import Any, NoReturn
+
+from paxiom.impl.protocol import Persist, Send, Step
+from paxiom.model_check.model.model import Model, ModelError, Rounds, Status
+from paxiom.model_check.semantics.environment import Local, call_for
+from paxiom.model_check.semantics.purity import describe_error
+from paxiom.model_check.semantics.rounds import with_rounds
+from paxiom.model_check.semantics.world import Transition, World, events_at, observation
+from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
+
+FAR = 1_009  # periods by which each gap grows
+NEARBY = 64  # periods
+NEARBY_CALLS = 4  # of each kind
+ARITHMETIC = ("mul", "floordiv", "truediv", "divmod", "pow", "lshift", "rshift", "and", "or", "xor")
+
+
+class _RoundMisused(BaseException):
+    """Not an Exception, so that a handler does not swallow it."""
+
+
+def _reject(*_: object) -> NoReturn:
+    raise _RoundMisused("it computes with a round")
+
+
+@cache
+def _opaque_type(period: int, max_increment: int) -> type[int]:
+    """Return a type of rounds that can be ordered, incremented and taken modulo ``period``."""
+
+    def comparison(name: str) -> Callable[[int, Any], Any]:
+        def compare(self: int, other: Any) -> Any:
+            if isinstance(other, int | float) and type(other) is not opaque and abs(other) > 1:
+                raise _RoundMisused(f"it compares a round with {other}")
+            return getattr(int, name)(self, other)
+
+        return compare
+
+    def addition(name: str) -> Callable[[int, Any], Any]:
+        def add(self: int, other: Any) -> Any:
+            if type(other) is not opaque and abs(other) > max_increment:
+                raise _RoundMisused(f"it offsets a round by {other}")
+            return opaque(getattr(int, name)(self, other))
+
+        return add
+
+    def modulo(self: int, other: int) -> int:
+        if period % other:
+            raise _RoundMisused(f"it takes a round modulo {other}, but period={period}")
+        return operator.index(self) % other
+
+    rejected = (*ARITHMETIC, *(f"r{each}" for each in ARITHMETIC), "rmod", "int", "float")
+    methods: dict[str, Any] = {f"__{name}__": _reject for name in rejected}
+    for name in ("__eq__", "__ne__", "__lt__", "__le__", "__gt__", "__ge__"):
+        methods[name] = comparison(name)
+    for name in ("__add__", "__radd__", "__sub__", "__rsub__"):
+        methods[name] = addition(name)
+    methods["__neg__"] = lambda self: 0 - self
+    methods["__abs__"] = lambda self: max(self, -self)
+    opaque: type[int] = type(
+        "Round", (int,), methods | {"__hash__": int.__hash__, "__mod__": modulo}
+    )
+    return opaque
+
+
+class Probes:
+    """Repeats the calls that a search makes, in higher rounds."""
+
+    def __init__(self, model: Model, rounds: Rounds) -> None:
+        self.model, self.period = model, rounds.period
+        self._opaque = _opaque_type(rounds.period, max(rounds.apart, rounds.period))
+        self._done, self._calls = set[Hashable](), Counter[str]()
+        self._raised = lru_cache(2**14, typed=True)(self._raise)
+
+    def check(self, world: World, steps: Sequence[Transition], lowest: int | None) -> None:
+        """Test the handlers, bounds and properties that apply in ``world``.
+
+        Args:
+            world: A state of the search.
+            steps: Its outgoing transitions.
+            lowest: The lowest round above which a node may start its next one.
+
+        Raises:
+            ModelError: If one of them depends on more than the order of rounds.
+
+        """
+        if lowest == 0:  # such a state represents only itself
+            return
+        model, probe = self.model, partial(self._probe, lowest)
+        for at, (node, local) in enumerate(zip(model.nodes, world.locals, strict=True)):
+            if local.status is Status.UP:
+                probe("timers()", local, self._timers, local.state)
+                probe("a bound", local, self._bounds, local.state)
+                probe("observe=", local, self._observe, local.state)
+            for event in events_at(model, world, at):
+                if call := call_for(model, node, local, event):
+                    handler = partial(_result, call.handler)
+                    probe(repr(call.action), (node, local, event), handler, *call.arguments)
+        for prop in model.properties:
+            after = (
+                [step.world.locals for step in steps if step.world]
+                if prop.kind is Kind.STEP
+                else [()]
+            )
+            for nodes in (world.locals + each for each in after):
+                seen = tuple(observation(model, local) for local in nodes)
+                values = partial(self._values, prop, world.history)
+                probe(f"property {prop.name!r}", (seen, world.history), values, *nodes)
+
+    def _probe(
+        self,
+        lowest: int | None,
+        what: str,
+        key: Hashable,
+        function: Callable[..., Hashable],
+        *arguments: Hashable,
+    ) -> None:
+        """Require that raising the rounds of the arguments raises those of the result."""
+        if (what, key, lowest) in self._done:
+            return
+        self._done.add((what, key, lowest))
+        self._calls[what] += 1
+        try:
+            result = function(*arguments)
+        except Exception:  # noqa: BLE001 - the search reports it
+            return
+        nearby = range(1, NEARBY + 1) if self._calls[what] <= NEARBY_CALLS else ()
+        for shift in (FAR, *nearby):
+            try:
+                got = function(*(self._raised(each, shift, lowest) for each in arguments))
+                expected = self._raise(result, shift, lowest)
+                if expected == got or expected == with_rounds(got, lambda same: same):  # tallies
+                    continue
+                reason = "it behaves differently in higher rounds"
+            except _RoundMisused as error:
+                reason = str(error)
+            except Exception as error:  # noqa: BLE001 - any exception of the user's code
+                reason = f"in higher rounds it raises {describe_error(error)}"
+            raise ModelError(
+                f"model {self.model.name!r}: {what} distinguishes rounds by more than their order "
+                f"({reason}), so they cannot be renamed: remove rounds= and bound them instead. "
+                "Otherwise, declare every field that holds one as Round, and give "
+                f"Rounds(period=...) if they rotate\n  {', '.join(map(repr, arguments))}"
+            )
+
+    def _raise(self, value: Hashable, shift: int, lowest: int | None) -> Any:
+        """Raise rounds by ``shift`` periods; if that is FAR, each gap up to ``lowest`` too."""
+
+        def image(old: int) -> int:
+            if shift == FAR:
+                return old and self._opaque(old + FAR * self.period * min(old, lowest or old))
+            return old and old + shift * self.period
+
+        return with_rounds(value, image)
+
+    def _timers(self, state: Hashable) -> Hashable:
+        return frozenset(self.model.protocol.timers(state))
+
+    def _bounds(self, state: Hashable) -> Hashable:
+        return tuple(bound.within(state) for bound in self.model.bounds)
+
+    def _observe(self, state: Hashable) -> None:
+        """Drop the result, whose rounds need not be declared: the properties test it."""
+        self.model.observe(state)
+
+    def _values(self, prop: Property, history: Hashable, *nodes: Local) -> Hashable:
+        """Evaluate a property and its premise; for a step, the nodes after it follow."""
+        if prop.subject is Subject.HISTORY:  # which has no rounds
+            return None
+        count = len(self.model.nodes)
+        seen = [self.model.observe(n.state) if n.status is Status.UP else DOWN for n in nodes]
+        if prop.kind is Kind.STEP:
+            before, after = tuple(map(visible, seen[:count])), tuple(map(visible, seen[count:]))
+            per_node = prop.subject is Subject.NODE
+            return tuple(map(prop, before, after)) if per_node else prop(before, after)
+        return tuple(
+            (prop(*arguments), prop.after and prop.after(*arguments))
+            for group in prop.subject.groups(count)
+            for arguments in prop.subject.arguments(tuple(seen[at] for at in group), history)
+        )
+
+
+def _result(handler: Callable[..., Step[Any] | None], *arguments: Hashable) -> Hashable:
+    """Call a handler; return its state, its messages and records, and the types of its effects."""
+    step = handler(*arguments)
+    if step is None:
+        return None
+    effects = (
+        each if isinstance(each, Send | Persist) else type(each).__name__ for each in step.effects
+    )
+    return step.state, frozenset(Counter(effects).items())

@@ -1,0 +1,102 @@
+"""What a verdict assumes besides the network, the faults and the bounds of its model."""
+
+from collections.abc import Iterator
+
+from paxiom.model_check.model.model import Delivery, Model
+from paxiom.model_check.semantics.environment import kind_name
+from paxiom.spec.property import Kind, Subject
+
+
+def assumptions(model: Model) -> dict[str, str]:
+    """Return the assumptions of ``model`` by topic, as results and reports show them."""
+    topics = {
+        "fairness": _fairness(model),
+        "deadlock": _deadlock(model),
+        "exempt": _exempt(model),
+        "GST": _at_gst(model),
+        "after GST": _after_gst(model),
+        "rounds": _rounds(model),
+    }
+    return {topic: text for topic, parts in topics.items() if (text := "; ".join(parts))}
+
+
+def _fairness(model: Model) -> Iterator[str]:
+    """Describe :func:`~paxiom.model_check.semantics.fairness.fairness`."""
+    for phase, prefix in ((model, ""), (model.calm, "after GST: ")):
+        if not phase or not any(
+            prop.kind.is_liveness or prop.kind is Kind.DEAD_END for prop in phase.properties
+        ):
+            continue
+        weak, unfair = ["each delivery"], list[str]()
+        if model.faults.allow_recovery:
+            (weak if phase.restarts else unfair).append("restarts")
+        if phase.requests:
+            repeated = phase.patient is not None and not phase.requests.each
+            (weak if repeated else unfair).append("client requests")
+        optional = {
+            "faults": phase.faults.limits,
+            "message loss": phase.network.lossy,
+            "duplicates": phase.tracks_optional,
+            "messages from Byzantine nodes": phase.faults.byzantine,
+        }
+        unfair += [name for name, occurs in optional.items() if occurs]
+        yield f"{prefix}weak for {', '.join(weak)}"
+        yield "strong for each timer (if enabled infinitely often, it fires)"
+        if unfair:
+            yield f"none for {', '.join(unfair)}"
+
+
+def _deadlock(model: Model) -> Iterator[str]:
+    if any(prop.kind is Kind.DEAD_END for prop in model.all_properties):
+        yield "a state is terminal if no fair step and no client request changes it"
+
+
+def _exempt(model: Model) -> Iterator[str]:
+    per_node = Subject.NODE, Subject.PAIR, Subject.NODE_AND_HISTORY
+    names = [
+        repr(prop.name)
+        for prop in model.all_properties
+        if prop.kind.of_runs and prop.subject in per_node
+    ]
+    if names and model.faults.limits:
+        yield f"nodes that stay down or are Byzantine, from {', '.join(names)}"
+
+
+def _at_gst(model: Model) -> Iterator[str]:
+    if not model.calm:
+        return
+    yield "in any reachable state"
+    if model.drop_at_gst:
+        yield "all messages then in flight are lost"
+    elif model.network.delivery is Delivery.DUPLICATING and not model.tracks_optional:
+        yield "all messages then in flight arrive, even those that have arrived before"
+    else:
+        yield "all messages then in flight arrive"
+
+
+def _after_gst(model: Model) -> Iterator[str]:
+    """Describe :mod:`paxiom.model_check.semantics.calm`."""
+    after = model.calm
+    if not after:
+        return
+    if not (after.faults.limits or after.network.lossy):
+        yield "no faults or losses"
+    yield "timers, requests and restarts wait until no message can be delivered"
+    if after.network.delivery is Delivery.ONCE:
+        yield "messages arrive in lockstep, node by node"
+        if after.backlog == 0 and not after.keeps_all:
+            yield "ignored messages are discarded"
+    if after.patient:
+        timers = ", ".join(dict.fromkeys(map(kind_name, after.patient)))
+        order = "lowest round first" if after.rounds and after.rounds.growing else "in turns"
+        yield f"timeouts ({timers}) fire only without heartbeats, and {order}"
+    yield from (f"bound: {name}" for name in after.bound_names)
+
+
+def _rounds(model: Model) -> Iterator[str]:
+    if rounds := model.rounds or (model.calm and model.calm.rounds):
+        yield "unbounded" if model.rounds else "unbounded after GST"
+        period = f" and on their remainder modulo {rounds.period}" if rounds.period > 1 else ""
+        yield f"assumes that the model depends only on their order{period} (tested, not proved)"
+        if rounds.late:
+            yield "assumes that a message for which late() is true is ignored forever"

@@ -1,0 +1,76 @@
+"""Finding and replacing the rounds inside a value, by the type hints of its fields."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import fields, is_dataclass
+from functools import cache
+from operator import is_
+from typing import Any, get_args, get_origin, get_type_hints
+
+from paxiom.impl.names import ROUND, TALLY
+from paxiom.model_check.semantics.values import rebuilt
+
+
+def rounds_in(value: Any) -> frozenset[int]:
+    """Return the rounds inside ``value``."""
+    found = set[int]()
+
+    def note(number: int) -> int:
+        found.add(number)
+        return number
+
+    with_rounds(value, note)
+    return frozenset(found)
+
+
+def with_rounds(value: Any, image: Callable[[int], int], hint: Any = None) -> Any:
+    """Replace each round inside ``value``, which is declared as ``hint``; reset each tally."""
+    kind: Any = type(value)
+    if kind is int:
+        return 0 if _is(TALLY, hint) else image(value) if _is(ROUND, hint) else value
+    if declared := _hints_of_fields(kind):
+        before = [getattr(value, name) for name in declared]
+        after = {
+            name: with_rounds(getattr(value, name), image, each) for name, each in declared.items()
+        }
+        if all(map(is_, before, after.values())):
+            return value
+        return kind._make(after.values()) if isinstance(value, tuple) else rebuilt(kind, after)
+    if isinstance(value, tuple | frozenset) and value:
+        hints = _hints_of_members(hint, kind)
+        return kind(
+            with_rounds(each, image, hints[min(at, len(hints) - 1)])
+            for at, each in enumerate(value)
+        )
+    if isinstance(value, Mapping):
+        hints = _hints_of_members(hint, kind)
+        return kind(
+            {
+                with_rounds(key, image, hints[0]): with_rounds(each, image, hints[-1])
+                for key, each in value.items()
+            }
+        )
+    return value
+
+
+@cache
+def _is(mark: str, hint: Any) -> bool:
+    return mark in getattr(hint, "__metadata__", ()) or any(_is(mark, e) for e in get_args(hint))
+
+
+@cache
+def _hints_of_fields(kind: Any) -> dict[str, Any]:
+    """Return the fields of a dataclass or named tuple with their hints; other types have none."""
+    names = (
+        [each.name for each in fields(kind)] if is_dataclass(kind) else getattr(kind, "_fields", ())
+    )
+    hints = get_type_hints(kind, include_extras=True) if names else {}
+    return {name: hints.get(name) for name in names}
+
+
+@cache
+def _hints_of_members(hint: Any, kind: type) -> tuple[Any, ...]:
+    """Return what is declared for the members of a collection; the last one is for the rest."""
+    for each in (hint, *get_args(hint)):
+        if get_origin(each) in (kind, Mapping):
+            return tuple(member for member in get_args(each) if member is not ...) or (None,)
+    return (None,)

@@ -1,0 +1,87 @@
+"""A Byzantine node may withhold any message, and replay one to anybody."""
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from paxiom import (
+    Delivery,
+    Faults,
+    Model,
+    Network,
+    Step,
+    Subject,
+    once_calm,
+)
+from paxiom.model_check.model.model import ModelError
+from paxiom.spec.property import Kind, Property
+from support.automata import Automata, temporal, to, verdict
+from support.scripted import N1, N3, model_of
+
+
+def byzantine(protocol: Automata, *properties: Property, **network: Any) -> Model:
+    duplicating = Network(delivery=Delivery.DUPLICATING, **network)
+    return model_of(protocol, *properties, network=duplicating, faults=Faults(byzantine=1))
+
+
+@pytest.mark.parametrize("kind", [Kind.EVENTUALLY, Kind.DEAD_END])
+@pytest.mark.parametrize("sender", [to("done", n2="go"), to("ready")], ids=["at start", "later"])
+def test_it_may_be_silent(kind: Kind, sender: Step[str]) -> None:
+    protocol = Automata(
+        (sender, to("idle")), {"ready": to("done", n2="go")}, {("idle", "go"): to("done")}, ("go",)
+    )
+    model = byzantine(protocol, temporal(kind))
+
+    assert verdict(model) == "VIOLATED"
+    assert verdict(replace(model, faults=Faults())) == "HOLDS"
+
+
+def test_messages_of_correct_nodes_still_arrive() -> None:
+    sender = to("done", n3="go")
+    protocol = Automata((sender, sender, to("idle")), {}, {("idle", "go"): to("done")}, ("go",))
+
+    assert verdict(byzantine(protocol, temporal(Kind.EVENTUALLY))) == "HOLDS"
+
+
+def test_it_may_replay_a_message_to_some_nodes_only() -> None:
+    protocol = Automata(
+        (to("idle", n2="go"), to("relay"), to("idle")), {}, {("idle", "go"): to("done")}
+    )
+    totality = temporal(
+        Kind.LEADS_TO, lambda _, other: other != "idle", Subject.PAIR, lambda one, _: one == "done"
+    )
+    with_correct_signer = temporal(
+        Kind.EVENTUALLY_ALWAYS,
+        lambda nodes: None in nodes[::2] or nodes[0] == nodes[2],
+        Subject.NODES,
+    )
+
+    assert verdict(byzantine(protocol, totality)) == "VIOLATED"
+    assert verdict(byzantine(protocol, with_correct_signer)) == "VIOLATED"
+
+
+class Broadcasting(Automata):
+    """Declares that each message goes to all other nodes."""
+
+    to_all = (str,)
+
+
+@pytest.mark.parametrize("kind", [Automata, Broadcasting])
+def test_it_may_reflect_a_message(kind: type[Automata]) -> None:
+    protocol = kind((to("a"), to("idle")), {"a": to("b", n2="nonce")}, {("b", "nonce"): to("bad")})
+
+    assert verdict(byzantine(protocol)) == "VIOLATED"
+
+
+def test_it_may_relay_a_broadcast_around_a_partition() -> None:
+    protocol = Broadcasting(
+        (to("a", n2="m", n3="m"), to("relay"), to("far")), {}, {("far", "m"): to("bad")}
+    )
+
+    assert verdict(byzantine(protocol, broken=((N1, N3),))) == "VIOLATED"
+
+
+def test_byzantine_nodes_after_gst_are_rejected() -> None:
+    with pytest.raises(ModelError, match="Byzantine nodes do after GST"):
+        once_calm(byzantine(Automata((to("a"),))), temporal(Kind.EVENTUALLY))

@@ -1,0 +1,92 @@
+"""GST may occur in every reachable state, with whatever is in flight."""
+
+import pytest
+
+from paxiom import (
+    Delivery,
+    Faults,
+    Model,
+    Network,
+    Subject,
+    once_calm,
+)
+from paxiom.model_check.analyses.record import record_of
+from paxiom.model_check.explore import engine
+from paxiom.spec.property import Kind
+from support.automata import Automata, temporal, to, verdict
+from support.scripted import NODES, model_of
+
+DONE = temporal(Kind.EVENTUALLY_ALWAYS)
+ECHO = Automata(
+    (to("asked", n2="ping"), to("idle")),
+    on_message={("idle", "ping"): to("done", n1="pong"), ("asked", "pong"): to("done")},
+)
+
+
+@pytest.mark.parametrize("delivery", Delivery)
+def test_only_a_lossy_network_loses_messages(delivery: Delivery) -> None:
+    reliable = model_of(ECHO, network=Network(delivery=delivery))
+    lossy = model_of(ECHO, network=Network(delivery=delivery, lossy=True, drops=1))
+
+    assert verdict(once_calm(reliable, DONE)) == "HOLDS"
+    assert verdict(once_calm(lossy, DONE)) == "VIOLATED"
+
+
+@pytest.mark.parametrize("delivery", Delivery)
+def test_dropping_messages_at_gst_is_a_printed_assumption(delivery: Delivery) -> None:
+    model = once_calm(model_of(ECHO, network=Network(delivery=delivery)), DONE, drop_at_gst=True)
+
+    assert verdict(model) == "VIOLATED"
+    assert "are lost" in record_of(model, engine.explore(model)).model.assumptions["GST"]
+
+
+@pytest.mark.parametrize("delivery", Delivery)
+@pytest.mark.parametrize("lossy", [False, True])
+def test_a_livelock_that_needs_a_message_in_flight(delivery: Delivery, *, lossy: bool) -> None:
+    flip = {("done", "m"): to("busy", n1="m"), ("busy", "m"): to("done", n1="m")}
+    protocol = Automata((to("done", n1="m"),), {"busy": to("done")}, flip)
+    model = model_of(protocol, network=Network(delivery=delivery, lossy=lossy))
+
+    assert verdict(once_calm(model, DONE)) == "VIOLATED"
+
+
+def test_a_message_waits_until_its_receiver_is_ready() -> None:
+    timers = {"a": to("b", n1="m"), "b": to("ready")}
+    protocol = Automata((to("a"),), timers, {("ready", "m"): to("done")})
+
+    assert verdict(once_calm(model_of(protocol), DONE)) == "HOLDS"
+
+
+def test_eventually_counts_from_gst() -> None:
+    blinking = Automata((to("done"),), {"done": to("a"), "a": to("done")})
+    once = Automata((to("done"),), {"done": to("a")})
+
+    assert verdict(once_calm(model_of(blinking), temporal(Kind.EVENTUALLY))) == "HOLDS"
+    assert verdict(once_calm(model_of(once), temporal(Kind.EVENTUALLY))) == "VIOLATED"
+
+
+@pytest.mark.parametrize("at", range(3))
+def test_an_asymmetric_property_after_gst(at: int) -> None:
+    model = model_of(Automata((to("a"),) * 3), faults=Faults(stops=1), symmetry=(NODES,))
+    is_up = temporal(Kind.ALWAYS_EVENTUALLY, lambda nodes: nodes[at] is not None, Subject.NODES)
+
+    assert verdict(once_calm(model, is_up)) == "VIOLATED"
+
+
+def test_an_invariant_that_is_false_at_gst() -> None:
+    assert verdict(once_calm(model_of(ECHO), temporal(Kind.ALWAYS))) == "VIOLATED"
+
+
+def endless() -> Model:
+    """Return a model whose state space is finite only before GST."""
+    protocol = Automata((to("done"),), {"done": to("done", n1="ignored")})
+    model = model_of(protocol, DONE, network=Network(capacity=1))
+    return once_calm(model, temporal(Kind.ALWAYS), backlog=None)
+
+
+def test_the_state_limit_applies_after_gst() -> None:
+    model = endless()
+    record = record_of(model, engine.explore(model, max_states=50))
+
+    assert verdict(model, max_states=50) == "INCOMPLETE"
+    assert {each.name: each.verdict for each in record.properties}["always"] == "holds so far"

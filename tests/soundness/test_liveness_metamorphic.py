@@ -1,0 +1,159 @@
+"""Relations between verdicts on random models: they test the code that both explorers share."""
+
+from collections.abc import Hashable
+from dataclasses import replace
+
+import pytest
+from hypothesis import assume, given
+from hypothesis import strategies as st
+
+from paxiom import (
+    Bound,
+    Delivery,
+    Faults,
+    Model,
+    Network,
+    Subject,
+    once_calm,
+)
+from paxiom.model_check.explore import breadth_first, engine
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.explore.rounds import States
+from paxiom.model_check.semantics.world import initial_world
+from paxiom.spec.property import Kind, Property
+from support.automata import verdict
+from support.random.properties import PHASES
+from support.random.protocols import protocols
+from support.random.rounds import counting_models
+from support.scripted import N1, N2, model_of
+
+pytestmark = pytest.mark.thorough
+
+DUPLICATING = Network(delivery=Delivery.DUPLICATING)
+MAX_STATES = 1_500
+
+
+def _properties(phase: int) -> list[Property]:
+    """Return each operator on "in this phase" and on its negation."""
+    return [
+        Property(
+            f"{kind.value}: {phase} {wanted}",
+            "The predicate holds.",
+            kind,
+            Subject.NODE,
+            lambda seen, wanted=wanted: (seen == phase) is wanted,
+            after=(lambda seen: seen == 0) if kind is Kind.LEADS_TO else None,
+        )
+        for kind in Kind
+        if kind.is_liveness or kind is Kind.DEAD_END
+        for wanted in (True, False)
+    ]
+
+
+@st.composite
+def models(draw: st.DrawFn) -> Model:
+    """Draw two nodes without faults, with many properties: one search checks them all."""
+    protocol = draw(protocols(nodes=(N1, N2), alike=False, values_alike=True))
+    return model_of(
+        replace(protocol, tireless=draw(st.booleans()), steps=draw(st.integers(1, 2))),
+        *(prop for phase in range(PHASES) for prop in _properties(phase)),
+        observe=lambda node: node.phase,
+        restarts=draw(st.booleans()),
+    )
+
+
+def violated(model: Model) -> set[str]:
+    """Return the names of all violated temporal properties."""
+    result = engine.explore(model, max_states=MAX_STATES, workers=1)
+    assume(result.runs and not result.stopped)
+    assert result.runs
+    return {
+        name for name, each in result.runs.obligations.items() if each.verdict is Verdict.VIOLATED
+    }
+
+
+@given(models(), st.sampled_from(["crashes", "stops", "amnesias", "byzantine"]))
+def test_a_larger_fault_budget_keeps_every_violation(model: Model, fault: str) -> None:
+    model = replace(model, network=DUPLICATING) if fault == "byzantine" else model
+    none, one, two = (violated(replace(model, faults=Faults(**{fault: n}))) for n in range(3))
+
+    assert none <= one <= two
+
+
+@given(models())
+def test_a_weaker_network_keeps_every_violation(model: Model) -> None:
+    networks = Network(), Network(lossy=True, drops=1), Network(lossy=True), DUPLICATING
+    reliable, one_loss, lossy, duplicating = (
+        violated(replace(model, network=each)) for each in networks
+    )
+
+    assert reliable <= one_loss <= lossy
+    assert reliable <= duplicating
+
+
+@given(models())
+def test_byzantine_and_crashed_nodes_can_do_whatever_stopped_ones_can(model: Model) -> None:
+    model = replace(model, network=DUPLICATING, restarts=False)
+    stopped = violated(replace(model, faults=Faults(stops=1)))
+
+    assert stopped <= violated(replace(model, faults=Faults(byzantine=1)))
+    assert stopped <= violated(replace(model, faults=Faults(crashes=1)))
+
+
+@given(models(), st.sampled_from([Faults(), Faults(crashes=1)]))
+def test_implications_between_operators(model: Model, faults: Faults) -> None:
+    names = [name.split(": ") for name in violated(replace(model, faults=faults))]
+    fails = {kind: {predicate for each, predicate in names if each == kind.value} for kind in Kind}
+
+    for weaker in (Kind.EVENTUALLY, Kind.LEADS_TO, Kind.DEAD_END):
+        assert fails[weaker] <= fails[Kind.ALWAYS_EVENTUALLY] <= fails[Kind.EVENTUALLY_ALWAYS]
+
+
+def after_gst(model: Model) -> Model:
+    return once_calm(replace(model, properties=()), *model.properties)
+
+
+@given(models(), st.sampled_from([Delivery.ONCE, Delivery.FIFO]))
+def test_gst_neither_adds_nor_removes_deadlocks(model: Model, delivery: Delivery) -> None:
+    deadlocks = tuple(each for each in model.properties if each.kind is Kind.DEAD_END)
+    model = replace(model, properties=deadlocks, network=Network(delivery=delivery))
+
+    assert violated(after_gst(model)) == violated(model)
+
+
+@given(models(), st.sampled_from(Delivery))
+def test_loss_before_gst_keeps_every_violation(model: Model, delivery: Delivery) -> None:
+    reliable, lossy = (
+        after_gst(replace(model, network=Network(delivery=delivery, lossy=each)))
+        for each in (False, True)
+    )
+
+    assert violated(reliable) <= violated(lossy)
+    assert verdict(reliable) == ("VIOLATED" if violated(reliable) else "HOLDS")
+
+
+def _order_types(model: Model) -> set[Hashable]:
+    """Return the reachable states of the nodes, with each round replaced by its rank."""
+    search = breadth_first.Search(model, [initial_world(model)])
+    search.visit_all(400, None)
+    assume(not search.stopped)
+    found = set[Hashable]()
+    for world in search.parents:
+        nodes = [local.state for local in world.locals]
+        rank = sorted({0, *(n.round for n in nodes), *(n.kept for n in nodes)}).index
+        found.add(tuple((rank(n.round), rank(n.kept), n.mark) for n in nodes))
+    return found
+
+
+@given(counting_models())
+def test_unbounded_rounds_cover_bounded_ones(model: Model) -> None:
+    """The bounded search has the same network, but renumbers nothing."""
+    assert model.rounds
+    model = replace(model, rounds=replace(model.rounds, apart=1))
+    unbounded = _order_types(model)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(States, "lowered", lambda _, world: world)
+        patch.setattr(States, "probe", lambda *_: None)
+        bounded = _order_types(replace(model, bounds=(Bound("3 rounds", lambda n: n.round <= 3),)))
+
+    assert bounded <= unbounded

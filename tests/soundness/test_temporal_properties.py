@@ -1,0 +1,135 @@
+"""Temporal operators have their usual meaning, and no fault or duplicate has to happen."""
+
+from dataclasses import replace
+
+import pytest
+
+from paxiom import (
+    Bound,
+    Delivery,
+    Faults,
+    Network,
+    Subject,
+    always_eventually,
+    eventually,
+    eventually_always,
+)
+from paxiom.model_check.analyses.record import record_of
+from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.view.text.result import result_lines
+from paxiom.spec.property import Kind, Property
+from support.automata import Automata, temporal, to, verdict
+from support.scripted import model_of
+
+WAITING = Automata((to("waiting"),))
+
+
+@pytest.mark.parametrize(
+    ("steps", "expected"),
+    [
+        ({"a": "b"}, "VIOLATED VIOLATED VIOLATED"),
+        ({"a": "done", "done": "b"}, "HOLDS VIOLATED VIOLATED"),
+        ({"a": "done", "done": "a"}, "HOLDS HOLDS VIOLATED"),
+        ({"a": "done"}, "HOLDS HOLDS HOLDS"),
+    ],
+)
+def test_operators(steps: dict[str, str], expected: str) -> None:
+    def done(state: str) -> bool:
+        """The node is done."""
+        return state == "done"
+
+    protocol = Automata((to("a"),), {old: to(new) for old, new in steps.items()})
+    operators = eventually, always_eventually, eventually_always
+
+    assert [
+        verdict(model_of(protocol, each(Subject.NODE)(done))) for each in operators
+    ] == expected.split()
+
+
+@pytest.mark.parametrize(
+    ("kind", "expected"), [(Kind.EVENTUALLY, "HOLDS"), (Kind.EVENTUALLY_ALWAYS, "OPEN")]
+)
+def test_a_bound_reached_while_the_predicate_holds(kind: Kind, expected: str) -> None:
+    protocol = Automata((to("a"),), {"a": to("b")})
+    bounds = (Bound("before b", lambda state: state != "b"),)
+
+    assert verdict(model_of(protocol, temporal(kind, lambda _: True), bounds=bounds)) == expected
+
+
+def test_evidence_names_the_node_that_never_satisfied_the_predicate() -> None:
+    protocol = Automata((to("done"), to("stuck")), {"done": to("later")})
+    model = model_of(protocol, temporal(Kind.EVENTUALLY))
+    trace = record_of(model, engine.explore(model)).trace
+
+    assert trace
+    assert [each.of for each in trace.evidence] == ["n2"]
+
+
+@pytest.mark.parametrize(
+    "prop", [temporal(Kind.EVENTUALLY), temporal(Kind.LEADS_TO, after=lambda state: state == "a")]
+)
+@pytest.mark.parametrize("restarts", [True, False])
+def test_only_a_node_that_stays_down_is_exempt(prop: Property, *, restarts: bool) -> None:
+    model = model_of(Automata((to("a"),), {"a": to("done")}), prop, restarts=restarts)
+    resuming = Automata((to("a"),), {"a": to("done"), "restarted": to("done")})
+
+    assert verdict(replace(model, faults=Faults(amnesias=1))) == "VIOLATED"
+    assert verdict(replace(model, faults=Faults(amnesias=1), protocol=resuming)) == "HOLDS"
+    assert verdict(replace(model, faults=Faults(stops=1))) == "HOLDS"
+
+
+@pytest.mark.parametrize("kind", [Kind.DEAD_END, Kind.STAYS_REACHABLE])
+def test_stopping_is_no_way_out(kind: Kind) -> None:
+    assert verdict(model_of(WAITING, temporal(kind), faults=Faults(stops=1))) == "VIOLATED"
+
+
+def test_a_deadlock_that_only_a_crash_resolves() -> None:
+    protocol = replace(WAITING, on_timer={"restarted": to("done")})
+    model = model_of(protocol, temporal(Kind.DEAD_END), faults=Faults(crashes=1), restarts=True)
+
+    assert verdict(model) == "VIOLATED"
+
+
+@pytest.mark.parametrize("senders", [True, False])
+@pytest.mark.parametrize(("after_one", "expected"), [("done", "HOLDS"), ("b", "VIOLATED")])
+def test_a_duplicate_need_not_arrive(after_one: str, expected: str, *, senders: bool) -> None:
+    protocol = Automata((to("a", n1="m"),), {}, {("a", "m"): to(after_one), ("b", "m"): to("done")})
+    network = Network(delivery=Delivery.DUPLICATING, senders=senders)
+
+    assert verdict(model_of(protocol, temporal(Kind.EVENTUALLY), network=network)) == expected
+
+
+def test_a_duplicate_may_arrive() -> None:
+    protocol = Automata((to("a", n1="m"),), {}, {("a", "m"): to("done"), ("done", "m"): to("b")})
+    network = Network(delivery=Delivery.DUPLICATING)
+
+    assert (
+        verdict(model_of(protocol, temporal(Kind.EVENTUALLY_ALWAYS), network=network)) == "VIOLATED"
+    )
+
+
+@pytest.mark.parametrize(
+    ("states", "expected"),
+    [("up down", "HOLDS"), ("down up", "HOLDS"), ("off up", "VIOLATED"), ("up", "HOLDS")],
+)
+def test_pairs_are_ordered(states: str, expected: str) -> None:
+    prop = temporal(
+        Kind.LEADS_TO, lambda _, other: other == "down", Subject.PAIR, lambda one, _: one == "up"
+    )
+
+    assert verdict(model_of(Automata(tuple(map(to, states.split()))), prop)) == expected
+
+
+@pytest.mark.parametrize(
+    ("restarts", "phrase"),
+    [(True, "weak for each delivery, restarts"), (False, "none for restarts")],
+)
+def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -> None:
+    prop = temporal(Kind.EVENTUALLY)
+    model = model_of(Automata((to("done"),)), prop, faults=Faults(crashes=1), restarts=restarts)
+    record = record_of(model, reference.explore(model))
+    headline, *lines = (line.plain for line in result_lines(record, 300))
+
+    assert "fair behaviour" in headline
+    assert phrase in record.model.assumptions["fairness"]
+    assert any(phrase in line and "strong for each timer" in line for line in lines)

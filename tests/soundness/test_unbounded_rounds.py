@@ -1,0 +1,129 @@
+"""Rounds are renumbered wherever they are declared, and only if the model cannot tell."""
+
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, replace
+from typing import Any, NamedTuple
+
+import pytest
+from frozendict import frozendict
+
+from paxiom import (
+    Model,
+    NodeId,
+    Protocol,
+    Round,
+    Rounds,
+    Send,
+    Step,
+)
+from paxiom.model_check.analyses.record import record_of
+from paxiom.model_check.explore import reference
+from paxiom.model_check.model.model import ModelError
+from paxiom.spec.property import Kind, Property
+from support.automata import Automata, temporal, to, verdict
+from support.scripted import N1, invariant, model_of
+
+ROUNDS = Rounds(last=lambda state: state.term)
+
+
+class Server(NamedTuple):
+    """A node that remembers its first term."""
+
+    term: Round = 0
+    first: Round = 0
+    votes: "frozendict[str, Round]" = frozendict()
+    stage: str = "fine"
+
+
+@dataclass(frozen=True)
+class Order:
+    """A message whose class does not tell what it means."""
+
+    text: str
+    term: Round = 0
+
+
+@dataclass(frozen=True)
+class Campaigning(Protocol[Server, Any]):
+    """Starts term after term; goes bad when it ``fails`` or receives ``messages[0]``."""
+
+    fails: Callable[[Server], object] = lambda _: False
+    messages: tuple[Hashable, ...] = ()
+    nodes: tuple[NodeId, ...] = (N1,)
+
+    def start(self, node: NodeId) -> Step[Server]:
+        return Step(Server(), tuple(Send(node, each) for each in self.messages))
+
+    def timers(self, state: Server) -> tuple[str, ...]:
+        return ("timeout",)
+
+    def fire(self, state: Server, timer: Hashable) -> Step[Server]:
+        term, stage = state.term + 1, "bad" if self.fails(state) else "fine"
+        return Step(Server(term, state.first or term, frozendict(own=term), stage))
+
+    def receive(self, state: Server, source: NodeId, message: Any) -> Step[Server]:
+        return Step(state._replace(stage="bad") if message == self.messages[0] else state)
+
+
+def unbounded(protocol: Campaigning, rounds: Rounds = ROUNDS) -> Model:
+    return model_of(protocol, observe=lambda state: state.stage, rounds=rounds)
+
+
+def test_rounds_in_named_tuples_and_mappings() -> None:
+    model = unbounded(Campaigning())
+
+    assert verdict(model, max_states=20) == "HOLDS"
+    assert "not proved" in record_of(model, reference.explore(model)).model.assumptions["rounds"]
+
+
+@pytest.mark.parametrize(
+    "fails",
+    [
+        lambda state: state.term > 10**12,
+        lambda state: state.term == 500,
+        lambda state: state.term % 7 == 6,
+        lambda state: state.term // 100 == 3,
+        lambda state: state.term & 4096,
+        lambda state: state.term in {17, 40},
+        lambda state: state.term in range(200, 210),
+        lambda state: len(str(state.term)) > 2,
+        lambda state: state.term - state.first == 90,
+        lambda state: state.term == state.first + 90,
+    ],
+)
+def test_a_handler_that_depends_on_the_number_is_rejected(fails: Callable[[Server], bool]) -> None:
+    with pytest.raises(ModelError, match="'fire timeout' distinguishes rounds"):
+        reference.explore(unbounded(Campaigning(fails)))
+
+
+def test_a_declared_period_is_checked() -> None:
+    protocol = Campaigning(lambda state: state.term % 5 == 4)
+
+    assert verdict(unbounded(protocol, replace(ROUNDS, period=5))) == "VIOLATED"
+
+
+@pytest.mark.parametrize(
+    "prop",
+    [
+        invariant(lambda term: term != 100),
+        temporal(Kind.STEP, lambda _, after: after < 100),
+        temporal(Kind.LEADS_TO, lambda _: False, after=lambda term: term > 100),
+    ],
+)
+def test_a_property_that_depends_on_the_number_is_rejected(prop: Property) -> None:
+    model = model_of(Campaigning(), prop, observe=lambda state: state.term, rounds=ROUNDS)
+
+    with pytest.raises(ModelError, match="compares a round with 100"):
+        reference.explore(model)
+
+
+def test_an_undeclared_round_is_rejected() -> None:
+    with pytest.raises(ModelError, match="no field of type Round"):
+        reference.explore(model_of(Automata((to("a"),)), rounds=Rounds(last=len)))
+
+
+@pytest.mark.parametrize(
+    "messages", [(1, 2), (("vote", "no"), ("vote", "yes")), (Order("abort"), Order("commit"))]
+)
+def test_different_messages_do_not_replace_each_other(messages: tuple[Hashable, ...]) -> None:
+    assert verdict(unbounded(Campaigning(messages=messages))) == "VIOLATED"
