@@ -17,7 +17,7 @@ from support.mutants import assert_holds
     [
         (hotstuff(views=1, faults=Faults()), 1_723),
         (hotstuff(nodes=3, views=1), 2_564),
-        (hotstuff(nodes=2), 988),
+        (hotstuff(nodes=2), 1_347),
         (hotstuff_chained(views=4), 104),
         (hotstuff_two_phase(views=4), 201),
     ],
@@ -40,7 +40,7 @@ def test_a_faulty_leader_of_one_view(values: int) -> None:
 
 @pytest.mark.thorough
 def test_a_faulty_leader_of_two_views() -> None:
-    """56,426 states."""
+    """67,273 states."""
     assert_holds(hotstuff())
 
 

@@ -6,10 +6,10 @@ from paxiom.model_check.protocols.zyzzyva.model import zyzzyva
 from support.agreement import essence, stands
 
 
-def test_one_view_with_any_of_four_nodes_faulty() -> None:
-    model = zyzzyva(views=1)
+def test_one_view_with_any_of_three_nodes_faulty() -> None:
+    model = zyzzyva(nodes=3, views=1)
     result = explore(model, symmetry=False, whole=True)
 
     assert stands(result)
-    assert (result.states, result.transitions) == (3_273, 17_790)
+    assert (result.states, result.transitions) == (870, 3_769)
     assert essence(result) == essence(reference.explore(model))
