@@ -193,7 +193,8 @@ def majorities(members: Nodes) -> QuorumPair:
 def flexible(members: Nodes, first: int, second: int) -> QuorumPair:
     """Return quorums of ``first`` nodes for phase 1, ``second`` for phase 2 (Howard et al. 2016).
 
-    They intersect if ``first + second`` exceeds the number of members.
+    They intersect if ``first + second`` exceeds the number of members. That is enough for Paxos,
+    where each ballot has one proposer. Raft's election quorums must also intersect each other.
     """
     return QuorumPair(Threshold(members, first), Threshold(members, second), Threshold(members, 1))
 

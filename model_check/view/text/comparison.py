@@ -36,7 +36,9 @@ EXPLORED = (
 )
 QUORUMS = (
     "1/2: reads survive one stop, writes two. x: some quorums do not intersect as required. -: no "
-    "such system. Byzantine: f of 3f+1 nodes may lie, and any two quorums share more than f."
+    "such system. Byzantine: f of 3f+1 nodes may lie, and any two quorums share more than f. "
+    "Read quorums are compared only with write quorums, as the two phases of Paxos require; "
+    "Raft's election quorums must also intersect each other."
 )
 
 

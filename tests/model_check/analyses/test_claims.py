@@ -16,7 +16,9 @@ from support.checkout import SOURCE
 from support.command import Run
 
 CLAIMS = [claim for topic in topics() for claim in topic.claims]
-LONG = {  # commands that take more than a second
+LONG = {  # commands that are too slow for make test
+    *(claim.run for claim in CLAIMS if "naive_raft" in claim.run),
+    "check raft --nodes 4 --terms 1 --log 1 --network duplicating --lossy",
     "check paxos --network duplicating --lossy",
     "check paxos --nodes 4 --phase1 2 --phase2 2",
     "check paxos --nodes 4 --rows 2",
@@ -89,6 +91,24 @@ def test_the_evidence_shows_the_verdict_and_could_have_shown_the_opposite(
 def test_the_command_itself_shows_it(paxiom: Run, claim: Claim) -> None:
     """With the searches of the zoo."""
     assert_shown(paxiom, claim, {})
+
+
+@pytest.mark.parametrize("protocol", ["paxos", "raft", "zab", "pbft", "zyzzyva"])
+def test_a_claim_about_one_protocol_is_not_shown_on_another(protocol: str) -> None:
+    """A claim is about the protocol that it names, or else about that of its topic."""
+    names = re.compile(r"\b(paxos|raft|zab|pbft|hotstuff|zyzzyva|viewstamped)\b")
+    elsewhere = {
+        claim.number
+        for topic in topics()
+        for claim in topic.claims
+        if {*(names.findall(claim.says.lower()) or names.findall(topic.title.lower()))}
+        == {protocol}
+        for command, target in re.findall(r"(check|bugs) (\S+)", f"{claim.run} {claim.unlike}")
+        if protocol not in (zoo.bug(target).model.__name__ if command == "bugs" else target)
+    }
+
+    # 111 runs Raft inside many_groups.py; 119 says that it abstracts a group to one node.
+    assert elsewhere <= {111, 119}
 
 
 def test_numbers_are_unique() -> None:
