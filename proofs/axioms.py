@@ -73,14 +73,14 @@ def _order_facts(scope: Scope) -> Iterator[Formula]:
                 yield ForAll((z,), function() <= z)
             case (sort,) if issubclass(sort, Ordered):
                 x, y = sort("x"), sort("y")
+                fx, fy = result(name, (x,)), result(name, (y,))
                 images = [table[at,] for at in range(scope.sizes[sort])]
                 firsts = [each[:1] for each in scope.names[sort] if isinstance(each, tuple)]
-                if firsts == [(scope.names[result][at],) for at in images] and images == sorted(
-                    images
-                ):
-                    yield ForAll((x, y), implies(x <= y, function(x) <= function(y)))
+                projects = firsts == [(scope.names[result][at],) for at in images]
+                if projects and images == sorted(images):
+                    yield ForAll((x, y), implies(x <= y, fx <= fy))
                     if images[0] == 0:
-                        yield ForAll((x, z), implies(ForAll((y,), x <= y), function(x) <= z))
+                        yield ForAll((x, z), implies(ForAll((y,), x <= y), fx <= z))
             case _:
                 pass
 

@@ -150,7 +150,8 @@ def _mismatch(pending: Event | None, event: Event) -> str | None:
     """Return why ``event`` cannot follow the ``pending`` invocation of its process."""
     process = f"process {event.process}"
     if event.type == "invoke":
-        return pending and f"{process} has a pending {pending.f}; complete it with ok, fail or info"
+        remedy = "complete it with ok, fail or info"
+        return f"{process} has a pending {pending.f}; {remedy}" if pending else None
     if pending is None or pending.f != event.f:
         return f"{process} has not invoked {event.f}"
     if event.key not in (None, pending.key):
