@@ -43,6 +43,9 @@ class Proof:
         """Whether every solver that was used proved it."""
         return self.outcome is Outcome.PROVED and self.second in (None, Answer.UNSAT)
 
+    def __bool__(self) -> bool:
+        return self.holds
+
 
 @dataclass(frozen=True)
 class Options:

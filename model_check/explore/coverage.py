@@ -14,14 +14,17 @@ from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.growth import growing
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.codec import short, to_json
-from paxiom.model_check.model.model import Model, ModelError, Received
+from paxiom.model_check.model.model import Model, Received
 from paxiom.model_check.model.source import RAW, Override, overrides, parts, with_parts
-from paxiom.model_check.semantics.dependencies import describe, identity
+from paxiom.model_check.semantics.dependencies import identity
 from paxiom.model_check.semantics.environment import kind_name
-from paxiom.model_check.semantics.hidden_state import requiring_purity
+from paxiom.model_check.semantics.hidden_state import (
+    require_no_observations_needed,
+    requiring_purity,
+)
 from paxiom.model_check.semantics.purity import Invocation, differ
-from paxiom.model_check.semantics.user_code import is_users, never_returns
-from paxiom.spec.property import Kind, Subject
+from paxiom.model_check.semantics.user_code import is_users
+from paxiom.spec.property import Kind
 
 Limits = ParamSpec("Limits")
 IDLE = {
@@ -41,9 +44,12 @@ def covered(
     @wraps(explore)
     def explored(model: Model, /, *limits: Limits.args, **more: Limits.kwargs) -> Result:
         coverage = _Coverage(model)
-        with requiring_purity(model, coverage.record):
+        with requiring_purity(model, coverage.record) as log:
             result = explore(replace(model), *limits, **more)  # a copy has empty caches
-        coverage.require_observations(result)
+            if result.stopped:  # it claims nothing, and should end now
+                log.calls.clear()
+        if result and not coverage.observed:
+            require_no_observations_needed(model)
         warnings = list(too_many_faulty(model))
         if result.verdict is Verdict.INCOMPLETE and result.runs is None:
             warnings += growing(model, result, coverage.latest)
@@ -93,21 +99,6 @@ class _Coverage:
                 self.events[event] = bool(changes or self._is_watched(name, about))
         else:
             self.events.setdefault(event, False)
-
-    def require_observations(self, result: Result) -> None:
-        """Reject a model whose properties of nodes saw only None, unless that is the finding."""
-        observe = self.model.observe
-        needed = any(prop.subject is not Subject.HISTORY for prop in self.model.all_properties)
-        if (
-            needed
-            and not self.observed
-            and is_users(observe)
-            and (result or never_returns(observe))
-        ):
-            raise ModelError(
-                f"observe={describe(observe)} returns None for every state, so properties see "
-                "nothing of the nodes. Add the missing return, or raise the bounds"
-            )
 
     def _is_watched(self, name: str, about: tuple[Any, ...]) -> bool:
         """Whether the monitor reacts to a message, even if the node ignores it."""

@@ -13,6 +13,8 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from copy import copy
+from functools import cached_property
+from inspect import getattr_static, unwrap
 from types import (
     CellType,
     FunctionType,
@@ -24,13 +26,14 @@ from types import (
 from typing import Any
 
 from paxiom.model_check.semantics.user_code import (
-    ANY_ATTRIBUTE,
     NO_ARGUMENTS,
     Path,
+    definition,
     is_users,
     module_of,
     reads_of,
 )
+from paxiom.model_check.semantics.values import field_names
 
 RANDOM = "draws random numbers", "Offer each choice as a timer: the checker tries them all"
 CLOCK = "reads a clock", "Model a timeout as a timer, or count ticks with tick() and skew="
@@ -121,8 +124,13 @@ class Bindings:
         for name in self._changed():
             if name in self.saved:
                 assign(self.owner, name, self.saved[name])
-            else:
+            elif not self._is_cached_constant(name):
                 delete(self.owner, name)
+
+    def _is_cached_constant(self, name: str) -> bool:
+        """Whether a ``cached_property`` holds an immutable value, which is kept."""
+        is_cached = isinstance(getattr_static(type(self.owner), name, None), cached_property)
+        return is_cached and not isinstance(getattr(self.owner, name), CONTAINERS)
 
 
 def _variables(owner: Any) -> dict[str, Any]:
@@ -132,13 +140,13 @@ def _variables(owner: Any) -> dict[str, Any]:
     if isinstance(owner, type | FunctionType | ModuleType):
         return dict(vars(owner))
     found = dict(getattr(owner, "__dict__", {}))
-    slots = ["cell_contents"] * isinstance(owner, CellType) or [
+    slots = [
         name
         for kind in type(owner).__mro__[:-1]
         for name, each in vars(kind).items()
         if isinstance(each, MemberDescriptorType)
     ]
-    for name in slots:
+    for name in ["cell_contents"] if isinstance(owner, CellType) else slots:
         with suppress(AttributeError, ValueError):  # not assigned yet
             found[name] = getattr(owner, name)
     return found
@@ -164,6 +172,7 @@ class Dependencies:
         self.sources: list[str] = []
         self.variables: list[Container | Bindings] = []
         self._attributes: dict[str, object] = {}  # name -> a function that reads it
+        self._prefixes: dict[str, object] = {}  # the same, for computed names
         self._globals: dict[int, dict[str, object]] = {}  # the same, for each module
         self._unread: list[tuple[str, str, object]] = []  # owner, attribute, value
         self._pending = deque[tuple[Any, str, object]]((each, "", None) for each in roots)
@@ -178,7 +187,8 @@ class Dependencies:
     def _follow_attributes(self) -> bool:
         unread, self._unread = self._unread, []
         for owner, name, value in unread:
-            if reader := self._attributes.get(name) or self._attributes.get(ANY_ATTRIBUTE):
+            computing = (each for prefix, each in self._prefixes.items() if name.startswith(prefix))
+            if reader := self._attributes.get(name) or next(computing, None):
                 self._attributes[name] = reader
                 self._pending.append((value, f"{owner}.{name}", reader))
             else:
@@ -201,9 +211,11 @@ class Dependencies:
             if module_of(value) in SOURCE_MODULES:
                 self._unread += ((name, *each) for each in _sources_in(value))
         else:
-            if module_of(value) in ("builtins", "functools") or callable(value):
+            if module_of(value) in ("builtins", "functools"):
                 wrapped = (getattr(value, each, None) for each in WRAPPED)
                 parts += [each for each in wrapped if not isinstance(each, ModuleType)]
+            elif callable(value):
+                parts.append(getattr_static(value, "__wrapped__", None))
             if module_of(value).startswith("paxiom."):
                 holders = getattr(value, "__closure__", None) or [value]
                 held = (part for each in holders for part in _variables(each).values())
@@ -232,15 +244,9 @@ class Dependencies:
             return
         self._classes.add(kind)
         bases = [*filter(is_users, kind.__mro__)]
-        overridden = set[str]()
-        delegated = {  # through super()
-            attribute
-            for base in bases
-            for each in vars(base).values()
-            if isinstance(each, FunctionType)
-            for first, *attributes in reads_of(each.__code__).paths
-            if first == "super"
-            for attribute in attributes or reads_of(each.__code__).attributes
+        overridden = set(field_names(kind))  # an instance does not read the defaults of its class
+        delegated = {
+            name for base in bases for it in vars(base).values() for name in _delegated(it)
         }
         for base in bases:
             self.variables.append(Bindings(base, f"{base.__name__}.{{}}", self._attributes))
@@ -252,8 +258,12 @@ class Dependencies:
     def _offer(self, kind: type, owner: str, attribute: str, value: object) -> None:
         """Follow an attribute now if paxiom or Python uses it, and again once the user reads it."""
         if attribute.startswith("__"):
-            is_written = isinstance(value, FunctionType) and "<" not in value.__code__.co_filename
-            implicit = is_written and attribute not in CONSTRUCTORS  # not generated by dataclass
+            # Not methods that the compiler or dataclass generates: they mention every attribute.
+            is_written = isinstance(value, FunctionType) and (
+                attribute == "__call__"
+                or definition(getattr(unwrap(value), "__code__", value.__code__)) is not None
+            )
+            implicit = is_written and attribute not in CONSTRUCTORS
         else:
             implicit = any(attribute in vars(base) for base in kind.__mro__ if not is_users(base))
             self._unread.append((owner, re.sub(r"^_[^_]\w*?(?=__)", "", attribute), value))
@@ -265,6 +275,7 @@ class Dependencies:
         code, reads = function.__code__, reads_of(function.__code__)
         for attribute in reads.attributes:
             self._attributes.setdefault(attribute, function)
+        self._prefixes |= dict.fromkeys(sorted(reads.prefixes), function)
         cells = dict(zip(code.co_freevars, function.__closure__ or (), strict=True))
         positional = code.co_varnames[: code.co_argcount]
         defaults = dict(zip(positional[::-1], (function.__defaults__ or ())[::-1], strict=False))
@@ -291,7 +302,7 @@ class Dependencies:
         return namespace.get(name)
 
     def _follow(self, value: Any, path: Path, reader: FunctionType) -> None:
-        """Follow a path through modules and library classes, as far as it is certain."""
+        """Follow a path through modules and classes, as far as it is certain."""
         name = path[0]
         for attribute in path[1:]:
             if attribute == NO_ARGUMENTS:
@@ -302,10 +313,27 @@ class Dependencies:
                 value = self._read_global(vars(value), attribute, reader)
             elif isinstance(value, ModuleType | type) and not is_users(value):
                 value = getattr(value, attribute, None)
+            elif isinstance(value, type):
+                for base in filter(is_users, value.__mro__):
+                    self.variables.append(Bindings(base, f"{name}.{{}}", {attribute: reader}))
+                value = getattr(value, attribute, None)
             else:
                 break
             name += f".{attribute}"
         self._pending.append((value, name, reader))
+
+
+def _delegated(method: object) -> set[str]:
+    """Return the attributes that a method, perhaps a decorated one, may take from ``super()``."""
+    found, functions = set[str](), [method.fget if isinstance(method, property) else method]
+    for function in functions:
+        if isinstance(function, FunctionType):
+            reads = reads_of(function.__code__)
+            for first, *attributes in reads.paths:
+                found.update((attributes or reads.attributes) if first == "super" else ())
+            held = [_variables(cell).get("cell_contents") for cell in function.__closure__ or ()]
+            functions += [it for it in held if isinstance(it, FunctionType) and it not in functions]
+    return found
 
 
 def _contents(value: object) -> list[Any]:

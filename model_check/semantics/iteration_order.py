@@ -6,42 +6,78 @@ hook. The user's functions and classes are left as they are, and what a copy ret
 compared with the real result: it never enters a search.
 """
 
+import __future__
+
 import ast
 import itertools
+import random
 import threading
-from collections import Counter, deque
+from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from copy import copy, deepcopy
-from functools import cache, cached_property, lru_cache, partial, reduce
+from functools import cache, cached_property, lru_cache, partial, reduce, singledispatchmethod
+from inspect import getattr_static
 from operator import is_
 from types import BuiltinFunctionType, CellType, CodeType, FunctionType, MethodType
 from typing import Any
 
 from paxiom.impl.protocol import Protocol
-from paxiom.model_check.semantics.user_code import definition, definitions_in, is_users, module_of
+from paxiom.model_check.semantics.user_code import definition, is_users, module_of, nested_code
 from paxiom.model_check.semantics.values import field_names
 
+MAX_ROTATIONS = 16
 MAX_ORDERLESS = 1 << 18
 _orderless: dict[int, Any] = {}  # by id: values without a set or mapping of two or more members
 
 # Callables that iterate over an argument, and whose result may reveal the order.
-ITERATING_CLASSES = {tuple, list, dict, deque, Counter, zip, map, filter, enumerate} | {
-    each for each in vars(itertools).values() if isinstance(each, type)
-} - {itertools.repeat}
-ITERATING_FUNCTIONS = {"iter", "reduce", "join", "extend", "fromkeys"}
-SORTING_FUNCTIONS = {"min", "max", "sorted"}  # with a key, they break ties by the order
+ITERATING_MODULES = {"itertools", "heapq", "statistics", "frozendict", "rpds"}
+ITERATING_CLASSES = {
+    tuple,
+    list,
+    dict,
+    str,
+    deque,
+    Counter,
+    OrderedDict,
+    zip,
+    map,
+    filter,
+    enumerate,
+}
+# Built-in functions and methods that do so with their first argument.
+ITERATING_FUNCTIONS = {"iter", "repr", "join", "extend", "update", "fromkeys", "from_iterable"}
+SORTING_FUNCTIONS = {"min", "max", "sorted"}  # they break ties by the order
 MEMOIZED = type(cache(len))
 
 
 class Rotation(threading.local):
-    """By how many places the current call rotates collections, and how many orders they have."""
+    """How the current call rotates collections, and what it has met so far."""
 
     places = 0
-    orders = 0
+    only = 0  # if not 0, rotate only those collections in the arguments whose index has this bit
+    collections = 0  # in the arguments
+    orders = 0  # that it takes to let each member come first
+    unseeded = False  # whether a random generator was made with the seed None
 
 
 rotation = Rotation()
+
+
+def orders() -> Iterator[tuple[int, int]]:
+    """Yield ``places`` and ``only`` for each repetition of a call, as earlier ones show the need.
+
+    Each member comes first once. Then, of any two collections, one is rotated without the other.
+    """
+    rotation.orders = 0
+    yield 1, 0
+    collections = rotation.collections if rotation.orders else 0
+    for places in range(2, MAX_ROTATIONS):
+        if places >= rotation.orders:
+            break
+        yield places, 0
+    for bit in range(max(collections - 1, 0).bit_length()):
+        yield 1, 1 << bit
 
 
 class Ordered(frozenset[Any]):
@@ -55,9 +91,15 @@ class Ordered(frozenset[Any]):
         return iter(self.order)
 
 
-def _rotate(members: list[Any]) -> tuple[Any, ...]:
-    at = rotation.places % (len(members) or 1)
+def _rotate(members: list[Any], places: int) -> tuple[Any, ...]:
+    at = places % len(members)
     return (*members[at:], *members[:at])
+
+
+def _rotate_argument(members: list[Any]) -> tuple[Any, ...]:
+    is_selected = not rotation.only or rotation.collections & rotation.only
+    rotation.collections += 1
+    return _rotate(members, rotation.places if is_selected else 0)
 
 
 def rotated(value: Any) -> Any:
@@ -77,12 +119,12 @@ def rotated(value: Any) -> Any:
         return value
     if kind is frozenset:
         members = Ordered(value if same else after)  # a set knows the hashes of its members
-        members.order = _rotate(after)
+        members.order = _rotate_argument(after)
         return members
     if is_mapping:
         rotation.orders = max(rotation.orders, len(after))
         with suppress(TypeError, ValueError):  # a class with another constructor
-            return mapping if (mapping := kind(dict(_rotate(after)))) == value else value
+            return mapping if (mapping := kind(dict(_rotate_argument(after)))) == value else value
         return value
     if not names:
         return kind._make(after) if hasattr(kind, "_make") else kind(after)
@@ -105,7 +147,7 @@ def _iterable(value: Any) -> Any:
     if type(value) not in (set, frozenset) or len(value) < 2 or not rotation.places:  # noqa: PLR2004
         return value
     rotation.orders = max(rotation.orders, len(value) + 1)  # the real order may be none of these
-    return _rotate(sorted(value, key=hash))
+    return _rotate(sorted(value, key=hash), rotation.places)
 
 
 def rotating(function: Any) -> Any:
@@ -113,8 +155,8 @@ def rotating(function: Any) -> Any:
     kind = type(function)
     if kind is MethodType:
         return MethodType(rotating(function.__func__), function.__self__)
-    if kind is FunctionType:
-        return _copy(function)
+    if kind is FunctionType or kind is type:
+        return _stand_in(function)
     if kind is MEMOIZED:
         return _memoized_copy(function, rotation.places)
     if kind is partial:
@@ -124,24 +166,62 @@ def rotating(function: Any) -> Any:
             return partial(_pop, function.__self__)
         if function is hash:
             return _hash
-        iterates = (
-            function.__name__ in ITERATING_FUNCTIONS or function.__name__ in SORTING_FUNCTIONS
-        )
-    else:
-        iterates = kind is type and function in ITERATING_CLASSES
-    return partial(_iterate, function) if iterates else function
+        if function is reduce or function.__name__ in ITERATING_FUNCTIONS | SORTING_FUNCTIONS:
+            return partial(_iterate, function)
+    elif callable(function) and isinstance(kind.__call__, FunctionType):
+        return MethodType(rotating(kind.__call__), function)
+    return function
+
+
+@lru_cache(4096)
+def _stand_in(function: Any) -> Any:
+    """Return the stand-in for a class or a Python function."""
+    if function is type:
+        return lambda *given: frozenset if type(given[0]) is Ordered else type(*given)
+    if function is random.Random:
+        return _generator
+    if function in ITERATING_CLASSES or module_of(function).partition(".")[0] in ITERATING_MODULES:
+        return partial(_iterate, function)
+    if isinstance(function, type):
+        return function
+    if module_of(function) == "functools" and hasattr(function, "dispatch"):
+        return partial(_dispatch, function, ())
+    return _copy(function)
+
+
+def _dispatch(generic: Any, owner: tuple[object, ...], /, *arguments: Any, **named: Any) -> Any:
+    return rotating(generic.dispatch(type(arguments[0])))(*owner, *arguments, **named)
+
+
+def _generator(x: Any = None) -> random.Random:
+    rotation.unseeded |= x is None
+    return random.Random(x)  # noqa: S311 - the user's choice
 
 
 def _iterate(function: Any, /, *arguments: Any, **named: Any) -> Any:
+    if function is itertools.repeat:
+        return function(*arguments, **named)
     if function is reduce:  # its initial value may be a set, too
         return reduce(rotating(arguments[0]), _iterable(arguments[1]), *arguments[2:], **named)
+    if function == itertools.chain.from_iterable:
+        return function(map(_iterable, _iterable(*arguments)))
+    if function in (str, repr) and len(arguments) == 1:
+        text = _printable(*arguments)
+        return function(text, **named) if text is arguments[0] else text
     if function in (map, filter):
         return function(rotating(arguments[0]), *map(_iterable, arguments[1:]), **named)
-    if isinstance(function, type):
+    if isinstance(function, type | FunctionType):
         return function(*map(_iterable, arguments), **named)
-    if function.__name__ in SORTING_FUNCTIONS and (len(arguments) > 1 or "key" not in named):
+    if not arguments or (function.__name__ in SORTING_FUNCTIONS and len(arguments) > 1):
         return function(*arguments, **named)
     return function(_iterable(arguments[0]), *arguments[1:], **named)
+
+
+def _printable(value: Any) -> Any:
+    """Return the text of a set in the current order, and any other value as it is."""
+    if (members := _iterable(value)) is value:
+        return value
+    return repr(value).replace(repr([*value])[1:-1], repr([*members])[1:-1])
 
 
 def _pop(members: set[Any]) -> Any:
@@ -155,25 +235,39 @@ def _hash(value: object) -> int:
     """Return the hash of a value, as another hash seed might make it."""
     if isinstance(value, int | float) or not rotation.places:
         return hash(value)
-    if type(value) is tuple and all(_hash(each) == hash(each) for each in value):
+    kind: type = type(value)
+    parts = value if isinstance(value, tuple) else [getattr(value, n) for n in field_names(kind)]
+    if parts and all(_hash(each) == hash(each) for each in parts):
         return hash(value)
     rotation.orders = rotation.places + 2  # there is always another seed
     return hash(value) + rotation.places
 
 
-def _property(owner: object, name: str) -> Any:
-    found = getattr(type(owner), name, None)
+def _attribute(owner: object, name: str) -> Any:
+    kind: type = type(owner)
+    if (found := _descriptor(kind, name)) is None:
+        return getattr(owner, name)
     if isinstance(found, property):
         return rotating(found.fget)(owner)
-    if isinstance(found, cached_property) and not isinstance(owner, Protocol):
+    if isinstance(found, cached_property):
         return rotating(found.func)(owner)
-    return getattr(owner, name)
+    return partial(_dispatch, found.dispatcher, (owner,))
+
+
+@lru_cache(4096)
+def _descriptor(kind: type, name: str) -> Any:
+    """Return an attribute of a class if it hides a call, except a protocol's cached constants."""
+    found = getattr_static(kind, name, None)
+    if isinstance(found, cached_property) and not issubclass(kind, Protocol):
+        return found
+    return found if isinstance(found, property | singledispatchmethod) else None
 
 
 HOOKS = {
     "__iterable__": CellType(_iterable),
+    "__printable__": CellType(_printable),
     "__callee__": CellType(rotating),
-    "__property__": CellType(_property),
+    "__attribute__": CellType(_attribute),
 }
 
 
@@ -197,7 +291,6 @@ def _memoized_copy(function: Any, _places: int) -> Callable[..., Any]:
     return look_up
 
 
-@lru_cache(4096)
 def _copy(function: FunctionType) -> FunctionType:
     """Return a copy with hooks, unless the function is a library's or has no source."""
     if not (is_users(function) or module_of(function).startswith("paxiom.impl.")):
@@ -222,30 +315,20 @@ def _code_with_hooks(code: CodeType) -> CodeType | None:
     # Enclosing scopes give the function its free variables, and the class for private names.
     owner = "".join(filter(str.isidentifier, code.co_qualname.split(".")[-2:-1]))
     module: Any = ast.parse(
-        f"def _({','.join((*HOOKS, *code.co_freevars))}):\n class ___{owner}: 0"
+        f"def ___({','.join((*HOOKS, *code.co_freevars))}):\n class ___{owner}: 0"
     )
-    hooked = _Hooks(code.co_filename).visit(deepcopy(node))
+    hooked = _Hooks().visit(deepcopy(node))
     module.body[0].body[0].body = [ast.Expr(hooked) if isinstance(node, ast.Lambda) else hooked]
-    scopes = [compile(ast.fix_missing_locations(module), "<rotating>", "exec")]
-    for scope in scopes:
-        inner = [each for each in scope.co_consts if isinstance(each, CodeType)]
-        scopes += reversed(inner)  # a lambda's default arguments come before it
-    return next(each for each in scopes[3:] if each.co_name == code.co_name)
+    lazy_annotations = __future__.annotations.compiler_flag
+    compiled = compile(ast.fix_missing_locations(module), "<rotating>", "exec", lazy_annotations)
+    return next(each for each in nested_code(compiled) if each.co_name == code.co_name)
 
 
 class _Hooks(ast.NodeTransformer):
-    """Passes all that is iterated over, all callees and the file's properties through HOOKS."""
-
-    def __init__(self, filename: str) -> None:
-        self.properties = {
-            each.name
-            for each in definitions_in(filename)
-            if isinstance(each, ast.FunctionDef)
-            if any(ast.unparse(it).endswith("property") for it in each.decorator_list)
-        }
+    """Passes all that is iterated over, all callees and all attributes through HOOKS."""
 
     def visit(self, node: ast.AST) -> Any:
-        if isinstance(node, ast.pattern):  # it may contain names only
+        if isinstance(node, ast.pattern | ast.arg):  # patterns and annotations
             return node
         match node := self.generic_visit(node):
             case ast.For() | ast.comprehension():
@@ -257,10 +340,12 @@ class _Hooks(ast.NodeTransformer):
                 | ast.AugAssign(op=ast.Add())
             ):
                 node.value = _call("__iterable__", node.value)
+            case ast.FormattedValue():
+                node.value = _call("__printable__", node.value)
             case ast.Call():
                 node.func = _call("__callee__", node.func)
-            case ast.Attribute(owner, name, ast.Load()) if name in self.properties:
-                return _call("__property__", owner, ast.Constant(name))
+            case ast.Attribute(owner, name, ast.Load()) if not name.startswith("__"):
+                return _call("__attribute__", owner, ast.Constant(name))
             case _:
                 pass
         return node

@@ -10,12 +10,17 @@ from typing import Any, NamedTuple, NoReturn, TypeVar
 from paxiom.impl.protocol import Effect, Send, Step
 from paxiom.model_check.model.codec import text_or_none
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.semantics.dependencies import describe, identity, runs_user_code
-from paxiom.model_check.semantics.iteration_order import rotated, rotating, rotation
+from paxiom.model_check.semantics.dependencies import (
+    RANDOM,
+    complaint,
+    describe,
+    identity,
+    runs_user_code,
+)
+from paxiom.model_check.semantics.iteration_order import orders, rotated, rotating, rotation
 from paxiom.model_check.semantics.values import difference
 from paxiom.spec.property import truth
 
-MAX_ORDERS = 16  # of sets and mappings, in which the user's code is called
 MAX_LOGGED = 100_000  # calls of the user's code that are repeated after a search
 
 Result = TypeVar("Result")
@@ -151,8 +156,8 @@ def _require_same_result(
             return differ(first, second)
         return differ(first, second) and differ(unordered(first), unordered(second))
 
-    def repeat(places: int, *, copied: bool) -> Any:
-        rotation.places = places
+    def repeat(places: int, only: int = 0, *, copied: bool) -> Any:
+        rotation.places, rotation.only, rotation.collections = places, only, 0
         function = rotating(call.function) if copied else call.function
         arguments = tuple(map(rotated, call.arguments)) if places else call.arguments
         return Invocation(function, arguments, call.convert)()
@@ -163,11 +168,12 @@ def _require_same_result(
             f"  first:  {first!r}\n  second: {second!r}"
         )
 
-    copied, rotation.orders = runs_user_code(call.function), 2
-    for places in range(1, MAX_ORDERS if copied else 2):
-        if places >= rotation.orders:
-            return
-        if not differs(second := repeat(places, copied=copied)):
+    copied, rotation.unseeded = runs_user_code(call.function), False
+    for order in orders() if copied else [(1, 0)]:
+        second = repeat(*order, copied=copied)
+        if rotation.unseeded:
+            raise ModelError(complaint(call.function, RANDOM, "a generator with the seed None"))
+        if not differs(second):
             continue
         if differs(again := call()):
             reject(
@@ -176,7 +182,7 @@ def _require_same_result(
                 "(frozen dataclasses, without nan)",
             )
         if copied and differs(repeat(0, copied=True)):  # the source is not that of the function
-            second = repeat(places, copied=False)
+            second = repeat(*order, copied=False)
         if differs(second):
             reject(
                 second,

@@ -14,9 +14,9 @@ Definition = ast.FunctionDef | ast.Lambda
 Path = tuple[str, ...]  # a variable and the attributes taken from it: ("time", "monotonic")
 
 NO_ARGUMENTS = "()"  # ends a path that is called without arguments
-ANY_ATTRIBUTE = "*"  # an attribute whose name is computed
-LOGGING = {"print", "pprint", "log", "debug", "info", "warn", "warning", "error", "critical"}
-APPENDING = {"append", "add", "extend"}
+LOGGING = {"print", "pprint", "write", "log", "debug", "info", "warn", "warning", "error"}
+LOGGING |= {"critical", "exception"}
+APPENDING = {"append", "add", "extend", "update"}
 INSTALLED = (sysconfig.get_path("stdlib"), site.getusersitepackages(), *site.getsitepackages())
 
 
@@ -68,13 +68,13 @@ def definition(code: CodeType) -> Definition | None:
     last = max((line or 0, column or 0) for line, _, column, _ in code.co_positions())
     for node in reversed(definitions_in(code.co_filename)):
         if isinstance(node, ast.FunctionDef):
-            found = node.name, (node.decorator_list[0] if node.decorator_list else node).lineno
-        else:  # several lambdas may share a line
+            first = node.decorator_list[0] if node.decorator_list else node
+            if (node.name, first.lineno) == (code.co_name, code.co_firstlineno):
+                return node
+        elif (code.co_name, code.co_firstlineno) == ("<lambda>", node.lineno):
             end = node.end_lineno or 0, node.end_col_offset or 0
-            inside = (node.body.lineno, node.body.col_offset) <= last < end
-            found = "<lambda>" * inside, node.lineno
-        if found == (code.co_name, code.co_firstlineno):
-            return node
+            if (node.body.lineno, node.body.col_offset) <= last < end:  # lambdas may share a line
+                return node
     return None
 
 
@@ -92,6 +92,7 @@ class Reads:
 
     paths: set[Path] = field(default_factory=set)
     attributes: set[str] = field(default_factory=set)  # of any object
+    prefixes: set[str] = field(default_factory=set)  # of attribute names that it computes
     imports: dict[str, str] = field(default_factory=dict)  # inside the function: alias -> target
 
 
@@ -100,9 +101,9 @@ def reads_of(code: CodeType) -> Reads:
     """Return what a function reads, other than to log it. Without source, every name counts."""
     node = definition(code)
     if node is None:
-        names = {name for each in _nested(code) for name in each.co_names}
+        names = {name for each in nested_code(code) for name in each.co_names}
         return Reads({(name,) for name in (*names, *code.co_freevars, *code.co_varnames)}, names)
-    reader = _Reader({n for each in _nested(code) for n in each.co_varnames + each.co_cellvars})
+    reader = _Reader(code)
     for part in node.body if isinstance(node, ast.FunctionDef) else [node.body]:
         reader.visit(part)
     while used := reader.assigned.keys() & {path[0] for path in reader.reads.paths}:
@@ -111,25 +112,52 @@ def reads_of(code: CodeType) -> Reads:
     return reader.reads
 
 
-def _nested(code: CodeType) -> Iterator[CodeType]:
+def _statements(function: ast.FunctionDef) -> list[ast.stmt]:
+    """Return the body of a function without its docstring, unless that is all."""
+    has_more = len(function.body) > 1 and ast.get_docstring(function)
+    return function.body[1:] if has_more else function.body
+
+
+def nested_code(code: CodeType) -> Iterator[CodeType]:
+    """Yield a code object and those defined in it, outer ones first."""
     yield code
     for each in code.co_consts:
         if isinstance(each, CodeType):
-            yield from _nested(each)
+            yield from nested_code(each)
 
 
 class _Reader(ast.NodeVisitor):
     """Collects reads, skipping log statements and the targets of blind writes."""
 
-    def __init__(self, local_names: set[str]) -> None:
-        self.local_names, self.reads = local_names, Reads()
+    def __init__(self, code: CodeType) -> None:
+        self.reads = Reads()
+        self.local_names = {
+            n for each in nested_code(code) for n in each.co_varnames + each.co_cellvars
+        }
+        # A function of the user's own counts as logging for what it does, not for its name.
+        own = [
+            each for each in definitions_in(code.co_filename) if isinstance(each, ast.FunctionDef)
+        ]
+        logs = {each: all(_only_logs(line, LOGGING) for line in _statements(each)) for each in own}
+        self.loggers = LOGGING | {each.name for each in own}
+        self.loggers -= {each.name for each in own if not logs[each]}
         self.assigned: dict[str, list[ast.expr]] = {}  # read only if the local variable is
 
     def visit(self, node: ast.AST) -> None:
+        if isinstance(node, ast.stmt):
+            self._visit_statement(node)
+        else:
+            self._visit_expression(node)
+
+    def _visit_statement(self, node: ast.stmt) -> None:
         match node:
-            case ast.stmt() if _only_logs(node):
-                pass
-            case ast.Assign([ast.Name(name)], value) if name in self.local_names:
+            case _ if _only_logs(node, self.loggers):
+                for each in ast.walk(node):  # the logger itself may be defined in another file
+                    if isinstance(each, ast.Expr) and isinstance(each.value, ast.Call):
+                        self.visit(each.value.func)
+            case ast.Assign([ast.Name(name)], value) | ast.AnnAssign(
+                ast.Name(name), _, ast.expr() as value
+            ) if name in self.local_names and not self._may_mutate(value):
                 self.assigned.setdefault(name, []).append(value)
             case ast.Assign([target], value):
                 self._write(target, [value], accumulates=_updates(target, value))
@@ -146,22 +174,41 @@ class _Reader(ast.NodeVisitor):
                 }
             case ast.ImportFrom(module, aliases, 0):
                 self.reads.imports |= {a.asname or a.name: f"{module}.{a.name}" for a in aliases}
-            case ast.Call(ast.Name("getattr" | "hasattr"), [_, attribute, *_]):
-                is_literal = isinstance(attribute, ast.Constant)
-                self.reads.attributes.add(
-                    ast.literal_eval(attribute) if is_literal else ANY_ATTRIBUTE
-                )
+            case _:
                 self.generic_visit(node)
+
+    def _visit_expression(self, node: ast.AST) -> None:
+        match node:
+            case ast.Call(ast.Name("getattr" | "hasattr"), [_, ast.Constant(str(name)), *_]):
+                self.reads.attributes.add(name)
+            case ast.Call(ast.Name("getattr" | "hasattr"), [_, computed, *_]):
+                self.reads.prefixes.add(_prefix(computed))
+            case ast.MatchClass(kwd_attrs=names):
+                self.reads.attributes.update(names)
             case _ if path := _path(node):
                 self.reads.paths.add(path)
                 self.reads.attributes.update(path[1:])
+                return
+            case ast.Attribute(_, name):
+                self.reads.attributes.add(name)
             case _:
-                self.generic_visit(node)
-                if isinstance(node, ast.Attribute):
-                    self.reads.attributes.add(node.attr)
+                pass
+        self.generic_visit(node)
+
+    def _may_mutate(self, value: ast.expr) -> bool:
+        """Whether an expression passes a local variable to a call, so matters even if unused."""
+        return any(
+            isinstance(part, ast.Name) and part.id in self.local_names
+            for call in ast.walk(value)
+            if isinstance(call, ast.Call) and ast.unparse(call.func) not in ("round", "int", "str")
+            for part in ast.walk(call)
+        )
 
     def _write(self, target: ast.expr, values: list[ast.expr], *, accumulates: bool) -> None:
         """Visit a write. What accumulates in a global variable is a log, unless that is read."""
+        if isinstance(target, ast.Call) and _path(target.func)[-1:] == ("setdefault",):
+            values = [*values, *target.args]
+            target = target.func
         while isinstance(target, ast.Attribute | ast.Subscript):
             values = [*values, target.slice] if isinstance(target, ast.Subscript) else values
             target = target.value
@@ -180,14 +227,23 @@ def _updates(target: ast.expr, value: ast.expr) -> bool:
     return left == ast.unparse(target) or left.startswith(f"{name}.get(")
 
 
-def _only_logs(node: ast.stmt) -> bool:
+def _prefix(name: ast.expr) -> str:
+    """Return the constant beginning of a computed name, such as ``f"on_{kind}"``."""
+    match name:
+        case ast.JoinedStr([ast.Constant(str(text)), *_]) | ast.BinOp(
+            ast.Constant(str(text)), ast.Add()
+        ):
+            return text
+        case _:
+            return ""
+
+
+def _only_logs(node: ast.stmt, loggers: set[str]) -> bool:
     match node:
         case ast.If(_, body, otherwise):
-            return all(map(_only_logs, body + otherwise))
-        case ast.Expr(ast.Call(ast.Attribute(ast.Attribute(_, "stdout" | "stderr"), "write"))):
-            return True
+            return all(_only_logs(each, loggers) for each in body + otherwise)
         case ast.Expr(ast.Call(ast.Attribute(_, name) | ast.Name(name))):
-            return name in LOGGING
+            return name in loggers
         case _:
             return False
 

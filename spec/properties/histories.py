@@ -58,6 +58,9 @@ class Judgement:
     unexplained: Unexplained | None = None
     undecided: tuple[Hashable, ...] = ()
 
+    def __bool__(self) -> bool:
+        return self.unexplained is None and not self.undecided
+
 
 def judge(
     calls: Iterable[Recorded], specification: SequentialObject, effort: int = 1_000_000

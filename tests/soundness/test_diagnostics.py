@@ -8,6 +8,8 @@ import pytest
 
 from paxiom import Step, Verdict
 from paxiom.model_check.explore import reference
+from paxiom.proofs.prove import Outcome, Proof
+from paxiom.spec.properties.histories import Judgement
 from support.explorers import Explore
 from support.scripted import Scripted, default_explorers, model_of
 
@@ -51,3 +53,12 @@ def test_only_holds_is_truthy() -> None:
     result = reference.explore(model_of(Scripted(lambda *_: "good")))
 
     assert [each for each in Verdict if replace(result, verdict=each)] == [Verdict.HOLDS]
+
+
+def test_an_unknown_proof_or_history_is_falsy() -> None:
+    anything: Any = object()
+
+    assert [each for each in Outcome if Proof(anything, each, 0, 0)] == [Outcome.PROVED]
+    assert Judgement()
+    assert not Judgement(anything)
+    assert not Judgement(undecided=("key",))

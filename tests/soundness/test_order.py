@@ -104,8 +104,9 @@ def two_to_one(_: object) -> list[Send]:
         emitting(lambda _: map(Persist, frozenset("xy"))),
         model_of(Scripted(lambda offers, _: [*offers][-1], frozendict(x=1, y=2))),
         model_of(Scripted(lambda it, _: max(it[0], key=it[0].get), (frozendict(x=1, y=1),))),
+        model_of(Scripted(lambda it, _: [*it[0]] == [*it[1]], (frozendict(x=1, y=1),) * 2)),
     ],
-    ids=["fifo", "crash-stop", "monitor", "disk", "last key", "tie in a mapping"],
+    ids=["fifo", "crash-stop", "monitor", "disk", "last key", "tie in a mapping", "two mappings"],
 )
 def test_an_observable_iteration_order_is_rejected(explore: Explore, model: Model) -> None:
     with pytest.raises(ModelError, match="order of a set or mapping"):

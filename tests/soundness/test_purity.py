@@ -47,6 +47,7 @@ RANDOM: dict[str, Source] = {
     "local import": ("", "from os import urandom\nreturn urandom(8) == b''"),
     "shared generator": ("RNG = random.Random(1)", "return RNG.random() < 0"),
     "unseeded generator": ("", "return random.Random().random() < 0"),
+    "seed None": ("SEED = None", "return random.Random(SEED).random() < 0"),
     "secrets": ("", "return secrets.randbelow(9) < 0"),
     "uuid": ("", "return uuid.uuid4().int == 0"),
     "numpy": ("", "return bool(np.random.rand() < 0)"),
@@ -58,6 +59,18 @@ CLOCK: dict[str, Source] = {
     "time": ("", "return time.time() < 0"),
     "datetime": ("", "return datetime.datetime.now().year"),
     "default argument": ("def late(now=time.monotonic): return now() < 0", "return late()"),
+    "method named like a logger": (
+        "class Out(list):\n def error(self): self.append(1)",
+        "out = Out()\nif time.time() < 0:\n out.error()\nreturn len(out)",
+    ),
+    "unused result": ("def f(out): out += [time.time() < 0]", "o = []\n_ = f(o)\nreturn o[0]"),
+    "decorated override": (
+        (
+            "class A:\n def f(self): return time.time() < 0\n"
+            "class B(A):\n @(lambda f: lambda self: f(self))\n def f(self): return super().f()"
+        ),
+        "return B().f()",
+    ),
     "module as a value": ("", "clock = time\nreturn clock.perf_counter() < 0"),
     "property": (
         "class Lease:\n @property\n def over(self): return time.time() < 0",
@@ -95,6 +108,12 @@ ORDER: dict[str, Source] = {
     "tie": ("", "return max(set('az'), key=len)"),
     "unpacking": ("", "first, *_ = set('ayz') - {'y'}\nreturn first"),
     "exception": ("", "return {'a': 1}[[*set('az')][0]]"),
+    "partial order": ("", "return min(sorted({frozenset('a'), frozenset('z')})[0])"),
+    "nested": ("", "return next(itertools.chain.from_iterable([set('az')]))"),
+    "library": ("import statistics", "return statistics.mode(set('az'))"),
+    "text": ("", "return f'{set(\"az\")}'[2]"),
+    "generic function": ("f = functools.singledispatch(lambda _: [*set('az')][0])", "return f(1)"),
+    "callable object": ("class F:\n def __call__(self): return [*set('az')][0]", "return F()()"),
     "hash": ("", "return 'abc'[hash(key) % 3]"),
     "memoized": ("@functools.cache\ndef f(): return ''.join(set('az'))[0]", "return f()"),
     "property and super": (
@@ -115,6 +134,16 @@ PURE: dict[str, Source] = {
     "progress": ("N = 0", "global N\nN += 1\nif N % 99 == 0:\n print(N)"),
     "statistics": ("S = {}", "S[key] = S.get(key, 0) + 1"),
     "seeded generator": ("", "return random.Random(key).random()"),
+    "mock": ("from unittest.mock import Mock\nMETRICS = Mock()", "METRICS.count(key)"),
+    "log helper": ("def trace(*what): print(*what)", "trace(time.time())"),
+    "injected clock": (
+        (
+            "@dataclass\nclass C:\n now: object = time.time\n"
+            " seen: list = field(default_factory=list)\n"
+            " def jitter(self): return random.random()\nc = C(int)"
+        ),
+        "c.seen.append(key)\nreturn c.now()",
+    ),
     "duration": ("", "return datetime.timedelta(seconds=1).seconds"),
     "unused method": ("class C:\n n = 1\n def jitter(self): return random.random()", "return C.n"),
     "stubbed clock": (
@@ -208,6 +237,13 @@ def test_rejection_does_not_depend_on_the_hash_seed(tmp_path: Path, seed: str) -
     done = subprocess.run([sys.executable, script], env=variables, capture_output=True, check=False)  # noqa: S603
 
     assert b"order of a set" in done.stderr
+
+
+def test_a_variable_shared_by_a_handler_and_a_property_is_no_memo() -> None:
+    fired = dict[str, bool]()
+    protocol = Scripted(lambda _, timer: fired.setdefault(timer, True))
+    with pytest.raises(ModelError, match="keeps state outside the nodes: fired"):
+        reference.explore(model_of(protocol, invariant(lambda _: fired != {"b": True})))
 
 
 def forgets_to_return(state: str) -> None:
