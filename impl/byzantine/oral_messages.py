@@ -83,7 +83,7 @@ class OralMessages(Protocol[General, Command | Report]):
         self, state: General, source: NodeId, message: Command | Report
     ) -> Step[General] | None:
         """Lieutenant: take the first word of each, and obey once he has heard all."""
-        if state.obeys or state.id == self.nodes[0]:
+        if state.obeys or state.id in (self.nodes[0], source):  # a traitor may reflect a report
             return None
         match message:
             case Command(order) if state.told is None and source == self.nodes[0]:

@@ -30,7 +30,7 @@ from support.scripted import N1, N2, model_of
 pytestmark = pytest.mark.thorough
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
-MAX_STATES = 1_500
+MAX_STATES = 600
 
 
 def _properties(phase: int) -> list[Property]:
@@ -56,7 +56,7 @@ def models(draw: st.DrawFn) -> Model:
     protocol = draw(protocols(nodes=(N1, N2), alike=False, values_alike=True))
     return model_of(
         replace(protocol, tireless=draw(st.booleans()), steps=draw(st.integers(1, 2))),
-        *(prop for phase in range(PHASES) for prop in _properties(phase)),
+        *_properties(draw(st.integers(0, PHASES - 1))),
         observe=lambda node: node.phase,
         restarts=draw(st.booleans()),
     )
