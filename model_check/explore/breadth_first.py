@@ -24,40 +24,54 @@ class Search:
 
     def __init__(self, model: Model, starts: Iterable[World]) -> None:
         self.model, self.states = model, States(model)
-        self.parents: dict[World, tuple[World, Transition] | None] = {
-            self.states.begin(start): None for start in starts
-        }
-        self.frontier, self.following = deque(self.parents), deque[World]()
+        self.starts = starts
+        self.parents: dict[World, tuple[World, Transition] | None] = {}
+        self.frontier, self.following = deque[World](), deque[World]()
         self.depth = self.transitions = 0
         self.actions, self.cuts = Counter[str](), Counter[str]()
         self.found: list[tuple[int, World, Transition | None]] = []  # property, where, its step
         self.dead_ends: list[World] = []  # without a next step
         self.began, self.stopped = time.monotonic(), ""
-        for start in self.parents:
-            self._judge(world.violated_by_state(model, start), start, None)
 
     def visit_all(
         self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
     ) -> None:
         """Visit state after state, until a level has a violation or a limit is reached."""
         measured = 0
+
+        def limit_reached() -> str:
+            nonlocal measured
+            if max_states and len(self.parents) >= max_states:
+                return f"reached {max_states:,} states"
+            if max_seconds and time.monotonic() - self.began > max_seconds:
+                return f"reached {max_seconds:g} seconds"
+            if max_memory and len(self.parents) >= measured + MEASURE_EVERY:
+                measured = len(self.parents)
+                if psutil.Process().memory_info().rss > max_memory:
+                    return f"reached {max_memory / 1e9:.2f} GB of memory"
+            return ""
+
         try:
+            for start in self.starts:
+                if self.parents and (reason := limit_reached()):
+                    self.stopped = reason
+                    return
+                self._begin(start)
             while self.frontier and not self.found and not self.stopped:
                 while self.frontier and not self.stopped:
                     self.visit_next()
-                    if max_states and len(self.parents) >= max_states:
-                        self.stopped = f"reached {max_states:,} states"
-                    if max_seconds and time.monotonic() - self.began > max_seconds:
-                        self.stopped = f"reached {max_seconds:g} seconds"
-                    if max_memory and len(self.parents) >= measured + MEASURE_EVERY:
-                        measured = len(self.parents)
-                        if psutil.Process().memory_info().rss > max_memory:
-                            self.stopped = f"reached {max_memory / 1e9:.2f} GB of memory"
+                    self.stopped = limit_reached()
                 self.depth += bool(self.following)
                 self.frontier, self.following = self.frontier + self.following, deque()
                 self.stopped = self.stopped if self.frontier else ""
         except KeyboardInterrupt:
             self.stopped = result.INTERRUPTED
+
+    def _begin(self, start: World) -> None:
+        if (start := self.states.begin(start)) not in self.parents:
+            self.parents[start] = None
+            self.frontier.append(start)
+            self._judge(world.violated_by_state(self.model, start), start, None)
 
     def visit_next(self) -> None:
         """Take every step from the next state of the frontier."""
@@ -127,6 +141,6 @@ class Search:
             cuts=dict(self.cuts),
             dead_ends=len(ends),
             dead_end=self.run(ends[0]) if ends and dead_end else None,
-            copies=max(world.most_copies(each.flight) for each in self.parents),
+            copies=max((world.most_copies(each.flight) for each in self.parents), default=0),
             seconds=time.monotonic() - self.began,
         )

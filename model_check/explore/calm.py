@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from paxiom.model_check.explore.breadth_first import Search
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.run import Trace, retaken
 from paxiom.model_check.semantics.world import World, reconnected
 
@@ -30,6 +30,11 @@ def continued(
     search = Search(model.calm, reached)
     search.began -= before.seconds
     search.visit_all(max_states, max_seconds, max_memory)
+    if not (search.parents or search.stopped):
+        raise ModelError(
+            f"model {model.name!r}: a message is in flight in every state, so GST never occurs: "
+            "remove empty_at_gst=True"
+        )
 
     def whole(run: Trace) -> Trace:
         """Return the same run from the initial state on."""

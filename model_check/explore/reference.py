@@ -31,7 +31,8 @@ def explore(
         return found
     reached: dict[World, World] = {}
     for each in search.parents:
-        reached.setdefault(calmed(model, each), each)
+        if not (model.drains_before_gst and each.flight):
+            reached.setdefault(calmed(model, each), each)
     return continued(
         found, model, reached, lambda each: search.run(reached[each]), max_states, max_seconds
     )

@@ -324,7 +324,7 @@ class Model:
     restarts: bool = False  # every node that crashes restarts sooner or later
     calm: "Model | None" = None  # what it is once the network is calm: see once_calm()
     patient: tuple[Hashable, ...] | None = None  # the network is calm; timers that heartbeats stop
-    drop_at_gst: bool = False  # messages in flight are lost at GST: see once_calm()
+    empty_at_gst: bool = False  # no message is in flight at GST: see once_calm()
     backlog: int | None = 0  # after GST, copies of an ignored message that stay in flight
     scope: tuple[str, ...] = ()  # further assumptions, in words
     steps: tuple[str, ...] = ()  # kinds of step expected; a warning reports those never taken
@@ -376,7 +376,13 @@ class Model:
         """
         if self.network.delivery is not Delivery.DUPLICATING:
             return False
-        return bool(self.of_runs or (self.calm and not (self.drop_at_gst or self.calm.keeps_all)))
+        return bool(self.of_runs or (self.calm and not (self.empty_at_gst or self.calm.keeps_all)))
+
+    @property
+    def drains_before_gst(self) -> bool:
+        """Whether GST occurs only in states without a message in flight."""
+        reliable = self.network.delivery is Delivery.FIFO and not self.network.lossy
+        return self.empty_at_gst and reliable
 
     @property
     def keeps_all(self) -> bool:
@@ -414,7 +420,7 @@ def once_calm(
     model: Model,
     *properties: Property,
     patient: tuple[Hashable, ...] = (),
-    drop_at_gst: bool = False,
+    empty_at_gst: bool = False,
     **changes: Any,
 ) -> Model:
     """Return ``model`` with properties to check under partial synchrony.
@@ -426,8 +432,9 @@ def once_calm(
         model: The model before GST.
         properties: Checked on the part of each behaviour that starts at GST.
         patient: Timers that heartbeats reset, such as election timeouts.
-        drop_at_gst: Assume that messages in flight at GST are lost, as are those that a receiver
-            ignores later. This leaves far fewer states, and suits protocols that retransmit.
+        empty_at_gst: Assume that no message is in flight at GST, which leaves far fewer states.
+            On a lossless FIFO network, GST then waits for empty channels. Any other network
+            loses what is in flight, and later what a receiver ignores.
         changes: Fields of the model after GST, which by default has no bounds and no monitor.
 
     Raises:
@@ -439,7 +446,7 @@ def once_calm(
 
     """
     backlog = 1 if model.network.delivery is Delivery.DUPLICATING else model.network.capacity
-    if drop_at_gst or changes.get("rounds", model.rounds):
+    if empty_at_gst or changes.get("rounds", model.rounds):
         backlog = 0
     in_order = model.network.delivery is Delivery.FIFO
     calm: dict[str, Any] = {
@@ -456,7 +463,7 @@ def once_calm(
         "patient": patient,
         "backlog": backlog,
     }
-    return replace(model, drop_at_gst=drop_at_gst, calm=replace(model, **calm | changes))
+    return replace(model, empty_at_gst=empty_at_gst, calm=replace(model, **calm | changes))
 
 
 def extended(model: Model, protocol: Callable[..., Protocol[Any, Any]], **parts: object) -> Model:
@@ -523,8 +530,8 @@ def _complaints(model: Model) -> list[str]:
     if model.faults.byzantine:
         found += _complaints_about_liars(model)
     fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.calm or model)}
-    if len(fifo) > 1 and not model.drop_at_gst:
-        found.append("its network is FIFO on one side of GST only: pass drop_at_gst=True")
+    if len(fifo) > 1 and not model.empty_at_gst:
+        found.append("its network is FIFO on one side of GST only: pass empty_at_gst=True")
     if model.skew is not None:
         found += _complaints_about_clocks(model)
     if strange := {each for pair in model.network.broken for each in pair} - set(protocol.nodes):

@@ -65,8 +65,11 @@ def _exempt(model: Model) -> Iterator[str]:
 def _at_gst(model: Model) -> Iterator[str]:
     if not model.calm:
         return
+    if model.drains_before_gst:
+        yield "only in states without a message in flight"
+        return
     yield "in any reachable state"
-    if model.drop_at_gst:
+    if model.empty_at_gst:
         yield "all messages then in flight are lost"
     elif model.network.delivery is Delivery.DUPLICATING and not model.tracks_optional:
         yield "all messages then in flight arrive, even those that have arrived before"

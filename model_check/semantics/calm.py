@@ -1,6 +1,6 @@
 """Partial synchrony: at first the network does what it likes, and from some time on it is calm.
 
-Messages in flight at that moment, GST, arrive first, unless the model has ``drop_at_gst``.
+Messages in flight at that moment, GST, arrive first, unless the model has ``empty_at_gst``.
 From then on there are no faults. All messages take equally long, as in the rounds of Dwork, Lynch
 and Stockmeyer, "Consensus in the Presence of Partial Synchrony" (JACM 35(2), 1988), and nothing
 else happens before they have arrived.

@@ -347,7 +347,7 @@ def calmed(model: Model, world: World) -> World:
     left = frozenset(each for each in world.budgets.left if each[0] in known)
     history = initial_history(model.calm)
     due = (each for each in world.flight if not isinstance(each[0], OptionalEnvelope))
-    flight = frozenset(() if model.drop_at_gst else due)
+    flight = frozenset(() if model.empty_at_gst else due)
     calm = World(world.locals, flight, history, replace(world.budgets, left=left))
     if model.calm.keeps_all:
         return replace(calm, flight=_without_ignored(model.calm, calm))
@@ -359,7 +359,7 @@ def reconnected(model: Model, world: World) -> World:
 
     Messages dropped at GST simply never arrive, except that they would block a FIFO queue.
     """
-    blocked = model.drop_at_gst and model.network.delivery is Delivery.FIFO
+    blocked = model.empty_at_gst and model.network.delivery is Delivery.FIFO
     return replace(world, flight=frozenset()) if blocked else world
 
 

@@ -65,7 +65,7 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
     scope: list[str]
     bounds: list[str]
     symmetry: list[list[Json]]
-    drop_at_gst: bool = False
+    empty_at_gst: bool = False
     assumptions: dict[str, str] = {}  # by topic: fairness, GST ...
 
 

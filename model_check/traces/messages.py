@@ -53,7 +53,7 @@ def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Pass
     for each in document.initial.flight:
         for _ in range(each.copies):
             network.send(0, each.source, each.to, each.message)
-    passed, resets = [], about.delivery is Delivery.FIFO and document.model.drop_at_gst
+    passed, resets = [], about.delivery is Delivery.FIFO and document.model.empty_at_gst
     for step in document.steps:
         if resets and document.calm == step.number - 1:
             network.flying.clear()  # see semantics.world.reconnected

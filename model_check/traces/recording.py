@@ -151,7 +151,7 @@ def summary_of(model: Model) -> ModelSummary:
         scope=list(model.scope),
         bounds=list(model.bound_names),
         symmetry=to_json(model.symmetry),
-        drop_at_gst=model.drop_at_gst,
+        empty_at_gst=model.empty_at_gst,
         assumptions=assumptions(model),
     )
 

@@ -12,6 +12,7 @@ from paxiom import (
 )
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import engine
+from paxiom.model_check.model.model import ModelError
 from paxiom.spec.property import Kind
 from support.automata import Automata, temporal, to, verdict
 from support.scripted import NODES, model_of
@@ -32,9 +33,9 @@ def test_only_a_lossy_network_loses_messages(delivery: Delivery) -> None:
     assert verdict(once_calm(lossy, DONE)) == "VIOLATED"
 
 
-@pytest.mark.parametrize("delivery", Delivery)
+@pytest.mark.parametrize("delivery", [Delivery.ONCE, Delivery.DUPLICATING])
 def test_dropping_messages_at_gst_is_a_printed_assumption(delivery: Delivery) -> None:
-    model = once_calm(model_of(ECHO, network=Network(delivery=delivery)), DONE, drop_at_gst=True)
+    model = once_calm(model_of(ECHO, network=Network(delivery=delivery)), DONE, empty_at_gst=True)
 
     assert verdict(model) == "VIOLATED"
     assert "are lost" in record_of(model, engine.explore(model)).model.assumptions["GST"]
@@ -48,6 +49,17 @@ def test_a_livelock_that_needs_a_message_in_flight(delivery: Delivery, *, lossy:
     model = model_of(protocol, network=Network(delivery=delivery, lossy=lossy))
 
     assert verdict(once_calm(model, DONE)) == "VIOLATED"
+
+
+def test_draining_before_gst_is_a_printed_assumption() -> None:
+    fifo = Network(delivery=Delivery.FIFO)
+    model = once_calm(model_of(ECHO, network=fifo), DONE, empty_at_gst=True)
+    busy = Automata((to("a", n1="m"),), {}, {("a", "m"): to("a", n1="m")})
+
+    assert verdict(model) == "HOLDS"
+    assert "only in states" in record_of(model, engine.explore(model)).model.assumptions["GST"]
+    with pytest.raises(ModelError, match="GST never occurs"):
+        engine.explore(once_calm(model_of(busy, network=fifo), DONE, empty_at_gst=True))
 
 
 def test_a_message_waits_until_its_receiver_is_ready() -> None:

@@ -119,13 +119,18 @@ def explore(
 
 def _once_calm(search: Search, result: Result, limits: Limits) -> Result:
     """Go on with a calm network, in every state that was reached."""
-    reached = states_once_calm(search)
+    reached: dict[World, int] = {}
+
+    def starts() -> Iterator[World]:  # lazily, so that the limits apply
+        for start, state in states_once_calm(search):
+            reached.setdefault(start, state)
+            yield start
 
     def path_to(state: World) -> Trace:
         return trace_of(search, Finding(0, reached[state]))
 
     return continued(
-        result, search.model, reached, path_to, limits.states, limits.seconds, limits.memory
+        result, search.model, starts(), path_to, limits.states, limits.seconds, limits.memory
     )
 
 

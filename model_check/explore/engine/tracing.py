@@ -1,7 +1,7 @@
 """Traces: a path of state numbers, replayed through the real handlers."""
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from itertools import pairwise
 
 import numpy as np
@@ -70,25 +70,27 @@ def _violates(search: Search, rank: int) -> Callable[[World, Transition], bool]:
     return lambda world, step: prop in violated_by_step(search.model, world, step)
 
 
-def states_once_calm(search: Search) -> dict[World, int]:
-    """Return every state in which a calm network can begin, with the nearest state before it."""
+def states_once_calm(search: Search) -> Iterator[tuple[World, int]]:
+    """Yield each initial state of the search after GST, with the nearest state before it."""
     tables, store, calm = search.tables, search.store, search.model.calm
     slots = [*range(tables.history_slot), tables.budget_slot]
     assert calm
-    kinds = tables.c.local if search.model.drop_at_gst else _needed(tables, calm)
+    kinds = tables.c.local if search.model.empty_at_gst else _needed(tables, calm)
     found = dict[tuple[int, ...], int]()
     for number, shard in enumerate(store.shards):
         words = shard.words[: shard.count * store.width]
         places = store.components(words, slots) * store.slots + slots
-        rows = kinds[places]
+        eligible = np.flatnonzero(
+            ~(tables.c.box[places].any(axis=1) & search.model.drains_before_gst)
+        )
+        rows = kinds[places[eligible]]
         for row, first in zip(*np.unique(rows, axis=0, return_index=True), strict=True):
-            key, state = tuple(row.tolist()), int(first) * SHARDS + number
+            key, state = tuple(row.tolist()), int(eligible[first]) * SHARDS + number
             if key not in found or store.depth_of(state) < store.depth_of(found[key]):
                 found[key] = state
     nearest_first = sorted(found.values(), key=lambda state: (store.depth_of(state), state))
-    return {
-        calmed(search.model, world_of(tables, store.ids(state))): state for state in nearest_first
-    }
+    for state in nearest_first:
+        yield calmed(search.model, world_of(tables, store.ids(state))), state
 
 
 def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:

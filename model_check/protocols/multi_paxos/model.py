@@ -116,7 +116,7 @@ def multi_paxos(
             spec.a_leader_applies_its_proposals,
             patient=(Timer.ELECTION,),
             rounds=Rounds(last=last_round, apart=ballots + 1),
-            drop_at_gst=True,
+            empty_at_gst=True,
         )
     if not refinement:
         return model

@@ -108,7 +108,7 @@ def paxos(
             termination,
             observe=progress,
             rounds=Rounds(last=last_round, apart=ballots + 1),
-            drop_at_gst=True,
+            empty_at_gst=True,
         )
     if not refinement:
         return model

@@ -108,7 +108,7 @@ def raft(
             nobody_deposes_a_leader,
             patient=(Timer.ELECTION,),
             rounds=unlimited,
-            drop_at_gst=True,
+            empty_at_gst=True,
         )
     if not refinement:
         return model

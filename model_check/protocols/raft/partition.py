@@ -82,5 +82,5 @@ def raft_partition(
         one_history,
         patient=(Timer.ELECTION,),
         bounds=plain.bounds,
-        drop_at_gst=True,
+        empty_at_gst=True,
     )

@@ -92,7 +92,7 @@ def vr(
             a_leader_commits_its_log,
             patient=(Timer.VIEW_CHANGE,),
             rounds=Rounds(last=lambda replica: replica.view, apart=views + 1, period=nodes),
-            drop_at_gst=True,
+            empty_at_gst=True,
         )
     if not refinement:
         return model

@@ -107,6 +107,7 @@ def zab(
             protocol=replace(server, leaders=names[:1]),
             patient=(Trust(names[0]),),
             rounds=Rounds(last=lambda server: server.stable.promised, apart=epochs + 1),
+            empty_at_gst=True,
         )
     if not refinement:
         return model

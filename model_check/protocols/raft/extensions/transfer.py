@@ -63,5 +63,5 @@ def raft_transfer(
         spec.leaves_for_a_successor,
         patient=(Timer.ELECTION,),
         bounds=model.bounds,
-        drop_at_gst=True,
+        empty_at_gst=True,
     )
