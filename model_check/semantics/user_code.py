@@ -79,11 +79,11 @@ def definition(code: CodeType) -> Definition | None:
 
 
 def never_returns(function: object) -> bool:
-    """Whether the source of a function has no ``return`` with a value."""
+    """Whether the source of a function shows that it runs to its end and returns None."""
     node = definition(function.__code__) if isinstance(function, FunctionType) else None
-    return isinstance(node, ast.FunctionDef) and not any(
-        isinstance(each, ast.Return) and each.value for each in ast.walk(node)
-    )
+    if not isinstance(node, ast.FunctionDef) or isinstance(node.body[-1], ast.Raise):
+        return False
+    return not any(isinstance(each, ast.Return) and each.value for each in ast.walk(node))
 
 
 @dataclass
