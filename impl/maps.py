@@ -2,6 +2,9 @@
 
 ``Map({"a": 1}).insert("b", 2)`` is a new map, which shares all it can with the old one. All keys of
 a map must be of one type.
+
+In rpds-py 2026.9.1, ``!=`` is not the negation of ``==``, and ``==`` confuses a value of None with
+a missing key. So compare with ``==`` only, and do not store None.
 """
 
 from collections.abc import Mapping

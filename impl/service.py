@@ -57,7 +57,7 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
         raise
     except Exception as error:  # noqa: BLE001 - the user's code may raise anything
         return state, Failure(type(error).__name__, str(error))
-    if getattr(operation, "only_reads", False) and after is not state and after != state:
+    if getattr(operation, "only_reads", False) and not (after is state or after == state):
         return state, Failure("ValueError", f"{operation} says that it only reads, but it writes")
     return after, answer
 

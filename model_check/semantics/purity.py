@@ -193,7 +193,10 @@ def _require_same_result(
 
 def differ(one: object, other: object) -> bool:
     """Compare two values by ``==``, which is user code and may raise."""
-    return call_user_code(lambda: f"comparing {one!r} and {other!r}", lambda: bool(one != other))
+    # Not ``!=``, which is wrong for a Map.
+    return not call_user_code(
+        lambda: f"comparing {one!r} and {other!r}", lambda: bool(one == other)
+    )
 
 
 def checked_step(model: Model, where: Callable[[], str], step: object) -> Step[Any]:
