@@ -33,6 +33,7 @@ JSON_START = re.compile(r'[\s\[]*\{\s*"')
 EDN_START = re.compile(r"(?:[\s,(\[]|;.*+)*+(?:(?:#[\w./-]+\s*)?\{|[\])]|#_)")
 LOG_EVENT = re.compile(r"(?:^|\s)(\S+)\s+:(invoke|ok|fail|info)\s+:(\S+)\s*(.*)")
 LIKE_LOG_EVENT = re.compile(r'[:"](invoke|ok|fail|info)\b|(^|[-:]\s)\d+\s+(:|(invoke|ok|fail)\b)')
+LOG_ANALYSIS = re.compile(r"jepsen\.core\W+Analyzing")
 LOG_TIME = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[,.]\d+")
 JSON_SEPARATOR = re.compile(r"[\s,]*")
 
@@ -49,7 +50,7 @@ class Event(msgspec.Struct, frozen=True):
     f: str
     value: Any = UNSET
     key: Any = None
-    time: int | None = None  # in nanoseconds
+    time: int | float | None = None  # paxiom and Jepsen record nanoseconds
     index: int | None = None
     error: Any = None
 
@@ -123,6 +124,10 @@ def _named_fields(line: int, record: Any) -> dict[str, Any]:
     if not isinstance(record, Mapping):
         raise ValueError(f"line {line}: not an event: expected a map")  # noqa: TRY004 - bad input
     fields = {str(_name(key)): value for key, value in record.items()}
+    if isinstance(time := fields.get("time"), Atom) and re.fullmatch(r"[\d.e+-]*\d", time.text):
+        fields["time"] = float(time.text)
+    if isinstance(fields.get("f"), tuple):  # of a composed nemesis
+        fields["f"] = write_edn(fields["f"])
     return fields | {key: _name(fields[key]) for key in fields.keys() & {"process", "type", "f"}}
 
 
@@ -165,11 +170,21 @@ def _json_value(value: Any) -> Any:
 
 
 def _from_log(text: str) -> Iterator[tuple[int, Any]]:
-    """Yield the events of a log. Only lines that do not resemble an event are skipped."""
+    """Yield the events of a log.
+
+    Other lines must not resemble an event, except in Jepsen's final analysis, which quotes some.
+    """
+    in_analysis = False
     for number, line in enumerate(text.split("\n"), 1):
         found = LOG_EVENT.search(line)
+        in_analysis |= bool(LOG_ANALYSIS.search(line))
+        if found and in_analysis:
+            raise ValueError(
+                f"line {number}: this event is quoted by Jepsen's analysis, or belongs to another "
+                "test; check history.edn instead"
+            )
         if not found:
-            if LIKE_LOG_EVENT.search(line):
+            if not in_analysis and LIKE_LOG_EVENT.search(line):
                 raise ValueError(f"line {number}: not like 3 :invoke :write 7; fix or remove it")
             continue
         process, kind, function, rest = found.groups()

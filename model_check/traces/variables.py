@@ -110,7 +110,18 @@ def calls_of(history: History) -> list[Recorded]:
             raise history.error(call.called, "give a key to every operation, or to none")
         if (before.operation.f in MUTEX) != (call.operation.f in MUTEX):
             raise history.error(call.called, "check mutexes and registers in separate files")
+    _reject_read_arguments(history, events)
     return _with_typed_appends(history, list(calls.values()))
+
+
+def _reject_read_arguments(history: History, events: dict[int, Event]) -> None:
+    """The argument of a read may be its key, unless it is a register value, as Knossos allows."""
+    values = {each.value for each in events.values() if each.f in WRITES or each.type == "ok"}
+    values |= {None, UNSET}
+    for at, event in events.items():
+        if event.type == "invoke" and event.key is None and event.value not in values:
+            reason = f"{event.f} takes no argument; if this is a key, give it in a field 'key'"
+            raise history.error(at, reason)
 
 
 def _client_events(history: History) -> dict[int, Event]:

@@ -134,7 +134,29 @@ def test_a_time_inversion_that_cannot_change_the_verdict_is_accepted(file: Path)
     assert not is_linearizable(file, writes + operation("read", 2, time=3))
 
 
+def test_a_read_may_be_invoked_with_its_result(file: Path) -> None:
+    assert is_linearizable(file, log("write 1") + "1 :invoke :read 1\n1 :ok :read 1")
+
+
+def test_the_analysis_at_the_end_of_a_jepsen_log_is_skipped(file: Path) -> None:
+    analysis = "INFO jepsen.core: Analyzing...\n{:ok-count 2,\n :op {:type :ok, :f :read}}\n"
+
+    assert is_linearizable(file, log("write 1", "read 1") + analysis)
+    with pytest.raises(HistoryError, match="line 6: this event is quoted"):
+        is_linearizable(file, log("write 1") + analysis + log("read nil"))
+
+
+def test_a_nemesis_function_may_be_a_vector(file: Path) -> None:
+    fault = '{"process": "nemesis", "type": "info", "f": ["disk", "fill"]}'
+
+    assert is_linearizable(file, operation("write", 1) + fault)
+
+
 REJECTED = {
+    "line 3: get takes no argument": log("put [:x 5]") + "1 :invoke :get :x\n1 :ok :get 5",
+    "line 3: read takes no argument": log("write 5") + "1 :invoke :read {:k 2}\n1 :ok :read 5",
+    "line 3: time contradicts the": operation("write", 1, time=1.5)
+    + operation("read", 1, time=1.25),
     "line 3: time contradicts": operation("write", 1, time=9) + operation("read", 1, time=5),
     "line 3: index contradicts": operation("read", 1, index=9) + operation("write", 1, index=5),
     "line 4: time contradicts": "\n"
