@@ -23,7 +23,7 @@ from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets import search as run
 from paxiom.model_check.targets.specs import PREFIX
-from paxiom.model_check.traces.format import Origin
+from paxiom.model_check.traces.format import Origin, TraceDocument
 from paxiom.spec.abstract import SPECS
 
 
@@ -65,6 +65,16 @@ def model_of(made_by: Origin | None, words: Sequence[str] = ()) -> Iterator[Mode
     else:
         with run.load_model(*_target_and_options(made_by, words)) as model:
             yield model
+
+
+def as_recorded(model: Model, trace: TraceDocument) -> Model:
+    """Return ``model`` without its refinement if ``trace`` violates one of its own properties.
+
+    ``paxiom verify`` saves traces of both. Names do not suffice: both may have an "agreement".
+    """
+    own, prop = model.unrefined(), trace.property
+    known = {(each.name, each.sentence) for each in own.properties}
+    return own if prop and (prop.name, prop.sentence) in known else model
 
 
 def family_of(made_by: Origin | None, words: Sequence[str] = ()) -> Family:

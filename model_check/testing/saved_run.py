@@ -12,7 +12,7 @@ from warnings import warn
 
 from paxiom.model_check.analyses.record import ModelCheckWarning
 from paxiom.model_check.analyses.replay import replayed
-from paxiom.model_check.analyses.saved_model import model_of
+from paxiom.model_check.analyses.saved_model import as_recorded, model_of
 from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.rerun import MisfitError
 from paxiom.model_check.model.codec import Json, to_json
@@ -50,7 +50,7 @@ def require_holds(model: Model, document: TraceDocument, *, departs: int | None 
     """Fail if a saved run still violates its property in ``model``, whose bounds are removed."""
     __tracebackhide__ = True
     steps = len(document.steps)
-    free = unbounded(model, steps)
+    free = unbounded(as_recorded(model, document), steps)
     again = replayed(free, document, exactly=False)
     if again.violation:
         shown = trace_document(free, again.violation, shortest=False)

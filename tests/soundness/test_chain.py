@@ -3,11 +3,13 @@
 import json
 from collections.abc import Callable, Iterable
 from itertools import combinations
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from paxiom.model_check.targets.models import built_in
+from paxiom.model_check.testing.saved_run import check_saved_run
 from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
 from paxiom.proofs.prove import Outcome, prove
@@ -216,3 +218,6 @@ def test_a_violated_property_of_the_model_breaks_the_chain(paxiom: Run) -> None:
     assert own["search"]["trace"]["property"]["name"] == "validity"
     assert replayed.code == 1
     assert "validity" in replayed.out
+    assert "validity is violated" in paxiom("shrink", "t.json", "swaps.py").out
+    with pytest.raises(AssertionError, match="validity"):
+        check_saved_run(Path("t.json"), "swaps.py")

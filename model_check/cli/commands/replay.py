@@ -3,7 +3,7 @@
 from rich.text import Text
 
 from paxiom.model_check.analyses.replay import compared, misfit_text, replayed
-from paxiom.model_check.analyses.saved_model import model_of
+from paxiom.model_check.analyses.saved_model import as_recorded, model_of
 from paxiom.model_check.cli.commands.trace import TraceFile, read_trace
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import ModelWords, RunOptions
@@ -29,11 +29,7 @@ def replay(file: TraceFile, /, *model: ModelWords, run: RunOptions = RunOptions(
     """
     document = read_trace(file)
     with model_of(document.made_by, model) as made:
-        own = made.unrefined()  # paxiom verify saves traces of both
-        is_own = document.property and document.property.sentence in {
-            each.sentence for each in own.properties
-        }
-        free = unbounded(own if is_own else made, len(document.steps))
+        free = unbounded(as_recorded(made, document), len(document.steps))
         again = replayed(free, document)
         second = compared(free, document, again)
 

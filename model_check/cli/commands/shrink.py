@@ -6,7 +6,7 @@ from rich.text import Text
 
 from paxiom.model_check.analyses.minimise_bounds import AXES, Shrinking, require_axes
 from paxiom.model_check.analyses.replay import replayed
-from paxiom.model_check.analyses.saved_model import family_of, model_of
+from paxiom.model_check.analyses.saved_model import as_recorded, family_of, model_of
 from paxiom.model_check.cli.commands.trace import TraceFile, read_trace
 from paxiom.model_check.cli.options import ModelWords, Quiet, RunOptions
 from paxiom.model_check.cli.output import save_run, search, show, view_of
@@ -50,9 +50,10 @@ def shrink(
         return result
 
     with model_of(document.made_by, model) as made:
-        family = family_of(document.made_by, model)
+        named = family_of(document.made_by, model)
+        family = replace(named, make=lambda values: as_recorded(named.make(values), document))
         require_axes(family, axis)
-        free = unbounded(made, len(document.steps))
+        free = unbounded(as_recorded(made, document), len(document.steps))
         violation = replayed(free, document).violation
         if violation is None:
             raise MisfitError("this run no longer violates anything: there is nothing to shrink")
