@@ -16,6 +16,7 @@ from typing import Any
 from paxiom.impl.names import Label, NodeId
 from paxiom.impl.protocol import Effect, Protocol
 from paxiom.spec.logic.structure import Scope
+from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Kind, Property, Subject
 
 MOST = 1_000_000  # the largest count in a model: far more than any search can handle
@@ -561,6 +562,12 @@ def _complaints_about_properties(model: Model) -> list[str]:
             for prop in model.properties
             if prop.subject.reads_history
         ]
+    if model.nodes and applied_in_order in model.properties and not _records_apply_order(model):
+        found.append(
+            f"property {applied_in_order.name!r} cannot fail, because "
+            f"{type(model.monitor).__name__} does not record the effect OutOfOrder: subclass "
+            "LogMonitor, and pass what you do not handle to super().watches and super().record"
+        )
     if model.observe is show_nothing:
         found += [
             f"property {prop.name!r} reads what nodes show, but observe= is not given"
@@ -568,6 +575,16 @@ def _complaints_about_properties(model: Model) -> list[str]:
             if prop.subject is not Subject.HISTORY
         ]
     return found
+
+
+def _records_apply_order(model: Model) -> bool:
+    """Whether an entry that is applied out of order would show in the history."""
+    monitor, gap = model.monitor, Emitted(model.nodes[0], OutOfOrder(index=2, expected=1))
+    return (
+        monitor.checks_apply_order
+        and monitor.watches(gap)
+        and not applied_in_order.predicate(monitor.record(monitor.initial(), gap))
+    )
 
 
 def _complaints_about_clocks(model: Model) -> list[str]:

@@ -9,12 +9,14 @@ import pytest
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Protocol, Restore, Step
+from paxiom.impl.services.kv import KeyValueStore, Put
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import Faults, Model, extended
+from paxiom.model_check.model.model import Emitted, Faults, Happening, Model, ModelError, extended
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.protocols.raft.service import replicated
 from paxiom.model_check.targets.models import built_in
-from paxiom.spec.properties.replicated_log import applied_in_order
+from paxiom.spec.properties.replicated_log import History, applied_in_order
 
 A, B, C = (Apply(index, None, 1) for index in (1, 2, 3))
 Steps = tuple[tuple[Effect, ...], ...]
@@ -70,6 +72,32 @@ def test_entries_must_be_applied_consecutively(script: Script, verdict: Verdict)
     assert reference.explore(model).verdict is verdict
 
 
+class WatchesOnlyApply(LogMonitor):
+    """Filters out the ghost effect."""
+
+    def watches(self, happening: Happening) -> bool:
+        return isinstance(happening, Emitted) and isinstance(happening.effect, Apply)
+
+
+class RecordsNothing(LogMonitor):
+    """Sees the ghost effect, and drops it."""
+
+    def record(self, history: Hashable, happening: Happening) -> History:
+        return History()
+
+
+class NotShown(LogMonitor):
+    """Like a Monitor that delegates to a LogMonitor."""
+
+    checks_apply_order = False
+
+
+@pytest.mark.parametrize("monitor", [WatchesOnlyApply, RecordsNothing, NotShown])
+def test_a_monitor_that_misses_the_order_is_rejected(monitor: type[LogMonitor]) -> None:
+    with pytest.raises(ModelError, match=f"{monitor.__name__} does not record"):
+        Model(name="log", protocol=Script(()), properties=(applied_in_order,), monitor=monitor())
+
+
 def applying_twice(protocol: type[Any]) -> type[Any]:
     def receive(self: Any, state: Any, source: NodeId, message: Any) -> Any:
         step = protocol.receive(self, state, source, message)
@@ -114,3 +142,13 @@ def test_pbft_applies_in_order_across_checkpoints() -> None:
     )
 
     assert engine.explore(replace(model, properties=(applied_in_order,))).verdict is Verdict.HOLDS
+
+
+@pytest.mark.thorough
+def test_a_replicated_service_checks_the_order() -> None:
+    model = replicated(KeyValueStore(), [Put("k", "a")], nodes=2, terms=1)
+    violation = reference.explore(extended(model, applying_twice(type(model.protocol)))).violation
+
+    assert reference.explore(model)
+    assert violation is not None
+    assert violation.name == "applied in order"

@@ -73,7 +73,8 @@ class ExecutionMonitor(LogMonitor):
         """Record the effects of one replica."""
         assert isinstance(history, History)
         assert isinstance(happening, Emitted)
-        assert isinstance(happening.effect, Execute)
+        if not isinstance(happening.effect, Execute):
+            return super().record(history, happening)
         applied, effects = happening.effect.applied, happening.effect.effects
         for effect in (*effects, *out_of_order(applied, effects)):
             history = super().record(history, Emitted(happening.node, effect))

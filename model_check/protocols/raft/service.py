@@ -7,11 +7,12 @@ from typing import Any
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import Copy, Open, Replicated, Service, Sessions
 from paxiom.model_check.model.model import Model, Requests
-from paxiom.model_check.model.monitors import RequestMonitor
+from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.copies import of_server
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.sessions import After
 from paxiom.spec.properties.linearizability import linearizable
+from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Property
 
 
@@ -37,9 +38,9 @@ def replicated(
         plain,
         name=type(service).__name__.lower(),
         protocol=Replicated(log=plain.protocol, service=copies),
-        properties=(*properties, linearizable(service)),
+        properties=(*properties, linearizable(service), applied_in_order),
         requests=Requests(nodes=plain.nodes, commands=tuple(Request(c, 1, o) for c, o in calls)),
-        monitor=RequestMonitor(),
+        monitor=LoggedCallMonitor(RequestMonitor()),
         observe=state_of,
         bounds=tuple(map(of_server, plain.bounds)),
         symmetry=(plain.nodes,),
