@@ -75,10 +75,6 @@ def zab(
     named = names[:leaders]
     server = protocol(nodes=names, quorum=majority(names), leaders=named)
 
-    def is_beginning(state: Server) -> bool:
-        leads = isinstance(state.role, Leader) and server.is_established(state, state.role)
-        return not leads or state.delivered < len(state.history)
-
     model = Model(
         name="zab",
         protocol=server,
@@ -103,10 +99,9 @@ def zab(
         model = once_calm(
             model,
             spec.an_epoch_begins,
-            bounds=(Bound("until a leader has begun its epoch", is_beginning),),
             protocol=replace(server, leaders=names[:1]),
             patient=(Trust(names[0]),),
-            rounds=Rounds(last=lambda server: server.stable.promised, apart=epochs + 1),
+            rounds=Rounds(last=lambda server: server.stable.promised, apart=epochs + nodes),
             empty_at_gst=True,
         )
     if not refinement:
