@@ -1,5 +1,6 @@
 """Clusters in processes of their own, as ``paxiom run`` makes them."""
 
+import os
 import signal
 import socket
 import subprocess
@@ -22,8 +23,10 @@ def cluster(folder: Path, *words: str) -> Iterator[subprocess.Popen[str]]:
 
 
 def port_of_three() -> int:
-    """Return a port that is free, as are the two after it."""
-    for port in range(17_001, 60_000, 10):
+    """Return the first of three free ports, in a range that no other xdist worker uses."""
+    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+    first = 17_001 + 200 * worker
+    for port in range(first, first + 200, 10):
         try:
             sockets = [socket.create_server(("127.0.0.1", port + each)) for each in range(3)]
         except OSError:

@@ -236,6 +236,7 @@ def test_without_an_answer_nothing_is_guessed(tmp_path: Path) -> None:
             async with connect(KeyValueStore, here, timeout=0.1) as store:
                 with pytest.raises(UnknownOutcome, match="no answer within"):
                     await store.call(Put("x", "1"))
+            async with connect(KeyValueStore, here) as store:
                 assert await store.call(Get("x"), stale=True) is None
             async with connect(KeyValueStore, there, timeout=0.1) as store:
                 with pytest.raises(ConnectionError, match="no node can be reached"):
