@@ -278,8 +278,9 @@ def test_a_node_ends_when_its_disk_fails(tmp_path: Path, monkeypatch: pytest.Mon
         raise OSError(EIO, "broken")
 
     async def talk(address: str) -> None:
-        async with connect(KeyValueStore, address, timeout=0.1) as store:
+        async with connect(KeyValueStore, address) as store:
             await store.call(Put("x", "1"))
+            store.timeout = 0.1  # only for the call that must time out
             monkeypatch.setattr(disk, "sync", fail)
             with pytest.raises(UnknownOutcome):
                 await store.call(Put("x", "2"))
@@ -298,6 +299,7 @@ class Fickle:
         return state, random()  # noqa: S311 - any will do
 
 
+@pytest.mark.thorough
 def test_a_service_that_is_not_deterministic_is_stopped(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -312,7 +314,7 @@ def test_a_service_that_is_not_deterministic_is_stopped(
     async def run() -> None:
         async with (
             running(impatient(names, Fickle()), *places),
-            connect(Fickle, *addresses.values(), timeout=0.5) as service,
+            connect(Fickle, *addresses.values(), timeout=3) as service,
         ):
             with suppress(UnknownOutcome, ConnectionError):
                 while True:

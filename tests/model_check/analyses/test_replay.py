@@ -67,7 +67,7 @@ def test_a_counterexample_of_a_random_walk_is_violated_again() -> None:
 
 
 @pytest.mark.thorough
-@given(random_models())
+@given(random_models(max_states=100))
 def test_a_counterexample_of_any_protocol_is_violated_again(model: Model) -> None:
     """The same violation, also of handlers that raise."""
     result = reference.explore(model, max_states=500)

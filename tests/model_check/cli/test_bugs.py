@@ -67,7 +67,7 @@ def test_the_list_is_available_as_json(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("columns", ["20", "60", "100"])
+@pytest.mark.parametrize("columns", ["20", pytest.param("60", marks=pytest.mark.slow), "100"])
 def test_piped_output_is_plain_and_respects_columns(tmp_path: Path, columns: str) -> None:
     """No colour, and lines wrapped at the width, which is at least 60."""
     for words in (["bugs"], ["bugs", "P08", "--no-search"], ["why", "paxos"]):

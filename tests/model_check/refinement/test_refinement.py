@@ -111,7 +111,7 @@ def test_a_mutant_breaks_a_guard(number: str) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     "number",
-    ["P03", "P08", *(pytest.param(each, marks=pytest.mark.slow) for each in ("P05", "P07"))],
+    ["P08", *(pytest.param(each, marks=pytest.mark.slow) for each in ("P03", "P05", "P07"))],
 )
 def test_paxos_refines_its_spec_where_the_mutant_fails(number: str) -> None:
     """Same bounds, the rule in place. Of P02, P04, P09 and P11 these are too large for a test."""

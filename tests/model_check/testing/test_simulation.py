@@ -56,7 +56,9 @@ class ReadsItsOwnState(Server):
 
 
 @pytest.mark.thorough(after=2)
-@pytest.mark.parametrize("seed", range(50))
+@pytest.mark.parametrize(
+    "seed", [*range(10), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(10, 50))]
+)
 def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
     """Each schedule has 200 calls and 5 faults, and loses a leader."""
     ran = run(kv(), seed)

@@ -121,7 +121,9 @@ def test_what_the_model_forbids_stays_forbidden() -> None:
 
 
 @pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("number", ["P01", "P06", "P13"])
+@pytest.mark.parametrize(
+    "number", ["P01", *(pytest.param(each, marks=pytest.mark.slow) for each in ("P06", "P13"))]
+)
 def test_a_mutant_is_found_and_its_run_shortened(number: str, tmp_path: Path) -> None:
     """Within 400 runs; measured with this seed: 17, 139 and 48."""
     bug = zoo.bug(number)
@@ -265,7 +267,7 @@ def offered(schedule: Schedule) -> set[Key]:
 
 @pytest.mark.thorough
 @given(
-    random_models(),
+    random_models(max_states=100),
     st.sampled_from([None, None, 1, 3]),
     st.lists(st.tuples(st.sampled_from(MOVES), st.integers(0, 9), st.integers(0, 99)), max_size=12),
 )

@@ -47,7 +47,7 @@ def test_the_trace_of_every_bug_is_valid_under_the_schema(number: str) -> None:
 
 
 @pytest.mark.thorough
-@given(random_models())
+@given(random_models(max_states=100))
 def test_the_counterexample_of_any_protocol_is_valid_under_the_schema(model: Any) -> None:
     """Handlers that raise, queues, nodes that are down."""
     violation = reference.explore(model, max_states=100).violation

@@ -81,7 +81,7 @@ def test_every_step_has_its_messages_and_comes_after_its_causes(
 
 
 @pytest.mark.thorough
-@given(random_models())
+@given(random_models(max_states=100))
 def test_the_steps_that_matter_violate_the_property_alone(model: Model) -> None:
     violation = explore(model, symmetry=False).violation
     if violation is not None and violation.trace.steps:

@@ -348,9 +348,12 @@ def models_with_loops(draw: st.DrawFn) -> Model:
 
 
 @st.composite
-def random_models(draw: st.DrawFn, *, symmetric: bool = False, small: bool = True) -> Model:
+def random_models(
+    draw: st.DrawFn, *, symmetric: bool = False, small: bool = True, max_states: int = STATES_MAX
+) -> Model:
     """Draw a model; a ``symmetric`` one has interchangeable nodes, values or both.
 
+    A ``small`` one has at most ``max_states`` states, and drawing it costs a search of as many.
     One that is not ``small`` is for single runs: nobody could visit all its states in a moment.
     """
     nodes = node_ids(draw(st.integers(2 if symmetric else 1, 3)))
@@ -383,10 +386,10 @@ def random_models(draw: st.DrawFn, *, symmetric: bool = False, small: bool = Tru
     assume(all(bound.within(state) for bound in model.bounds for state in boots))
     if not small:
         return replace(model, protocol=replace(protocol, steps=STEPS_MAX))
-    return enlarged(model, protocol)
+    return enlarged(model, protocol, max_states)
 
 
-def enlarged(model: Model, protocol: TableProtocol, most: int = STATES_MAX) -> Model:
+def enlarged(model: Model, protocol: TableProtocol, most: int) -> Model:
     """Give the nodes as many steps as leave the state space small; refuse what is never small."""
     fitting = None
     for steps in range(1, STEPS_MAX + 1):

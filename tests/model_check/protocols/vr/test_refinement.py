@@ -82,7 +82,7 @@ UNSEEN = ("VR6", "VR9", "VR4", "VR4d", "VR13", "VR14")
 
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize(
-    "number", [pytest.param(n, marks=[pytest.mark.slow] * ZOO[n].slow) for n in BREAKS]
+    "number", [pytest.param(n, marks=[pytest.mark.slow] * (n == "VR3")) for n in BREAKS]
 )
 def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
     """The guard is the rule that it is without; it fails no later than the property falls."""

@@ -61,7 +61,9 @@ def test_two_epochs_under_one_leader() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "faults", [Faults(crashes=1), Faults(stops=1), Faults(amnesias=1)], ids=str
+    "faults",
+    [pytest.param(Faults(crashes=1), marks=pytest.mark.slow), Faults(stops=1), Faults(amnesias=1)],
+    ids=str,
 )
 def test_two_epochs_with_a_fault(faults: Faults) -> None:
     """At any time, within a step too."""
