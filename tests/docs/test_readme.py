@@ -63,7 +63,7 @@ def test_the_states_of_tlc_are_counted(paxiom: Run, states: str, words: str) -> 
     assert f" {states}, " in ran.out
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @pytest.mark.parametrize("words", CHECKED.findall((SOURCE / "docs/byzantine.md").read_text()))
 def test_byzantine_protocols_hold(paxiom: Run, words: str) -> None:
     assert paxiom(*words.split()).code == 0

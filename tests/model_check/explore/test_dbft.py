@@ -21,12 +21,18 @@ ZERO, ONE = frozenset({0}), frozenset({1})  # node 0 is the primary of view 0
 
 SMALL = [
     pytest.param(dbft(), Counts(2_029, 9_872, 15), id="all good"),
-    pytest.param(dbft(faulty=ZERO), Counts(3_801, 21_613, 16), id="faulty primary"),
-    pytest.param(dbft(faulty=ONE), Counts(4_049, 23_489, 16), id="faulty"),
-    pytest.param(dbft(dead=ZERO), Counts(3_210, 16_135, 15), id="dead primary"),
-    pytest.param(dbft(dead=ONE), Counts(3_174, 15_866, 15), id="dead"),
+    pytest.param(
+        dbft(faulty=ZERO), Counts(3_801, 21_613, 16), id="faulty primary", marks=pytest.mark.slow
+    ),
+    pytest.param(dbft(faulty=ONE), Counts(4_049, 23_489, 16), id="faulty", marks=pytest.mark.slow),
+    pytest.param(
+        dbft(dead=ZERO), Counts(3_210, 16_135, 15), id="dead primary", marks=pytest.mark.slow
+    ),
+    pytest.param(dbft(dead=ONE), Counts(3_174, 15_866, 15), id="dead", marks=pytest.mark.slow),
     pytest.param(dbft(faulty=ZERO, dead=ZERO), Counts(5_573, 33_850, 17), id="both, primary"),
-    pytest.param(dbft(faulty=ONE, dead=ONE), Counts(6_069, 36_954, 17), id="both"),
+    pytest.param(
+        dbft(faulty=ONE, dead=ONE), Counts(6_069, 36_954, 17), id="both", marks=pytest.mark.slow
+    ),
 ]
 LARGE = [
     pytest.param(dbft(size=5), Counts(16_428, 94_600, 19), id="5 nodes"),

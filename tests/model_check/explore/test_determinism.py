@@ -59,7 +59,9 @@ def outcome(folder: Path, seed: str, *arguments: str) -> dict[str, Any]:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("name", ["model", "faulty", "endless"])
+@pytest.mark.parametrize(
+    "name", ["model", pytest.param("faulty", marks=pytest.mark.slow), "endless"]
+)
 def test_the_result_does_not_depend_on_hash_seed_or_workers(tmp_path: Path, name: str) -> None:
     """Counts, actions, verdict and every step of the trace."""
     (tmp_path / "broken.py").write_text(BROKEN)

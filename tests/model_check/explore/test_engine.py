@@ -75,7 +75,7 @@ def test_the_number_of_states_of_paxos_is_a_power(ballots: int) -> None:
     assert explore(paxos(ballots=ballots), symmetry=False, whole=True).states == one**ballots
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_three_ballots_of_one_value() -> None:
     """Five million states: the power law again, at a size where a lost state would show."""
     one = reference.explore(paxos(ballots=1, value_count=1)).states

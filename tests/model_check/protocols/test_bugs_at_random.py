@@ -20,6 +20,7 @@ BUGS = [*RAFT.bugs, *MULTI_PAXOS.bugs, *LIARS]
 FOUND = [bug for bug in zoo.BUGS if bug.examples]
 LONG = {bug.number for bug in FOUND if (bug.examples or 0) > 350}
 LONG |= {"P14", "MP03", "MP07", "MP14", "MP15"}  # ten runs and more, or long ones
+LONG |= {"MP13", "R04", "R14", "R20", "R24", "R25", "PB12", "ZY1"}
 
 
 @pytest.mark.thorough

@@ -6,12 +6,7 @@ from paxiom.model_check.protocols.bug import Bug
 from support.kill_table import MULTI_PAXOS, TABLES, UNKNOWN, VR, Table, parsed
 
 HOW = "make it again: make kill-table"
-# Those whose column is not made in two seconds.
-LONG = {
-    *("R01", "R03", "R04", "R05", "R12", "R15", "R19", "R20", "R24"),
-    *(bug.number for bug in MULTI_PAXOS.bugs if bug.number not in {"MP07", "MP16", "P14", "P14c"}),
-    *(bug.number for bug in VR.bugs if bug.shown["views"] > 1),
-}
+IN_CI = {"R07", "R21", "P14c", "VR8"}  # a column takes one search per violated property
 
 
 def number(of: Table | Bug) -> str:
@@ -42,7 +37,7 @@ def test_a_table_has_the_generated_layout(table: Table) -> None:
     ("table", "bug"),
     [
         pytest.param(
-            table, bug, id=bug.number, marks=[pytest.mark.slow] if bug.number in LONG else []
+            table, bug, id=bug.number, marks=[] if bug.number in IN_CI else [pytest.mark.slow]
         )
         for table in TABLES
         for bug in table.bugs

@@ -84,7 +84,7 @@ def test_sizes_that_can_be_explored_exhaustively(
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("query", "store"), [(3, 3), (1, 5)])
+@pytest.mark.parametrize(("query", "store"), [(3, 3), pytest.param(1, 5, marks=pytest.mark.slow)])
 def test_random_walks_find_nothing_for_sizes_that_are_too_large_to_explore(
     query: int, store: int
 ) -> None:

@@ -44,7 +44,7 @@ def test_cases_that_others_got_wrong(case: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("seed", "count"), [(1, 100), pytest.param(2, 1_000, marks=pytest.mark.thorough)]
+    ("seed", "count"), [(1, 100), (3, 200), pytest.param(2, 1_000, marks=pytest.mark.slow)]
 )
 def test_random_graphs(seed: int, count: int) -> None:
     """Both answer the same; runs to a state or out of the bounds are as short."""

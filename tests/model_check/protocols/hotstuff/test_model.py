@@ -45,7 +45,9 @@ def test_a_faulty_leader_of_two_views() -> None:
 
 
 @pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("model", [hotstuff_two_phase(), hotstuff_chained(views=6)])
+@pytest.mark.parametrize(
+    "model", [hotstuff_two_phase(), pytest.param(hotstuff_chained(views=6), marks=pytest.mark.slow)]
+)
 def test_faulty_leaders_of_many_views(model: Model) -> None:
     assert_holds(model)
 

@@ -44,7 +44,9 @@ def test_reads_are_linearizable_with_one_message_waiting_per_node() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("term", "margin", "skew"), [(2, 1, 1), (4, 3, 2)])
+@pytest.mark.parametrize(
+    ("term", "margin", "skew"), [(2, 1, 1), pytest.param(4, 3, 2, marks=pytest.mark.slow)]
+)
 def test_a_smaller_margin_is_not_enough(term: int, margin: int, skew: int) -> None:
     """One tick less than twice the skew."""
     violation = explore(multi_paxos_lease(term=term, margin=margin, skew=skew)).violation
@@ -59,7 +61,9 @@ def test_the_answer_to_a_read_is_covered_by_a_decision() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("protocol", [LeasedMultiPaxos, PromisesDespiteGrant])
+@pytest.mark.parametrize(
+    "protocol", [LeasedMultiPaxos, pytest.param(PromisesDespiteGrant, marks=pytest.mark.slow)]
+)
 def test_leases_refine_multi_paxos_with_any_margin(
     protocol: type[LeasedMultiPaxos],
 ) -> None:

@@ -54,7 +54,7 @@ def test_two_leaders_two_slots() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("window", [1, 2])
+@pytest.mark.parametrize("window", [pytest.param(1, marks=pytest.mark.slow), 2])
 def test_one_leader_three_slots(window: int) -> None:
     holds(multi_paxos(ballots=1, slots=3, requests=3, window=window))
 
@@ -102,7 +102,7 @@ def test_a_row_and_a_column_are_safe() -> None:
     holds(multi_paxos(nodes=4, slots=1, rows=2))
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_two_rows_are_unsafe() -> None:
     """A column of two nodes replaced by any two: those of the other row."""
     result = explore(multi_paxos(nodes=4, slots=1, value_count=2, rows=2, phase2=2), whole=True)

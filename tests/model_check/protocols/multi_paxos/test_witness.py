@@ -28,13 +28,18 @@ def test_engine_and_oracle_agree(delivery: Delivery, faults: Faults) -> None:
 
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize(
-    ("nodes", "witnesses", "states"), [(3, 1, 21_555), (4, 1, 298_159), (4, 2, 213_242)]
+    ("nodes", "witnesses", "states"),
+    [
+        (3, 1, 21_555),
+        pytest.param(4, 1, 298_159, marks=pytest.mark.slow),
+        pytest.param(4, 2, 213_242, marks=pytest.mark.slow),
+    ],
 )
 def test_no_decision_is_lost(nodes: int, witnesses: int, states: int) -> None:
     assert holds(multi_paxos_witness(nodes=nodes, witnesses=witnesses)) == states
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_no_decision_is_lost_with_more_slots_and_ballots() -> None:
     assert holds(multi_paxos_witness(slots=2)) == 487_347
     assert holds(multi_paxos_witness(value_count=2)) == 23_683
@@ -52,7 +57,9 @@ def test_no_decision_is_lost_in_a_crash() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("nodes", "witnesses"), [(3, 1), (4, 1), (4, 2)])
+@pytest.mark.parametrize(
+    ("nodes", "witnesses"), [(3, 1), (4, 1), pytest.param(4, 2, marks=pytest.mark.slow)]
+)
 def test_a_leader_need_not_wait_if_quorums_share_a_data_node(nodes: int, witnesses: int) -> None:
     """And nowhere else: what the arithmetic of quorums says, a leader finds who does not wait."""
     names = node_ids(nodes)

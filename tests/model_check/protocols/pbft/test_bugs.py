@@ -8,7 +8,7 @@ from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.pbft.bugs import bugs
 from support.mutants import assert_holds, each
 
-LONG = {"PB15"}  # three slots
+LONG = {"PB10", "PB11", "PB15", "PB17", "PB18"}
 OF_CLIENTS = {"accept_result"}  # clients are not part of the model
 
 

@@ -17,6 +17,7 @@ from support.agreement import stands
 from support.traces import explanation_of
 
 ZOO = {bug.number: bug for bug in bugs.listed}
+SLOW = {"PB20", "PB19", "PB6", "B07"}
 
 
 @pytest.mark.parametrize("liar", [1, 2, 3, 4])
@@ -68,7 +69,9 @@ BREAKS = {
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("number", BREAKS)
+@pytest.mark.parametrize(
+    "number", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
+)
 def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
     """The guard is the rule that it is without; it fails no later than the property falls."""
     bug, (action, because) = ZOO[number], BREAKS[number]

@@ -72,7 +72,7 @@ def test_three_servers_two_terms_any_messages() -> None:
     holds(raft(terms=2, log=2))
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_three_servers_three_terms_and_a_crash() -> None:
     """Loss and duplication, one message waiting per node."""
     holds(
@@ -85,7 +85,7 @@ def test_three_servers_three_terms_and_a_crash() -> None:
     )
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_three_servers_three_terms_two_entries() -> None:
     """Entries that conflict, are replaced, and reappear."""
     holds(raft(terms=3, log=2, network=Network(delivery=ANY, lossy=True, capacity=1)))

@@ -60,8 +60,9 @@ def test_engine_and_oracle_agree() -> None:
 
 
 @pytest.mark.thorough
-def test_raft_with_pre_votes_holds_over_two_terms() -> None:
-    assert_holds(raft_pre_vote())
+@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
+def test_raft_with_pre_votes_holds_over_two_terms(nodes: int) -> None:
+    assert_holds(raft_pre_vote(nodes=nodes))
 
 
 @pytest.mark.thorough

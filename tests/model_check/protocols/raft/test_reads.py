@@ -45,5 +45,6 @@ def test_engine_and_oracle_agree() -> None:
 
 
 @pytest.mark.thorough
-def test_reads_are_linearizable_though_leaders_write_entries_of_their_own() -> None:
-    assert_holds(raft_reads())
+@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
+def test_reads_are_linearizable_though_leaders_write_entries_of_their_own(nodes: int) -> None:
+    assert_holds(raft_reads(nodes=nodes))

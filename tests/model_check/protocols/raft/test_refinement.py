@@ -68,7 +68,7 @@ BREAKS = {
     "R19": ("apply", ("2 \N{LESS-THAN OR EQUAL TO} 1",)),  # beyond the commit index
     "R24": ("commit", ("\N{NOT SIGN}acked(n1, 2, 1)",)),  # what another vouched for in vain
 }
-SLOW = {"R01", "R03"}
+SLOW = {"R01", "R03", "R05", "R19", "R24"}
 
 # No action takes entries that do not follow, recreates entries after a crash, or applies what is
 # not on disk: what these do is like nothing in the spec.

@@ -21,6 +21,7 @@ def test_engine_and_oracle_agree() -> None:
 
 
 @pytest.mark.thorough
-def test_a_request_takes_effect_once_though_leaders_change() -> None:
-    """Three servers, two leaders, two clients."""
-    assert_holds(raft_sessions(clients=2))
+@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
+def test_a_request_takes_effect_once_though_leaders_change(nodes: int) -> None:
+    """Two leaders, two clients."""
+    assert_holds(raft_sessions(nodes=nodes, clients=2))

@@ -31,14 +31,15 @@ def test_engine_and_oracle_agree_on_a_snapshot_that_is_installed() -> None:
 
 
 @pytest.mark.thorough
-def test_snapshots_hold_though_some_entries_are_kept() -> None:
-    """And though leaders change."""
-    assert_holds(raft_snapshots(keep=1))
+@pytest.mark.parametrize("terms", [1, pytest.param(2, marks=pytest.mark.slow)])
+def test_snapshots_hold_though_some_entries_are_kept(terms: int) -> None:
+    assert_holds(raft_snapshots(terms=terms, keep=1))
 
 
 @pytest.mark.thorough
-def test_raft_with_snapshots_refines_the_spec_of_raft() -> None:
-    assert_holds(raft_snapshots(log=1, refinement=True))
+@pytest.mark.parametrize("terms", [1, pytest.param(2, marks=pytest.mark.slow)])
+def test_raft_with_snapshots_refines_the_spec_of_raft(terms: int) -> None:
+    assert_holds(raft_snapshots(terms=terms, log=1, refinement=True))
 
 
 @pytest.mark.slow

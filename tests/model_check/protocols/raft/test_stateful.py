@@ -49,7 +49,11 @@ def logs_conflict(replicas: Replicas) -> bool:
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("nodes", "elect", "commit", "conflict"),
-    [(3, 0.7, 0.7, 0.05), (5, 0.7, 0.6, 0.02), (7, 0.7, 0.5, 0.01)],
+    [
+        (3, 0.7, 0.7, 0.05),
+        pytest.param(5, 0.7, 0.6, 0.02, marks=pytest.mark.slow),
+        pytest.param(7, 0.7, 0.5, 0.01, marks=pytest.mark.slow),
+    ],
 )
 def test_random_runs_hold_and_make_progress(
     nodes: int, elect: float, commit: float, conflict: float
@@ -65,7 +69,7 @@ def test_random_runs_hold_and_make_progress(
     assert any(name.endswith(", crash") for name in tally.actions)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_vote_for_any_log_is_found() -> None:
     """Within 350 runs, as R04 of the zoo. A leader then lacks what was committed."""
     with pytest.raises(Violated) as caught:

@@ -46,7 +46,7 @@ def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
     ("members", "bounds"),
     [
         pytest.param(1, {"terms": 1, "log": 3}, id="one joins"),
-        pytest.param(2, {"terms": 1, "log": 2}, id="one leaves"),
+        pytest.param(2, {"terms": 1, "log": 2}, id="one leaves", marks=pytest.mark.slow),
         pytest.param(1, {"terms": 2, "log": 3}, id="one joins and leads", marks=pytest.mark.slow),
         pytest.param(2, {"terms": 2, "log": 2}, id="leader leaves", marks=pytest.mark.slow),
     ],
@@ -107,7 +107,7 @@ def test_the_whole_holds_with_a_witness() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("nodes", "terms"), [(3, 1), (2, 2)])
+@pytest.mark.parametrize(("nodes", "terms"), [pytest.param(3, 1, marks=pytest.mark.slow), (2, 2)])
 def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, terms: int) -> None:
     one_at_a_time = Network(lossy=True, capacity=1)
     assert_holds(
@@ -127,8 +127,8 @@ def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, t
     "bounds",
     [
         pytest.param({"nodes": 1}, id="one joins another"),
-        pytest.param({"nodes": 2}, id="one joins two"),
-        pytest.param({"nodes": 1, "terms": 2, "log": 3}, id="two terms"),
+        pytest.param({"nodes": 2}, id="one joins two", marks=pytest.mark.slow),
+        pytest.param({"nodes": 1, "terms": 2, "log": 3}, id="two terms", marks=pytest.mark.slow),
     ],
 )
 def test_the_whole_refines_the_spec_of_changing_members(bounds: dict[str, Any]) -> None:
