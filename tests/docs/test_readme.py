@@ -20,7 +20,7 @@ LINK = re.compile(r"\]\((?!https?:)([^)#]+)[^)]*\)")
 
 
 EXAMPLES = [
-    pytest.param(words, told, id=words, marks=[pytest.mark.thorough] * words.startswith("verify"))
+    pytest.param(words, told, id=words)
     for page in PAGES
     for words, told in SHOWN.findall(page.read_text())
 ]
@@ -39,19 +39,19 @@ def beside_the_examples(tmp_path: Path) -> None:
     shutil.copy(SOURCE / "examples" / "two_phase_commit.py", tmp_path / "my_protocol.py")
 
 
+@pytest.mark.thorough(after=1)
 @pytest.mark.usefixtures("beside_the_examples")
 @pytest.mark.parametrize(("words", "told"), EXAMPLES)
 def test_what_is_shown_is_what_comes(paxiom: Run, words: str, told: str) -> None:
     require_shown(told, paxiom(*words.split()).out)
 
 
+@pytest.mark.thorough(after=1)
 @pytest.mark.usefixtures("beside_the_examples")
 @pytest.mark.parametrize(
     ("states", "words"),
     [
-        pytest.param(
-            states, words, id=words, marks=[pytest.mark.thorough] if len(states) > 6 else []
-        )
+        pytest.param(states, words, id=words)
         for states, words in COUNTED.findall((SOURCE / "README.md").read_text())
     ],
 )
@@ -81,6 +81,7 @@ def test_there_are_examples() -> None:
     assert sum(page.read_text().count("$ .venv") for page in PAGES) == len(EXAMPLES)
 
 
+@pytest.mark.thorough(after=1)
 @pytest.mark.usefixtures("beside_the_examples")
 @pytest.mark.parametrize("block", python("docs/protocols.md"))
 def test_python_that_is_shown_runs(

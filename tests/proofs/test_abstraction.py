@@ -30,6 +30,7 @@ def proofs(system: System, seen: Abstraction, *, second: bool = False) -> list[P
 SLOW_TO_CVC5 = {"lamport-paxos", "pbft"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "second"),
     [
@@ -65,6 +66,7 @@ def chosen_where(said: Callable[[FlexiblePaxos, Value], Formula]) -> Abstraction
 PAXOS = FlexiblePaxos().system
 
 
+@pytest.mark.thorough
 def test_proposals_and_votes_are_not_choices() -> None:
     proposed = chosen_where(lambda s, v: exists(Round, lambda r: s.proposal(r, v)))
     voted = chosen_where(lambda s, v: exists(Node, Round, lambda n, r: s.vote(n, r, v)))
@@ -83,6 +85,7 @@ def test_the_initial_states_must_correspond() -> None:
     assert refuted(PAXOS, everything) == [""]  # and from then on nothing changes
 
 
+@pytest.mark.thorough
 def test_a_decision_without_a_quorum_is_not_a_choice() -> None:
     decide = PAXOS.actions["decide"]
     careless = replace(PAXOS, actions={**PAXOS.actions, "decide": without_guard(decide, 1)})
@@ -140,6 +143,7 @@ def abstract_state(scope: Scope, seen: Abstraction, state: State) -> State:
     return tuple(found)
 
 
+@pytest.mark.thorough(after=3)
 @pytest.mark.parametrize("name", SIZES)
 def test_each_step_in_a_small_scope_is_an_abstract_or_stuttering_step(name: str) -> None:
     """What is proved, seen by the evaluator: in every state, or the first thousands."""

@@ -72,6 +72,7 @@ def by_z3(case: Case, lowers: type[Lowering] = Lowering) -> bool:
     return answers[0] == "sat"
 
 
+@pytest.mark.thorough
 @given(cases() | namesakes())
 def test_z3_evaluator_and_definition_agree(case: Case) -> None:
     assert by_z3(case) == case.evaluated() == case.judged()
@@ -110,6 +111,7 @@ def diagram(case: Case) -> tuple[Terms, tuple[Formula, ...]]:
     return tuple(each for own in elements.values() for each in own), tuple(said)
 
 
+@pytest.mark.thorough
 @given(cases(most=2, depth=2))
 def test_cvc5_reads_the_smtlib_of_z3(case: Case) -> None:
     said = case.formula if case.judged() else Not(case.formula)
@@ -148,6 +150,7 @@ def test_symbols_may_have_names_of_smt_lib_keywords() -> None:
     assert {by_cvc5(smtlib(system, each)) for each in obligations(system)} == {Answer.UNSAT}
 
 
+@pytest.mark.thorough
 @given(cases(most=2, depth=2))
 def test_a_smallest_structure_is_found(case: Case) -> None:
     system = case.scope.system

@@ -109,6 +109,7 @@ def told_of(proof: Proof) -> list[tuple[str, str]]:
     ]
 
 
+@pytest.mark.thorough
 def test_voting_in_a_round_left_falls_by_the_invariant_that_promises_protect() -> None:
     (proof,) = failing(EagerPaxos())
 

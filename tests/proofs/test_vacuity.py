@@ -23,6 +23,7 @@ def answers(spec: Spec) -> dict[str, Answer]:
     return {each.name: each.answer for each in checks(spec.system)}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("spec", [FlexiblePaxos, FlexibleMultiPaxos])
 def test_paxos_can_begin_take_each_action_and_decide_twice(spec: type[Spec]) -> None:
     found = answers(spec())

@@ -77,6 +77,7 @@ def trees(children: st.SearchStrategy[tuple[Tree, ...]]) -> st.SearchStrategy[Tr
     )
 
 
+@pytest.mark.thorough
 @given(trees(st.lists(trees(st.just(())), max_size=2).map(tuple)))
 def test_every_value_comes_back(tree: Tree) -> None:
     assert codec.decoder(Tree)(codec.encode(tree)) == tree

@@ -139,6 +139,7 @@ def test_every_group_makes_its_record_short_once_for_each_file() -> None:
 # --- nodes ----------------------------------------------------------------------------------------
 
 
+@pytest.mark.thorough
 def test_clients_find_the_groups(tmp_path: Path) -> None:
     """Also one that does not have the service; three nodes find their data again."""
     names = node_ids(3)

@@ -130,6 +130,7 @@ values: st.SearchStrategy[Any] = st.recursive(
 )
 
 
+@pytest.mark.thorough
 @given(values, values)
 def test_a_difference_makes_the_new_value(old: Hashable, new: Hashable) -> None:
     assert patch(old, difference(old, new)) == new

@@ -122,6 +122,7 @@ def test_each_call_counts_once_though_the_leader_stops(
     asyncio.run(run())
 
 
+@pytest.mark.thorough
 def test_a_node_that_was_away_gets_a_snapshot(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -16,21 +16,6 @@ from support.checkout import SOURCE
 from support.command import Run
 
 CLAIMS = [claim for topic in topics() for claim in topic.claims]
-LONG = {  # commands that are too slow for make test
-    *(claim.run for claim in CLAIMS if "naive_raft" in claim.run),
-    "check raft --nodes 4 --terms 1 --log 1 --network duplicating --lossy",
-    "check paxos --network duplicating --lossy",
-    "check paxos --nodes 4 --phase1 2 --phase2 2",
-    "check paxos --nodes 4 --rows 2",
-    "check paxos --nodes 5 --phase1 4 --phase2 2",
-    "check paxos --nodes 2 --calm",
-    "check raft-pre-vote --isolated --calm",
-    "check raft-partition --nodes 4",
-    "check raft-reads --nodes 2 --calm",
-    "check raft-reads --terms 2 --log 1 --no-noop",
-    "compare",
-    "flp",
-}
 
 TOLD: dict[str, str] = {}  # many claims share a command: each runs once
 
@@ -68,17 +53,8 @@ def assert_shown(paxiom: Run, claim: Claim, known: Mapping[str, str]) -> None:
     assert claim.instead in (unlike or shown)
 
 
-@pytest.mark.parametrize(
-    "claim",
-    [
-        pytest.param(
-            claim,
-            id=str(claim.number),
-            marks=[pytest.mark.thorough] if LONG & {claim.run, claim.unlike} else [],
-        )
-        for claim in CLAIMS
-    ],
-)
+@pytest.mark.thorough
+@pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: str(claim.number))
 def test_the_evidence_shows_the_verdict_and_could_have_shown_the_opposite(
     paxiom: Run, claim: Claim
 ) -> None:

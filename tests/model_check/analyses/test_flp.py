@@ -44,6 +44,7 @@ def decisions_after(found: Map, state: int) -> set[str]:
     return decided
 
 
+@pytest.mark.thorough
 def test_valency_is_what_runs_decide(found: Map) -> None:
     assert found.too_far == frozenset()
     for state in range(len(found.worlds)):
@@ -155,6 +156,7 @@ def first_difference(model: Model, seed: int, steps: int = 40) -> int | None:
     return None
 
 
+@pytest.mark.thorough
 def test_a_message_is_gone_only_if_nobody_waits_for_it() -> None:
     model = replace(until_decided(BenOr, apart=1), bounds=())
     assert model.rounds

@@ -34,6 +34,7 @@ def test_a_tour_goes_on_when_the_network_is_calm() -> None:
     ]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "code", "told"),
     [

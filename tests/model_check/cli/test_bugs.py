@@ -30,6 +30,7 @@ def recorded(monkeypatch: pytest.MonkeyPatch, **changes: Any) -> None:
 # --- lists -------------------------------------------------------------------------------------
 
 
+@pytest.mark.thorough
 def test_every_bug_is_listed_with_its_rule_and_what_it_breaks(paxiom: Run) -> None:
     ran = paxiom("bugs")
     listed = one_line(ran.out)
@@ -45,6 +46,7 @@ def test_every_bug_is_listed_with_its_rule_and_what_it_breaks(paxiom: Run) -> No
         assert one_line(reason)[1:] in listed
 
 
+@pytest.mark.thorough
 def test_the_list_is_available_as_json(paxiom: Run) -> None:
     document = json.loads(paxiom("bugs", "--json").out)
     found = {each["number"]: each for each in document["bugs"]}
@@ -130,6 +132,7 @@ def test_the_point_of_no_return_is_shown(paxiom: Run) -> None:
     assert (found["step"], found["doomed"]) == (12, 12)
 
 
+@pytest.mark.thorough
 def test_a_bug_and_its_run_are_available_as_json(paxiom: Run) -> None:
     ran = paxiom("bugs", "P13", "--json")
     document = json.loads(ran.out)
@@ -182,6 +185,7 @@ def test_a_search_cut_short_exits_with_3(paxiom: Run) -> None:
     assert refused(paxiom("bugs", "--max-seconds=-1", "--json", "P02"))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "first"),
     [

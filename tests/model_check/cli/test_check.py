@@ -29,6 +29,7 @@ def drain(terminal: int, seen: list[bytes]) -> None:
 # --- verdicts and exit codes -------------------------------------------------------------------
 
 
+@pytest.mark.thorough
 def test_a_model_that_holds_exits_with_0(paxiom: Run) -> None:
     ran = paxiom("check", *SMALL)
 
@@ -38,6 +39,7 @@ def test_a_model_that_holds_exits_with_0(paxiom: Run) -> None:
     assert ran.err == ""
 
 
+@pytest.mark.thorough
 def test_a_violation_exits_with_1_and_shows_its_trace(paxiom: Run) -> None:
     ran = paxiom("check", write("mine.py", STUBBORN), "--reference")
 
@@ -59,7 +61,7 @@ def test_a_search_cut_short_exits_with_3(paxiom: Run, limit: str, reason: str) -
     assert reason in ran.out
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("explorer", [["--reference"], []], ids=["reference", "engine"])
 def test_an_interrupted_search_exits_with_130_and_reports_partial_results(
     tmp_path: Path, explorer: list[str]
@@ -72,6 +74,7 @@ def test_an_interrupted_search_exits_with_130_and_reports_partial_results(
     assert "Traceback" not in ran.err
 
 
+@pytest.mark.thorough
 def test_progress_is_shown_on_a_terminal_and_erased_afterwards(tmp_path: Path) -> None:
     """Standard error is a terminal, standard output is not: no escape sequence reaches it."""
     ours, theirs = os.openpty()
@@ -135,6 +138,7 @@ def test_a_bug_in_paxiom_is_not_mistaken_for_a_violation(
 # --- JSON, traces ------------------------------------------------------------------------------
 
 
+@pytest.mark.thorough
 def test_with_json_nothing_else_is_printed_to_standard_output(paxiom: Run) -> None:
     text = STUBBORN + "\nprint('printed while importing')\n"
     ran = paxiom("check", write("mine.py", text), "--reference", "--json")
@@ -147,6 +151,7 @@ def test_with_json_nothing_else_is_printed_to_standard_output(paxiom: Run) -> No
     assert result["model"]["nodes"] == ["n1", "n2"]
 
 
+@pytest.mark.thorough
 def test_json_has_the_counts_of_the_search(paxiom: Run) -> None:
     expected = explore(paxos(nodes=2, ballots=2))
     result = json.loads(paxiom("check", *SMALL, "--json").out)
@@ -174,6 +179,7 @@ def test_a_saved_trace_is_shown_like_the_original(paxiom: Run) -> None:
     assert paxiom("trace", "-", stdin=result.encode()).out == shown.out
 
 
+@pytest.mark.thorough
 def test_without_a_counterexample_no_trace_is_written(paxiom: Run) -> None:
     ran = paxiom("check", *SMALL, "--trace", "trace.json")
 
@@ -293,6 +299,7 @@ def test_built_in_models_are_found_by_name() -> None:
     assert load.built_in()["paxos"] is paxos
 
 
+@pytest.mark.thorough
 def test_help_does_not_wait_for_numba(tmp_path: Path) -> None:
     """Nor does any other command that does not use the engine."""
     code = (
@@ -318,6 +325,7 @@ def test_help_does_not_wait_for_numba(tmp_path: Path) -> None:
 # --- the engine --------------------------------------------------------------------------------
 
 
+@pytest.mark.thorough
 def test_engine_and_reference_explorer_agree(paxiom: Run) -> None:
     results = []
     for explorer in (["--reference"], ["--whole", "--no-symmetry", "--workers=1"]):

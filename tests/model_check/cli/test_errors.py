@@ -75,6 +75,7 @@ def test_a_file_without_write_permission_is_refused(
     assert "permission denied" in refused(paxiom("check", "paxos", "--trace=shut/a"))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("command", "redirected", "code"),
     [

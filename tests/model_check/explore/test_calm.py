@@ -100,6 +100,7 @@ SMALL = [
 ]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("make", "bounds", "broken"), SMALL)
 def test_a_rule_without_which_nothing_is_decided(
     make: Make, bounds: dict[str, Any], broken: type
@@ -115,6 +116,7 @@ def test_a_rule_without_which_nothing_is_decided(
     assert result.violation.name in {each.name for each in make(**bounds).all_properties[-1:]}
 
 
+@pytest.mark.thorough
 def test_raft_needs_its_way_to_commit_old_entries() -> None:
     """Bug R02 is found, not with one term less, and not with the rule."""
     bug = zoo.bug("R02")
@@ -128,6 +130,7 @@ def _summary(found: Result) -> tuple[object, ...]:
     return found.verdict, found.calm_states, found.runs
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("make", "bounds"),
     [

@@ -103,6 +103,7 @@ def test_a_resumed_search_has_the_result_of_an_uninterrupted_one(
         assert second.violation == uninterrupted.violation
 
 
+@pytest.mark.thorough
 def test_a_resumed_search_knows_that_it_must_start_again(tmp_path: Path) -> None:
     """It was saved after leaving out a message that turned out to matter."""
     model = raft(nodes=2)
@@ -111,6 +112,7 @@ def test_a_resumed_search_knows_that_it_must_start_again(tmp_path: Path) -> None
     assert essence(explore(model, resume=tmp_path)) == essence(explore(model))
 
 
+@pytest.mark.thorough
 def test_a_killed_search_can_be_resumed(tmp_path: Path) -> None:
     """SIGKILL in the middle of a save leaves the checkpoint before it whole."""
     ran = subprocess.run([sys.executable, "-c", KILLED, str(tmp_path)], check=False)  # noqa: S603
@@ -177,6 +179,7 @@ def test_a_checkpoint_can_be_resumed_under_another_hash_seed(tmp_path: Path) -> 
     assert run("2", "resume", "part", "1000000") == "38639 212517\n"  # as without a checkpoint
 
 
+@pytest.mark.thorough
 def test_an_old_checkpoint_is_not_overwritten(tmp_path: Path) -> None:
     """A new search in its directory is refused."""
     explore(paxos(ballots=2), max_states=100, checkpoint=tmp_path)
@@ -185,6 +188,7 @@ def test_an_old_checkpoint_is_not_overwritten(tmp_path: Path) -> None:
         explore(paxos(ballots=2), checkpoint=tmp_path)
 
 
+@pytest.mark.thorough
 def test_resuming_another_model_is_refused(tmp_path: Path) -> None:
     """Other bounds make another model."""
     explore(paxos(ballots=2), max_states=100, checkpoint=tmp_path)
@@ -193,6 +197,7 @@ def test_resuming_another_model_is_refused(tmp_path: Path) -> None:
         explore(paxos(ballots=1), resume=tmp_path)
 
 
+@pytest.mark.thorough
 def test_resuming_a_changed_protocol_is_refused(tmp_path: Path) -> None:
     """The handlers are called again and must return the same results."""
     explore(paxos(ballots=2), max_states=50_000, whole=True, checkpoint=tmp_path)
@@ -207,6 +212,7 @@ def test_resuming_a_changed_protocol_is_refused(tmp_path: Path) -> None:
         del IgnoresReportedVotes.__repr__
 
 
+@pytest.mark.thorough
 def test_a_damaged_checkpoint_is_refused(saved: Path) -> None:
     """Whatever happens to a file, it is refused, and no count is ever wrong."""
     manifest = saved / "manifest.json"
@@ -346,6 +352,7 @@ def test_only_one_search_at_a_time_can_use_a_directory(saved: Path) -> None:
     assert explore(grid(), resume=saved).verdict is Verdict.HOLDS
 
 
+@pytest.mark.thorough
 def test_a_full_disk_ends_the_search_and_leaves_the_last_checkpoint(
     saved: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -154,6 +154,7 @@ def test_an_entry_refuses_other_argument_types() -> None:
         kernel_maps.mix(1.0)
 
 
+@pytest.mark.thorough
 def test_the_kernel_is_compiled_for_a_generic_processor(monkeypatch: pytest.MonkeyPatch) -> None:
     """By separate processes, whatever Numba's settings are here."""
     monkeypatch.setenv("NUMBA_CPU_NAME", "no such processor")

@@ -45,7 +45,7 @@ LARGE = [
 ]
 
 
-@pytest.mark.thorough(after=2)
+@pytest.mark.thorough
 @both_explorers
 @pytest.mark.parametrize(("model", "counts"), SMALL)
 def test_dbft_as_tlc_counts_it(explore: Explore, model: Model, counts: Counts) -> None:

@@ -166,6 +166,7 @@ def test_a_property_that_is_never_evaluated(explore: Explore) -> None:
     assert warning.startswith("'never asked' was never evaluated")
 
 
+@pytest.mark.thorough
 def test_asserts_that_python_ignores() -> None:
     program = (
         "from paxiom.model_check.explore import reference\n"

@@ -83,6 +83,7 @@ def test_three_ballots_of_one_value() -> None:
     assert explore(paxos(ballots=3, value_count=1), whole=True).states == one**3
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("symmetry", [True, False])
 def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # noqa: FBT001 - parametrised
     """One or two threads: the same result to the last number, the same trace."""
@@ -95,6 +96,7 @@ def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # n
     assert one.violation == two.violation
 
 
+@pytest.mark.thorough
 def test_a_limit_makes_the_search_incomplete() -> None:
     """A search cut short claims nothing."""
     result = explore(paxos(ballots=2), max_states=1_000, whole=True)
@@ -117,6 +119,7 @@ def test_time_and_memory_are_limits_too(limit: dict[str, float], reason: str) ->
     assert result.states < 177**3
 
 
+@pytest.mark.thorough
 def test_a_violation_takes_precedence_over_a_limit_on_the_same_level() -> None:
     """What was found was found, however the search ended."""
     model = paxos(protocol=IgnoresReportedVotes, nodes=2, ballots=2)

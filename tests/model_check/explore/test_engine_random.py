@@ -16,6 +16,7 @@ from support.symmetric import canonical_orbit_count, reachable_worlds
 MOST_STATES = 2_000
 
 
+@pytest.mark.thorough
 @given(random_models())
 def test_engine_and_reference_agree(model: Model) -> None:
     """States, transitions, depth, actions, cuts, witnesses, verdict, property, length."""

@@ -24,6 +24,7 @@ class Forgetful(Paxos):
         return proposer.value
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("model", "how"),
     [
@@ -44,6 +45,7 @@ def test_all_parts_have_the_result_of_one(model: Model, how: dict[str, Any], par
         assert comparable(result) == alone
 
 
+@pytest.mark.thorough
 def test_parts_go_on_from_a_checkpoint_that_all_have(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -69,6 +71,7 @@ def test_parts_go_on_from_a_checkpoint_that_all_have(
         assert result.verdict is Verdict.HOLDS
 
 
+@pytest.mark.thorough
 def test_all_parts_stop_if_one_has_no_room(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its error ends the search of the others, at the same place."""
     monkeypatch.setattr(store, "MANY", 16)

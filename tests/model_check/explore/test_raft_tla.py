@@ -93,6 +93,7 @@ SLOW = {
 SMALLEST = Counts(3_576, 20_957, 32)
 
 
+@pytest.mark.thorough
 def test_two_servers_match_the_reference() -> None:
     assert oracle.count(Bounds()) == SMALLEST
 
@@ -159,7 +160,7 @@ def test_raft_with_symmetric_servers_as_tlc_counts_it(bounds: Bounds, counts: Co
 # --- against the oracle ------------------------------------------------------------------------
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("history", [False, True], ids=["", "history"])
 @pytest.mark.parametrize("drop", [False, True], ids=["", "drop"])
 @pytest.mark.parametrize("duplicate", [False, True], ids=["", "duplicate"])
@@ -195,6 +196,7 @@ def test_every_step_is_one_of_the_reference() -> None:
     assert seen >= LANDMARKS
 
 
+@pytest.mark.thorough
 def test_every_step_of_five_servers_is_one_of_the_reference() -> None:
     assert compared(replace(FAR, servers=5), walks=1)
 

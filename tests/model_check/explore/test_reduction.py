@@ -84,6 +84,7 @@ def assert_nothing_is_lost(model: Model) -> None:
         assert spies[1].steps >= spies[0].steps  # the engine also asks about some it does not take
 
 
+@pytest.mark.thorough
 @given(random_models())
 def test_a_reduced_search_can_tell_all_that_a_whole_one_can(model: Model) -> None:
     """Whatever the protocol and its environment."""
@@ -114,6 +115,7 @@ def on(network: Network, model: Model) -> Model:
     return model
 
 
+@pytest.mark.thorough
 @given(random_models())
 def test_a_message_need_only_be_lost_to_make_room(model: Model) -> None:
     """On a lossy network that holds one message for each node."""
@@ -121,6 +123,7 @@ def test_a_message_need_only_be_lost_to_make_room(model: Model) -> None:
     assert_nothing_is_lost(on(network, model))
 
 
+@pytest.mark.thorough
 @given(random_models(), st.integers(1, 3))
 def test_a_message_may_wait_if_it_takes_up_room_for_ever(model: Model, capacity: int) -> None:
     """On a network that duplicates messages and loses none."""

@@ -68,6 +68,7 @@ def first_difference(
     return None
 
 
+@pytest.mark.thorough(after=2)
 @pytest.mark.parametrize("name", MODELS)
 def test_a_long_run_is_like_the_one_with_low_rounds(name: str) -> None:
     model = MODELS[name]()
@@ -75,6 +76,7 @@ def test_a_long_run_is_like_the_one_with_low_rounds(name: str) -> None:
     assert all(first_difference(model, seed) is None for seed in range(3))
 
 
+@pytest.mark.thorough
 @given(counting_models(), st.integers(0, 1000))
 def test_random_protocols_cannot_tell_which_rounds_they_are_in(model: Model, seed: int) -> None:
     assert first_difference(model, seed) is None

@@ -27,6 +27,7 @@ def loop_of(result: Result) -> list[str]:
     return [f"{step.node} {step.outcome.action}" for step in trace.steps[trace.loop :]]
 
 
+@pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("nodes", [2, 3])
 def test_votes_may_be_split_for_ever(nodes: int) -> None:
     """Every server stands in every term, and votes for itself (RAFT §5.2)."""
@@ -35,6 +36,7 @@ def test_votes_may_be_split_for_ever(nodes: int) -> None:
     assert loop_of(result) == [f"n{node} fire election" for node in range(1, nodes + 1)]
 
 
+@pytest.mark.thorough
 def test_proposers_may_duel_for_ever() -> None:
     """Two proposers interrupt each other before any acceptor votes (PMS §2.4)."""
     steps = loop_of(reference.explore(paxos_rivals()))

@@ -79,7 +79,7 @@ def essence(result: Simulation) -> Simulation:
 # --- where walks go ----------------------------------------------------------------------------
 
 
-@pytest.mark.thorough(after=2)
+@pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("faults", [Faults(), CRASH, Faults(stops=1), Faults(amnesias=1)], ids=str)
 @pytest.mark.parametrize("network", NETWORKS, ids=str)
 def test_walks_take_steps_of_the_reference(network: Network, faults: Faults) -> None:
@@ -148,7 +148,7 @@ def test_steps_that_change_nothing_are_rarer_too(delivery: Delivery, moves: int)
     assert abs(ends[2] - 40_000 * chance) < 5 * sqrt(40_000 * chance * (1 - chance))
 
 
-@pytest.mark.thorough(after=2)
+@pytest.mark.thorough
 @pytest.mark.parametrize("faults", [Faults(), CRASH, Faults(stops=1)], ids=str)
 @pytest.mark.parametrize("network", COVERED, ids=str)
 def test_many_walks_cover_everything_that_the_explorer_covers(
@@ -198,7 +198,7 @@ def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> N
 # --- what they find ----------------------------------------------------------------------------
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "bug", [each for each in bugs.listed if each.number != "P08"], ids=lambda each: each.number
 )
@@ -271,6 +271,7 @@ def test_the_shortest_violating_walk_is_shown(prop: Any, length: int) -> None:
     assert is_shown(model, result.violation)
 
 
+@pytest.mark.thorough
 def test_detours_are_removed() -> None:
     """No state occurs twice in a trace, though messages that change nothing come all the time."""
     network = Network(delivery=Delivery.DUPLICATING)
@@ -284,6 +285,7 @@ def test_detours_are_removed() -> None:
     assert is_shown(model, result.violation)
 
 
+@pytest.mark.thorough
 def test_no_walk_is_longer_than_its_limit() -> None:
     """A violation that takes 18 steps is not found in 17, and no walk takes an 18th."""
     model = paxos(protocol=IgnoresReportedVotes, ballots=2)

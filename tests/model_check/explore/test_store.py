@@ -75,6 +75,7 @@ def test_a_crowded_table_grows(monkeypatch: pytest.MonkeyPatch) -> None:
     assert crowded.count == packed.SHARDS * each
 
 
+@pytest.mark.thorough
 def test_a_table_grows_and_is_made_anew(monkeypatch: pytest.MonkeyPatch) -> None:
     """Shards that count as large at once: their states are in files, with as few bits as needed."""
     monkeypatch.setattr(store, "MANY", 16)
@@ -98,6 +99,7 @@ def test_tables_can_be_on_disk() -> None:
     assert search.store.memory == 8 * search.store.count
 
 
+@pytest.mark.thorough
 def test_a_full_disk_ends_a_search_and_its_checkpoint_resumes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -119,6 +121,7 @@ def test_a_full_disk_ends_a_search_and_its_checkpoint_resumes(
     assert (resumed.verdict, resumed.states) == (Verdict.HOLDS, STATES)
 
 
+@pytest.mark.thorough
 def test_states_are_saved_anew_when_they_are_packed_otherwise(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -90,6 +90,7 @@ some_faults = st.builds(
 )
 
 
+@pytest.mark.thorough
 @given(st.data(), networks, some_faults)
 def test_steps_commute_with_renaming(data: st.DataObject, network: Network, faults: Faults) -> None:
     model = rumours(3, network=network, faults=faults)
@@ -173,7 +174,7 @@ class Watches(Rumours):
 # --- models that are symmetric -------------------------------------------------------------------
 
 
-@pytest.mark.thorough(after=2)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("model", "actions"),
     [

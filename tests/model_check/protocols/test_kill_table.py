@@ -3,7 +3,7 @@
 import pytest
 
 from paxiom.model_check.protocols.bug import Bug
-from support.kill_table import MULTI_PAXOS, TABLES, UNKNOWN, VR, Table, parsed
+from support.kill_table import TABLES, UNKNOWN, Table, parsed
 
 HOW = "make it again: make kill-table"
 IN_CI = {"R07", "R21", "P14c", "VR8"}  # a column takes one search per violated property

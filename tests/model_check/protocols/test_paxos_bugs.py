@@ -3,6 +3,8 @@
 from collections.abc import Hashable
 from dataclasses import replace
 
+import pytest
+
 from paxiom.impl.paxos import Acceptor, Paxos, Server
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
@@ -23,6 +25,7 @@ def test_each_bug_names_the_rule_and_what_goes_wrong() -> None:
     assert all(bug.title.endswith(".") and bug.title[0].isupper() for bug in bugs.listed)
 
 
+@pytest.mark.thorough
 def test_a_node_without_a_disk_that_proposed_again_would_break_agreement() -> None:
     """It would reuse a ballot: found with a second request after the disk is lost."""
 

@@ -39,6 +39,7 @@ def test_sizes_that_intersect_are_safe(
     assert result.witnesses["some decision"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("nodes", "phase1", "phase2"),
     [

@@ -19,6 +19,7 @@ from support.agreement import essence, stands
 (P16,) = bugs.listed
 
 
+@pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
     model = register(nodes=2)
 
@@ -134,6 +135,7 @@ def test_writers_must_query_if_their_quorums_do_not_intersect() -> None:
     assert simulate(register(**bounds), walks=100_000, seed=1).violation is None
 
 
+@pytest.mark.thorough
 def test_a_read_that_does_not_write_back_is_found() -> None:
     """W + R > N is not enough: two reads, one after the other, see the new value, then the old."""
     violation = explore(P16.broken()).violation

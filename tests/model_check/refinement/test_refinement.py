@@ -45,7 +45,7 @@ ENVIRONMENTS: dict[str, dict[str, Any]] = {
 }
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("environment", ENVIRONMENTS)
 def test_paxos_refines_its_spec(environment: str) -> None:
     """Every step an action or a stutter; and every relation comes to hold of something."""
@@ -57,6 +57,7 @@ def test_paxos_refines_its_spec(environment: str) -> None:
     assert len(result.witnesses) == 6
 
 
+@pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     """Refinement is a property like any other."""
     model = paxos(nodes=2, ballots=1, faults=Faults(crashes=1), refinement=True)

@@ -64,7 +64,7 @@ def restless(seed: int, protocol: type[Membership] = WholeRaft) -> Run:
     return run(kv(protocol), seed, kind=Restless)
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(8))
 def test_every_call_is_answered_as_if_nothing_changed(seed: int) -> None:
     ran = restless(seed)

@@ -66,6 +66,7 @@ def test_reads_are_up_to_date_while_clocks_drift_within_the_bound(seed: int) -> 
     assert Skewed(seed, SAFE).recorder.judge().unexplained is None
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("hasty")
 def test_an_old_value_is_read_if_clocks_drift_further() -> None:
     found = Skewed(4, 2 * SAFE).recorder.judge().unexplained
@@ -74,7 +75,7 @@ def test_an_old_value_is_read_if_clocks_drift_further() -> None:
     assert isinstance(found.impossible.operation, Get)
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(3))
 def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
     ran = run(STORE, seed)

@@ -11,7 +11,7 @@ from paxiom.model_check.testing.simulation.schedules import run
 STORE = cluster(KeyValueStore(), "kv", NODES, witnesses=(LAST,))
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(3))
 def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
     ran = run(STORE, seed)

@@ -55,7 +55,7 @@ class ReadsItsOwnState(Server):
 # --- schedules ----------------------------------------------------------------------------------
 
 
-@pytest.mark.thorough(after=2)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "seed", [*range(10), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(10, 50))]
 )

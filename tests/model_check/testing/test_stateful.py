@@ -96,6 +96,7 @@ def test_unbounded_runs_find_a_bug_that_the_bounds_hide() -> None:
         run(hidden, runs=30, seed=2)
 
 
+@pytest.mark.thorough
 def test_bounded_runs_keep_to_the_budgets() -> None:
     """One crash and one loss in a run, and one request to each of two nodes."""
     model = paxos(faults=Faults(crashes=1), network=Network(lossy=True, drops=1))
@@ -120,7 +121,7 @@ def test_what_the_model_forbids_stays_forbidden() -> None:
 # --- mutants -----------------------------------------------------------------------------------
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "number", ["P01", *(pytest.param(each, marks=pytest.mark.slow) for each in ("P06", "P13"))]
 )
@@ -170,6 +171,7 @@ def test_a_test_case_fails_with_the_run_and_saves_it(tmp_path: Path) -> None:
     assert re.search(r"receives Accepted\(Vote\(.*, [ab]\)\) from", steps[-1])
 
 
+@pytest.mark.thorough
 def test_a_correct_protocol_passes_as_a_test_case(tmp_path: Path) -> None:
     """And nothing is saved."""
     made = machine(paxos(), steps=30, directory=tmp_path)

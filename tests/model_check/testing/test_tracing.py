@@ -17,6 +17,7 @@ from paxiom.spec.properties.linearizability import Returned
 from support.command import Run
 
 
+@pytest.mark.thorough
 def test_a_lost_write_becomes_a_trace(tmp_path: Path) -> None:
     """All nodes lose their power when a client has its answer, and before they have written."""
     running = cluster(KeyValueStore(), "kv", node_ids(3), without=("R13", AnswersBeforeDisk))

@@ -36,6 +36,7 @@ def stubborn() -> tuple[Result, dict[str, Any]]:
 # --- what is printed ---------------------------------------------------------------------------
 
 
+@pytest.mark.thorough
 def test_each_step_describes_who_did_what_and_what_changed(
     stubborn: tuple[Result, dict[str, Any]],
 ) -> None:

@@ -85,6 +85,7 @@ SCALARS = st.none() | st.booleans() | st.integers(-1, 3) | st.sampled_from(["", 
 ANYTHING = SCALARS | st.lists(SCALARS, max_size=2) | st.dictionaries(st.just("path"), SCALARS)
 
 
+@pytest.mark.thorough
 @given(st.sampled_from(places(DOCUMENT)), st.just(...) | ANYTHING)
 def test_what_the_schema_allows_is_read(path: tuple[Any, ...], value: Any) -> None:
     """With a field removed or replaced; a few checks are beyond a schema."""

@@ -115,6 +115,7 @@ events = st.builds(
 ).filter(lambda each: each.error is None or each.type in {"fail", "info"})
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("form", FORMS)
 @given(drawn=st.lists(events, min_size=1))
 def test_what_is_written_is_read_again(

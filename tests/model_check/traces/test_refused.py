@@ -266,6 +266,7 @@ DOCUMENT = small()
 DOCUMENT["steps"][1]["quorums"] = [{"field": "quorum", "members": ["n1", "n2"]}]
 
 
+@pytest.mark.thorough
 @given(st.sampled_from(PLACES), MISCHIEF)
 def test_a_trace_with_any_content_is_shown_or_refused(path: tuple[Any, ...], value: object) -> None:
     document = copy.deepcopy(DOCUMENT)

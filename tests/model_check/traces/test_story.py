@@ -44,6 +44,7 @@ def written(*parts: Json) -> str:
     return json.dumps(parts, sort_keys=True)
 
 
+@pytest.mark.thorough
 @given(runs())
 def test_the_messages_of_a_story_are_those_in_flight(run: tuple[Model, Trace]) -> None:
     """After every step, on every network; the document takes them from the states."""
@@ -59,6 +60,7 @@ def test_the_messages_of_a_story_are_those_in_flight(run: tuple[Model, Trace]) -
         assert in_flight(told, model, number) == flight
 
 
+@pytest.mark.thorough
 @given(runs())
 def test_every_step_has_its_messages_and_comes_after_its_causes(
     run: tuple[Model, Trace],
@@ -102,6 +104,7 @@ def p03() -> TraceDocument:
     return document_of(zoo.bug("P03").broken())
 
 
+@pytest.mark.thorough
 def test_a_document_lists_what_each_state_violates_and_witnesses(p03: TraceDocument) -> None:
     names = [each.name for each in p03.properties]
     decided = [step.number for step in p03.steps if step.witnesses]
@@ -167,6 +170,7 @@ def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDo
             assert {"$": "Accepted"}.items() <= voter.effects[-1]["message"].items()
 
 
+@pytest.mark.thorough
 def test_quorums_that_do_not_meet_are_named() -> None:
     """P13: two of three nodes vote for a value, and the third alone is the next quorum."""
     document = document_of(zoo.bug("P13").broken())
@@ -183,6 +187,7 @@ def test_quorums_that_do_not_meet_are_named() -> None:
     assert any("{" + each[1:-1] + "}, shares" in last for each in found)
 
 
+@pytest.mark.thorough
 def test_a_voter_that_counts_itself_has_sent_nothing() -> None:
     why = story(document_of(zoo.bug("R07").broken())).why
 

@@ -78,6 +78,7 @@ def test_an_impossible_path_is_refused_at_its_step() -> None:
 # --- searches -------------------------------------------------------------------------------------
 
 
+@pytest.mark.thorough
 def test_a_witness_is_found_from_the_start_and_from_anywhere() -> None:
     session = Session(raft(nodes=3, terms=1))
     reference = explore(raft(nodes=3, terms=1))
@@ -262,6 +263,7 @@ def test_a_handler_that_raises_is_shown_and_ends_the_run() -> None:
 # --- the command ----------------------------------------------------------------------------------
 
 
+@pytest.mark.thorough
 def test_the_command_prints_an_address_and_ends_by_ctrl_c(tmp_path: Path) -> None:
     with subprocess.Popen(  # noqa: S603 - our own command
         [*COMMAND, "explore", "paxos", "--nodes", "2"],

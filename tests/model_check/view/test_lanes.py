@@ -202,6 +202,7 @@ def with_nodes(count: int) -> dict[str, Any]:
     return told
 
 
+@pytest.mark.thorough
 @given(runs())
 def test_an_arrow_goes_from_the_lane_of_the_sender_to_that_of_the_receiver(
     run: tuple[Model, Trace],

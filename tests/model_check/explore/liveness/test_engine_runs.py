@@ -43,6 +43,7 @@ def test_cases_that_others_got_wrong(case: dict[str, Any]) -> None:
     assert ours.owed == theirs.owed
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("seed", "count"), [(1, 100), (3, 200), pytest.param(2, 1_000, marks=pytest.mark.slow)]
 )
@@ -69,6 +70,7 @@ def test_random_graphs(seed: int, count: int) -> None:
     assert len(verdicts) == 9
 
 
+@pytest.mark.thorough
 @given(models_with_loops())
 def test_engine_and_reference_agree(model: Model) -> None:
     """Verdicts, what was owed, whether fair runs remain; each loop is fair and violates."""
@@ -103,6 +105,7 @@ DECIDING = replace(
 )
 
 
+@pytest.mark.thorough
 def test_ctrl_c_while_runs_are_judged(monkeypatch: pytest.MonkeyPatch) -> None:
     """What was found of all states remains; nothing is said of their runs."""
     monkeypatch.setattr("paxiom.model_check.explore.engine.watch.WATCH_SECONDS", 0)
@@ -121,6 +124,7 @@ def test_ctrl_c_while_runs_are_judged(monkeypatch: pytest.MonkeyPatch) -> None:
     assert cut.runs.obligations["all decide"].verdict is Verdict.INCOMPLETE
 
 
+@pytest.mark.thorough
 def test_runs_are_judged_after_a_search_with_states_in_files(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

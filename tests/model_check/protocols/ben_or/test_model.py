@@ -43,6 +43,7 @@ class DecidesTooEarly(BenOr):
         return proposals >= 1
 
 
+@pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("protocol", [ProposesMinorities, IgnoresOneProposal, DecidesTooEarly])
 def test_without_a_rule_nodes_disagree(protocol: type[BenOr]) -> None:
     result = explore(ben_or(protocol=protocol), symmetry=False)

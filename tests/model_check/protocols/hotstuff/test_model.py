@@ -12,6 +12,7 @@ from support.agreement import essence
 from support.mutants import assert_holds
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("model", "states"),
     [
@@ -32,6 +33,7 @@ def test_engine_and_oracle_agree(model: Model, states: int) -> None:
     assert essence(result) == essence(reference.explore(model))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("values", [1, 2])
 def test_a_faulty_leader_of_one_view(values: int) -> None:
     """Also a faulty replica, with an honest leader."""
@@ -44,7 +46,7 @@ def test_a_faulty_leader_of_two_views() -> None:
     assert_holds(hotstuff())
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "model", [hotstuff_two_phase(), pytest.param(hotstuff_chained(views=6), marks=pytest.mark.slow)]
 )

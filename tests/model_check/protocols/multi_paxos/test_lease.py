@@ -16,7 +16,7 @@ from support.faults import NONE_OR_ONE
 ONE_WAITS = Network(delivery=Delivery.DUPLICATING, lossy=True, capacity=1)
 
 
-@pytest.mark.thorough(after=2)
+@pytest.mark.thorough
 @pytest.mark.parametrize("faults", NONE_OR_ONE, ids=str)
 @pytest.mark.parametrize("delivery", Delivery)
 def test_engine_and_oracle_agree(delivery: Delivery, faults: Faults) -> None:

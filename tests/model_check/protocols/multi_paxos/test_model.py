@@ -78,7 +78,7 @@ def test_a_lost_disk() -> None:
 # --- flexible quorums -----------------------------------------------------------------------------
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "quorums", [{"phase1": 3, "phase2": 1}, {"phase1": 1, "phase2": 3}], ids=str
 )

@@ -75,7 +75,7 @@ class DecidesByOneVote(MultiPaxos):
         return True
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("mutant", "bounds", "says"),
     [

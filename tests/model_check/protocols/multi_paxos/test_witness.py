@@ -26,7 +26,7 @@ def test_engine_and_oracle_agree(delivery: Delivery, faults: Faults) -> None:
     both_hold(multi_paxos_witness(nodes=2, network=network, faults=faults), max_states=50_000)
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("nodes", "witnesses", "states"),
     [

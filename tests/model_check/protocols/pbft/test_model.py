@@ -10,7 +10,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.pbft.model import pbft
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "bounds",
     [{"views": 1}, {"views": 2}, {"views": 1, "slots": 2, "interval": 1}],

@@ -20,6 +20,7 @@ ZOO = {bug.number: bug for bug in bugs.listed}
 SLOW = {"PB20", "PB19", "PB6", "B07"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("liar", [1, 2, 3, 4])
 def test_pbft_refines_its_spec_in_one_view(liar: int) -> None:
     """Nobody has left a view then."""

@@ -43,7 +43,7 @@ BREAKS = {
 }
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("number", BREAKS)
 def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
     """The guard is the rule that it is without; it fails no later than the property falls."""

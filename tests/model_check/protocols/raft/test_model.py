@@ -40,7 +40,7 @@ def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
     assert essence(explore(model, symmetry=False, whole=True)) == essence(oracle)
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "bounds",
     [

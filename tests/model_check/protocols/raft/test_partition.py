@@ -12,6 +12,7 @@ from support.agreement import both_hold
 from support.mutants import assert_holds, explore
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("nodes", "witnesses"), [(5, 0), (5, 1), (3, 1)])
 def test_the_larger_side_goes_on(nodes: int, witnesses: int) -> None:
     assert_holds(raft_partition(nodes=nodes, apart=nodes // 2, witnesses=witnesses))
@@ -30,6 +31,7 @@ def test_what_was_committed_in_the_partition_stays_when_it_heals() -> None:
     assert_holds(raft_partition(calm=True))
 
 
+@pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
     both_hold(raft_partition(nodes=3, apart=1))
 

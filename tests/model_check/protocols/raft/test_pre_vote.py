@@ -44,6 +44,7 @@ class PlainRaft(PreVoteRaft):
         return True
 
 
+@pytest.mark.thorough
 def test_in_plain_raft_one_broken_connection_is_enough_for_no_leader_to_stay() -> None:
     bounds: dict[str, Any] = {**CALM, "reach": 1}
     plain, whole = (
@@ -55,6 +56,7 @@ def test_in_plain_raft_one_broken_connection_is_enough_for_no_leader_to_stay() -
     assert stands(whole)
 
 
+@pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
     both_hold(raft_pre_vote(nodes=2, log=0, noop=False))
 

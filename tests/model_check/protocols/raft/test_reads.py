@@ -39,6 +39,7 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
     assert ours - {rule.name for rule in rules(Raft)} <= {bug.rule for bug in BUGS}
 
 
+@pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
     both_hold(raft_reads(nodes=2, log=1, noop=False))
     both_hold(raft_leases(nodes=2, terms=1, requests=1))

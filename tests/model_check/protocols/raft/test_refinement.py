@@ -17,7 +17,7 @@ from support.traces import explanation_of
 ZOO = {bug.number: bug for bug in (*elections.listed, *logs.listed)}
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -98,7 +98,7 @@ def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
     assert len(violation.trace) <= bug.length
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("number", NOTHING_LIKE_IT)
 def test_a_step_without_an_action_is_reported(number: str) -> None:
     model = refining(ZOO[number])

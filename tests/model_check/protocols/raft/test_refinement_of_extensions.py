@@ -27,7 +27,7 @@ def refining(model: Model, log: Any, facts: Monitor, terms: int, length: int) ->
     return refined(model, facts, refinement(log, commands, terms + 1, length + 1))
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("model", "terms", "length"),
     [

@@ -21,6 +21,7 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
     assert {"has_previous_entry", "merge", "after_restart"} <= removed
 
 
+@pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
     both_hold(raft_snapshots(nodes=2, log=1))
 

@@ -26,6 +26,7 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
     assert ours - theirs == {"may_resume", *(bug.rule for bug in bugs.listed)} - theirs
 
 
+@pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
     both_hold(raft_transfer(nodes=2, terms=1, log=0, noop=False))
 

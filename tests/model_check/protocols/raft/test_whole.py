@@ -21,6 +21,7 @@ from support.agreement import both_hold
 from support.mutants import assert_holds
 
 
+@pytest.mark.thorough
 def test_a_server_joins_another() -> None:
     assert_holds(raft_whole(nodes=1))
 
@@ -122,7 +123,7 @@ def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, t
     )
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "bounds",
     [

@@ -40,6 +40,7 @@ def test_viewstamped_replication_refines_its_spec(bounds: dict[str, Any]) -> Non
     assert len(result.witnesses) == 9
 
 
+@pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = vr(nodes=2, refinement=True)
     one, other = explore(model, symmetry=False, whole=True), explore_by_reference(model)
@@ -80,7 +81,7 @@ BREAKS = {
 UNSEEN = ("VR6", "VR9", "VR4", "VR4d", "VR13", "VR14")
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "number", [pytest.param(n, marks=[pytest.mark.slow] * (n == "VR3")) for n in BREAKS]
 )
@@ -109,6 +110,7 @@ def test_a_step_without_an_action_is_reported() -> None:
     assert "normal(" in found.partition("No action of ViewChange changes this: ")[2]
 
 
+@pytest.mark.thorough
 def test_a_log_with_gaps_is_found_in_the_next_view() -> None:
     """VR7: PrepareOk says more than is in the log, which the next view shows."""
     mutant = ZOO["VR7"].protocol

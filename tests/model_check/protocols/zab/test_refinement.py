@@ -17,7 +17,7 @@ from support.traces import explanation_of
 CRASH = Faults(crashes=1)
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -40,6 +40,7 @@ def test_zab_refines_its_spec(bounds: dict[str, Any]) -> None:
     assert len(result.witnesses) == 9
 
 
+@pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = zab(nodes=2, leaders=1, epochs=1, elections=1, faults=CRASH, refinement=True)
     one, other = explore(model, symmetry=False, whole=True), explore_by_reference(model)
@@ -81,7 +82,7 @@ UNSEEN = {"ZB09", "ZB10"}
 SLOW = {"Z03", "ZB01", "ZB02", "ZB03", "ZB07", "ZB08", "ZB19"}
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "number",
     [pytest.param(n, marks=[pytest.mark.slow] if n in SLOW else []) for n in FALLS],

@@ -15,6 +15,7 @@ def found() -> Map:
     return explore((zero, one, one))
 
 
+@pytest.mark.thorough
 def test_the_next_step_stays_undecided_as_long_as_possible(found: Map) -> None:
     states = map_data(found)["states"]
     assert isinstance(states, list)
