@@ -52,7 +52,7 @@ PARALLEL = -n $(JOBS) --dist worksteal
 # Lists the slowest cases over a budget in seconds. Time never fails a test.
 budget = --durations=10 --durations-min=$(1)
 
-test: $(INSTALLED)  ## the quick tests: about a minute
+test: $(INSTALLED)  ## the quick tests
 	$(BIN)/pytest $(PARALLEL) $(call budget,0.25) -m 'not (thorough or browser or slow)' $(ARGS) $(TESTS)
 
 test-thorough: export HYPOTHESIS_PROFILE ?= thorough

@@ -16,6 +16,7 @@ FILES = ("impl/ring.py", "protocols/ring/model.py", "protocols/ring/bugs.py")
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
+@pytest.mark.thorough
 def test_a_protocol_is_added_as_it_shows(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

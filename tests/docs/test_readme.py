@@ -46,7 +46,7 @@ def test_what_is_shown_is_what_comes(paxiom: Run, words: str, told: str) -> None
     require_shown(told, paxiom(*words.split()).out)
 
 
-@pytest.mark.thorough(after=1)
+@pytest.mark.thorough
 @pytest.mark.usefixtures("beside_the_examples")
 @pytest.mark.parametrize(
     ("states", "words"),

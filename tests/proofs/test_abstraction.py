@@ -75,6 +75,7 @@ def test_proposals_and_votes_are_not_choices() -> None:
     assert refuted(PAXOS, voted) == ["cast"]
 
 
+@pytest.mark.thorough
 def test_an_action_without_an_abstract_step_must_stutter() -> None:
     assert refuted(PAXOS, replace(consensus(FlexiblePaxos()), steps={})) == ["propose", "decide"]
 

@@ -97,7 +97,7 @@ def test_promises_that_carry_votes_need_all_guards_but_those_declared_unneeded()
     require_exactly(list(audit(LamportPaxos().system)), needed=needed, unneeded=unneeded)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_view_change_needs_all_guards_but_those_declared_unneeded() -> None:
     needed = {
         ("guard", "start_view[0]"),  # a view begins once

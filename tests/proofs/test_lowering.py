@@ -239,7 +239,7 @@ class Outer(Lowering):
     "broken",
     [
         Swapped,
-        Reversed,
+        pytest.param(Reversed, marks=pytest.mark.slow),
         *(pytest.param(each, marks=pytest.mark.slow) for each in (Capturing, Some, Turned, Outer)),
     ],
 )

@@ -33,6 +33,7 @@ def test_paxos_can_begin_take_each_action_and_decide_twice(spec: type[Spec]) -> 
     assert untaken(spec().system) == []
 
 
+@pytest.mark.thorough
 def test_the_trace_to_two_decisions_needs_two_nodes_and_is_executed() -> None:
     system = FlexiblePaxos().system
     trace = reach(system, "two decisions", system.scenarios["two decisions"]).trace
@@ -55,6 +56,7 @@ def test_raft_can_begin_take_each_action_commit_in_two_terms_and_overwrite_an_en
     assert untaken(Raft().system) == []
 
 
+@pytest.mark.thorough
 def test_contradictory_axioms_are_detected() -> None:
     assert all(proof.holds for proof in prove_all(ContradictoryPaxos().system))
 

@@ -83,6 +83,7 @@ def test_every_value_comes_back(tree: Tree) -> None:
     assert codec.decoder(Tree)(codec.encode(tree)) == tree
 
 
+@pytest.mark.thorough
 @given(st.binary() | contents.map(codec.encode))
 def test_what_is_no_tree_is_refused(content: bytes) -> None:
     with pytest.raises(MalformedError):

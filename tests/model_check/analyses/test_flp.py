@@ -58,6 +58,7 @@ def test_some_initial_state_is_bivalent() -> None:
     assert first == {(ZERO,) * 3: (ZERO,), (ZERO, ZERO, ONE): (ZERO,), (ONE,) * 3: (ONE,)}
 
 
+@pytest.mark.thorough
 def test_both_values_stay_possible_whoever_must_move(found: Map) -> None:
     """Lemma 3, whose premise is that a decision does not depend on any single node."""
     assert 0 in found.bivalent

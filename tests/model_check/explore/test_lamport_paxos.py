@@ -64,7 +64,9 @@ def model(size: Size) -> Model:
 
 @pytest.mark.thorough(after=2)
 @both_explorers
-@pytest.mark.parametrize("size", SMALL)
+@pytest.mark.parametrize(
+    "size", [pytest.param(size, marks=[pytest.mark.slow] * (SMALL[size] > 1_000)) for size in SMALL]
+)
 def test_both_explorers_find_the_states_that_tlc_finds(explore: Explore, size: Size) -> None:
     found = explore(model(size))
 

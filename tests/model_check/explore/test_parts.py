@@ -31,12 +31,12 @@ class Forgetful(Paxos):
         (paxos(nodes=2, ballots=2), {}),
         (paxos(nodes=2, ballots=2), {"whole": True, "symmetry": False, "dead_end": True}),
         (paxos(protocol=Forgetful, nodes=2, ballots=2), {}),
-        pytest.param(raft(), {}, marks=pytest.mark.thorough),
-        pytest.param(paxos(ballots=2), {"whole": True}, marks=pytest.mark.thorough),
+        pytest.param(raft(), {}, marks=pytest.mark.slow),
+        (paxos(ballots=2), {"whole": True}),
     ],
     ids=["reduced", "whole", "violated", "raft", "large"],
 )
-@pytest.mark.parametrize("parts", [2, pytest.param(5, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("parts", [3, pytest.param(5, marks=pytest.mark.slow)])
 def test_all_parts_have_the_result_of_one(model: Model, how: dict[str, Any], parts: int) -> None:
     """Counts, traces and warnings."""
     alone = comparable(explore(model, workers=1, **how))

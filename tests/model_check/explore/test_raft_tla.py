@@ -61,7 +61,12 @@ QUICK = [
     pytest.param(
         Bounds(max_in_flight=1, **EVERY_FAULT), Counts(1_645, 12_861, 28), id="every fault"
     ),
-    pytest.param(Bounds(max_copies=2, duplicate=True), Counts(5_116, 36_983, 32), id="duplicate"),
+    pytest.param(
+        Bounds(max_copies=2, duplicate=True),
+        Counts(5_116, 36_983, 32),
+        id="duplicate",
+        marks=pytest.mark.slow,
+    ),
 ]
 SLOW = {
     Bounds(history=True): Counts(4_328, 25_587, 32),
@@ -162,9 +167,15 @@ def test_raft_with_symmetric_servers_as_tlc_counts_it(bounds: Bounds, counts: Co
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("history", [False, True], ids=["", "history"])
-@pytest.mark.parametrize("drop", [False, True], ids=["", "drop"])
-@pytest.mark.parametrize("duplicate", [False, True], ids=["", "duplicate"])
-@pytest.mark.parametrize("restart", [False, True], ids=["", "restart"])
+@pytest.mark.parametrize(
+    "drop", [pytest.param(False, marks=pytest.mark.slow), True], ids=["", "drop"]
+)
+@pytest.mark.parametrize(
+    "duplicate", [pytest.param(False, marks=pytest.mark.slow), True], ids=["", "duplicate"]
+)
+@pytest.mark.parametrize(
+    "restart", [pytest.param(False, marks=pytest.mark.slow), True], ids=["", "restart"]
+)
 def test_each_combination_of_faults_matches_the_reference(
     *, restart: bool, duplicate: bool, drop: bool, history: bool
 ) -> None:

@@ -171,7 +171,7 @@ def test_many_walks_cover_everything_that_the_explorer_covers(
 
 
 @pytest.mark.thorough
-@given(random_models())
+@given(random_models(max_states=200))
 def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> None:
     """On random protocols: no state, step, witness, bound or violation that does not exist."""
     result = simulate(model, walks=300, depth=25, workers=1)

@@ -150,6 +150,7 @@ def questions(model: Model) -> list[tuple[Hashable, ...]]:
     return sorted(found, key=repr)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("nodes", "every"), [(2, 3), pytest.param(2, 1, marks=SLOW), pytest.param(3, 3, marks=SLOW)]
 )

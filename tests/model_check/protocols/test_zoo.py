@@ -33,13 +33,16 @@ SLOW_TO_FIND = {
 SLOW_TO_MISS = {
     *("P17b", "LS03", "Z03", "ZB03", "ZB04", "ZB19", "B06", "PB9"),
     *("V14", "V16", "V16b", "V17b", "V17c", "V17d", "V18", "V18b"),
-    *("J01", "J04", "J06", "J07", "S08"),
+    *("J01", "J04", "J06", "J07", "S08", "P11", "MP09", "MS01", "R01"),
+    *("B09", "B09b", "B13", "B13b", "B13c"),
 }
 
 # Mutants that share their protocol and bounds are represented by the first.
 SLOW_WITH_THE_RULE = {
     *("MP04", "MP06", "Z03", "ZB03", "ZB15", "VR4", "VR12", "B06", "B09"),
     *("V11", "V14", "J01", "J04", "J06", "J07", "S08"),
+    *("P02", "P05", "P07", "P09", "P11", "MS01", "R01", "R03", "W02", "VR2", "ZB08", "ZB09"),
+    *("S02", "S03", "S05", "S10", "PB12", "PB20"),
 }
 TOO_LARGE_WITH_THE_RULE = {"P14b", "MP11", "ZB07", "VR1", "VR3", "VR11", "PB14"}
 # The tests of leases and of HotStuff choose their own bounds for the correct protocol.

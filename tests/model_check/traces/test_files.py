@@ -61,6 +61,7 @@ def test_each_step_describes_who_did_what_and_what_changed(
     )
 
 
+@pytest.mark.thorough
 def test_the_end_shows_what_breaks_the_property(stubborn: tuple[Result, dict[str, Any]]) -> None:
     _, document = stubborn
     end = text_of(document).split("What breaks the property, after step 18")[1]

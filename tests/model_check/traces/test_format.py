@@ -40,6 +40,7 @@ FIELDS = {name for part in SCHEMA["$defs"].values() for name in part.get("proper
 # --- what is written ---------------------------------------------------------------------------
 
 
+@pytest.mark.thorough(after=3)
 @pytest.mark.parametrize("number", EACH_BUG)
 def test_the_trace_of_every_bug_is_valid_under_the_schema(number: str) -> None:
     """And has no unknown fields."""

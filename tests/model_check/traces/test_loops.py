@@ -262,6 +262,7 @@ def test_a_loop_on_a_calm_network_is_replayed() -> None:
     assert again.name == "termination"
 
 
+@pytest.mark.thorough
 def test_messages_that_a_calm_network_has_lost_are_not_in_the_way() -> None:
     """On a FIFO network, they would arrive before all others."""
     bug = zoo.bug("V01")  # its run begins with a message that is lost

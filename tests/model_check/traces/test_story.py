@@ -117,6 +117,7 @@ def test_a_document_lists_what_each_state_violates_and_witnesses(p03: TraceDocum
     assert "$" in p03.steps[decided[0] - 1].effects[-1]
 
 
+@pytest.mark.thorough
 def test_a_document_lists_what_is_violated_once_the_network_is_calm() -> None:
     run = zoo_run("R16")
 
@@ -124,6 +125,7 @@ def test_a_document_lists_what_is_violated_once_the_network_is_calm() -> None:
     assert run["steps"][-1]["violates"] == ["nobody deposes a leader"]
 
 
+@pytest.mark.thorough
 def test_a_document_lists_the_quorums_that_a_step_found(p03: TraceDocument) -> None:
     found = {step.number: step.quorums for step in p03.steps if step.quorums}
 

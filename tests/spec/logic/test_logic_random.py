@@ -22,6 +22,7 @@ def test_evaluation_agrees_with_the_definition(case: Case) -> None:
     assert case.evaluated() == case.judged()
 
 
+@pytest.mark.thorough
 @given(cases())
 def test_rows_satisfy_the_formula(case: Case) -> None:
     found = case.scope.rows_where(case.parameters, case.formula)(case.state)
@@ -48,6 +49,7 @@ def after_is_said_before(case: Case, changed: dict[str, Update]) -> bool:
     return before.judged() == replace(case, state=after).judged()
 
 
+@pytest.mark.thorough
 @given(st.data())
 def test_after_is_the_weakest_precondition(data: st.DataObject) -> None:
     case = data.draw(cases())
@@ -55,6 +57,7 @@ def test_after_is_the_weakest_precondition(data: st.DataObject) -> None:
     assert after_is_said_before(case, data.draw(updates(case)))
 
 
+@pytest.mark.thorough
 @given(st.data())
 def test_an_action_changes_relations_as_its_updates_are_defined(data: st.DataObject) -> None:
     case = data.draw(cases(depth=0))

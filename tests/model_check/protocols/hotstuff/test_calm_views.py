@@ -11,6 +11,7 @@ from paxiom.model_check.protocols.hotstuff.calm_bugs import TwoPhases
 from paxiom.model_check.protocols.hotstuff.calm_views import Replicas, hotstuff_calm, pruned
 
 
+@pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("bounds", [{"wild": 0}, {"wild": 2}, {"nodes": 5}, {"nodes": 7}])
 def test_three_phases_decide(bounds: dict[str, Any]) -> None:
     result = reference.explore(hotstuff_calm(**bounds))

@@ -38,6 +38,7 @@ def test_raft_refines_its_spec(bounds: dict[str, Any]) -> None:
     assert len(result.witnesses) == 11
 
 
+@pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = raft(nodes=2, terms=1, log=1, faults=Faults(crashes=1), refinement=True)
     one, other = explore(model, symmetry=False, whole=True), explore_by_reference(model)
