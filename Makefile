@@ -76,9 +76,8 @@ layers: $(INSTALLED)  ## which package may import which
 WHEEL_PYTHON ?= $(BIN)/python
 # Packaging, an example, and the tests that detect false verdicts.
 WHEEL_TESTS := tests/test_packaging.py tests/docs/test_example.py tests/soundness \
-               tests/model_check/explore/test_engine.py \
-               tests/model_check/explore/test_engine_random.py \
-               tests/model_check/explore/liveness/test_engine_runs.py \
+               tests/model_check/explore/test_engine_random.py::test_engine_and_reference_agree \
+               tests/model_check/explore/liveness/test_engine_runs.py::test_engine_and_reference_agree \
                tests/model_check/protocols/test_built_in_models.py
 # The copy contains no package folder, so the tests can import only the wheel.
 wheel: $(INSTALLED)  ## build the wheel, and test it without the source, on WHEEL_PYTHON

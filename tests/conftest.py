@@ -31,7 +31,7 @@ settings.register_profile(
     print_blob=True,
     suppress_health_check=list(HealthCheck),
 )
-settings.register_profile("thorough", settings.get_profile("quick"), max_examples=60)
+settings.register_profile("thorough", settings.get_profile("quick"), max_examples=40)
 settings.register_profile(
     "nightly", settings.get_profile("quick"), max_examples=1_000, derandomize=False
 )

@@ -85,16 +85,18 @@ print(result.states, result.transitions)
 @pytest.mark.thorough
 @pytest.mark.parametrize("symmetry", [True, False])
 @pytest.mark.parametrize("whole", [True, False])
+@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
 def test_a_resumed_search_has_the_result_of_an_uninterrupted_one(
     tmp_path: Path,
+    nodes: int,
     symmetry: bool,  # noqa: FBT001
     whole: bool,  # noqa: FBT001
 ) -> None:
     """Same counts, same trace, whatever the level the first part stopped in."""
-    model = paxos(protocol=IgnoresReportedVotes, ballots=2)
+    model = paxos(protocol=IgnoresReportedVotes, nodes=nodes, ballots=2)
     search = partial(explore, model, symmetry=symmetry, whole=whole)
     uninterrupted = search()
-    for part in (1, uninterrupted.states // 50, uninterrupted.states // 2):
+    for part in sorted({1, uninterrupted.states // 50, uninterrupted.states // 2}):
         first = search(max_states=part, checkpoint=tmp_path / str(part))
         second = search(resume=tmp_path / str(part))
 

@@ -56,7 +56,10 @@ EVERY_FAULT = {"restart": True, "duplicate": True, "drop": True}
 QUICK = [
     pytest.param(Bounds(servers=1, max_term=3, max_log=3), Counts(132, 376, 13), id="1 server"),
     pytest.param(
-        Bounds(max_term=3, max_in_flight=1), Counts(2_152, 10_707, 36), id="one in flight"
+        Bounds(max_term=3, max_in_flight=1),
+        Counts(2_152, 10_707, 36),
+        id="one in flight",
+        marks=pytest.mark.slow,
     ),
     pytest.param(
         Bounds(max_in_flight=1, **EVERY_FAULT), Counts(1_645, 12_861, 28), id="every fault"

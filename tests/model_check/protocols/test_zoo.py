@@ -30,12 +30,6 @@ SLOW_TO_FIND = {
     *("P15", "MP03", "MP06", "MP10", "MP11", "P17b", "LS01", "LS03", "LS05", "Z03", "ZB15"),
     *("V14", "V16", "V16b", "V17b", "V17c", "V17d", "V18", "V18b", "J04", "J06"),
 }
-SLOW_TO_MISS = {
-    *("P17b", "LS03", "Z03", "ZB03", "ZB04", "ZB19", "B06", "PB9"),
-    *("V14", "V16", "V16b", "V17b", "V17c", "V17d", "V18", "V18b"),
-    *("J01", "J04", "J06", "J07", "S08", "P11", "MP09", "MS01", "R01"),
-    *("B09", "B09b", "B13", "B13b", "B13c"),
-}
 
 # Mutants that share their protocol and bounds are represented by the first.
 SLOW_WITH_THE_RULE = {
@@ -120,7 +114,7 @@ def test_a_recorded_counterexample_replays_only_without_the_rule(bug: Bug) -> No
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("bug", each(BUGS, SLOW_TO_MISS))
+@pytest.mark.parametrize("bug", each(BUGS, slow={bug.number for bug in BUGS} - QUICK))
 def test_a_mutant_is_missed_at_smaller_bounds(bug: Bug) -> None:
     assert_holds_nonvacuously(bug, explore(bug.too_small()))
 

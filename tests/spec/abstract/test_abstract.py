@@ -54,7 +54,9 @@ def byzantine(system: System) -> Scope:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("spec", "scope"), [(ViewChange, view_changes), (Pbft, byzantine)], ids=["vr", "pbft"]
+    ("spec", "scope"),
+    [pytest.param(ViewChange, view_changes, marks=pytest.mark.slow), (Pbft, byzantine)],
+    ids=["vr", "pbft"],
 )
 def test_inductive_formulas_hold_in_every_state_of_a_small_scope(
     spec: type[ViewChange] | type[Pbft], scope: Callable[[System], Scope]
@@ -80,7 +82,14 @@ def without(system: System, action: str, place: int) -> System:
 @pytest.mark.parametrize(
     ("spec", "scope", "action", "place"),
     [
-        pytest.param(ViewChange, view_changes, "start_view", 4, id="vr: not the longest log"),
+        pytest.param(
+            ViewChange,
+            view_changes,
+            "start_view",
+            4,
+            id="vr: not the longest log",
+            marks=pytest.mark.slow,
+        ),
         pytest.param(
             Pbft,
             byzantine,
