@@ -23,6 +23,7 @@ from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes, bugs
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, always, step
+from support import mutants
 from support.agreement import stands
 from support.random.protocols import random_models
 from support.two_phase import two_phase
@@ -200,7 +201,7 @@ def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> N
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "bug", [each for each in bugs.listed if each.number != "P08"], ids=lambda each: each.number
+    "bug", mutants.each((bug for bug in bugs.listed if bug.number != "P08"), slow={"P11"})
 )
 def test_a_mutant_of_paxos_is_found(bug: Bug) -> None:
     """All but P08, which takes walks that hardly ever happen; the trace is a run that shows it."""
@@ -312,10 +313,11 @@ def test_completed_walks_are_counted() -> None:
 
 
 @pytest.mark.thorough
-def test_the_result_depends_on_the_seed_but_not_on_the_workers() -> None:
+@pytest.mark.parametrize("ballots", [1, pytest.param(3, marks=pytest.mark.slow)])
+def test_the_result_depends_on_the_seed_but_not_on_the_workers(ballots: int) -> None:
     """Counts, coverage and the trace."""
     models = [
-        (paxos(nodes=3, ballots=3, network=Network(lossy=True), faults=CRASH), 400),
+        (paxos(nodes=3, ballots=ballots, network=Network(lossy=True), faults=CRASH), 400),
         (paxos(protocol=IgnoresReportedVotes, ballots=2, faults=CRASH), 400),
     ]
     for model, walks in models:
