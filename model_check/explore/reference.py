@@ -18,6 +18,7 @@ def explore(
     start: World | None = None,
     max_states: int | None = None,
     max_seconds: float | None = None,
+    max_memory: int | None = None,
     dead_end: bool = False,
 ) -> Result:
     """Visit every reachable state of ``model`` level by level, until a level has a violation.
@@ -25,7 +26,7 @@ def explore(
     ``start`` defaults to the initial state.
     """
     search = Search(model, [start or initial_world(model)])
-    search.visit_all(max_states, max_seconds)
+    search.visit_all(max_states, max_seconds, max_memory)
     found = search.result(dead_end=dead_end)
     if not model.calm or found.violation or found.stopped:
         return found
@@ -34,5 +35,11 @@ def explore(
         if not (model.drains_before_gst and each.flight):
             reached.setdefault(calmed(model, each), each)
     return continued(
-        found, model, reached, lambda each: search.run(reached[each]), max_states, max_seconds
+        found,
+        model,
+        reached,
+        lambda each: search.run(reached[each]),
+        max_states,
+        max_seconds,
+        max_memory,
     )

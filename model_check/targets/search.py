@@ -84,9 +84,8 @@ class SearchOptions(Limits):
 
     def __post_init__(self) -> None:
         Limits.__post_init__(self)
-        if self.reference and (self.workers or self.max_memory):
-            given = "--workers" if self.workers else "--max-memory"
-            raise UserError(f"the reference explorer does not support {given}")
+        if self.reference and self.workers:
+            raise UserError("the reference explorer does not support --workers")
 
     def explore(self, model: Model, watch: Watch) -> Result:
         """Search ``model``."""
@@ -95,7 +94,7 @@ class SearchOptions(Limits):
             watch(Progress("reference"))
             if given.get("checkpoint") or given.get("resume"):
                 raise UserError(f"{model.name} needs the reference explorer, which saves no search")
-            known = ("max_states", "max_seconds", "dead_end")
+            known = ("max_states", "max_seconds", "max_memory", "dead_end")
             return explore_by_reference(model, **{n: given[n] for n in known if n in given})
         if (address := given.pop("cluster", None)) is not None:
             return _explore_on_cluster(model, address, watch=watch, **given)

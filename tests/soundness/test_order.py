@@ -42,7 +42,8 @@ class FirstSend(Monitor):
         return isinstance(happening, Emitted) and isinstance(happening.effect, Send)
 
     def record(self, history: Hashable, happening: Any) -> Hashable:
-        return history or getattr(happening.effect, self.field)
+        first: Hashable = history or getattr(happening.effect, self.field)
+        return first
 
 
 def emitting(effects: Callable[[Any], Any], *properties: Any, **parts: Any) -> Model:

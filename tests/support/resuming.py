@@ -1,6 +1,6 @@
 """A search that is stopped and resumed again and again."""
 
-from itertools import count, cycle
+from itertools import cycle
 from pathlib import Path
 from unittest.mock import patch
 
@@ -18,8 +18,8 @@ def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Resul
         patch.object(search, "FIRST_STATES", 4),  # restart as early as a large search would
         patch.object(checkpoint, "_flush", lambda file: file.flush()),
     ):
-        for stage in count(1):
+        for stage in range(1, 10_000):
             result = explore(model, checkpoint=directory, resume=directory if stage > 1 else None)
             if result.verdict is not Verdict.INCOMPLETE:
-                break
-    return result, stage
+                return result, stage
+    raise AssertionError("the search makes no progress")

@@ -52,7 +52,6 @@ def test_options_after_two_dashes_belong_to_the_model(paxiom: Run) -> None:
         (["paxos", "--max-states", "0"], ["--max-states"]),
         (["paxos", "--max-seconds", "-1"], ["--max-seconds"]),
         (["paxos", "--reference", "--workers", "2"], ["reference explorer", "--workers"]),
-        (["paxos", "--reference", "--max-memory", "1GB"], ["--max-memory"]),
         (["paxos", "--resume", "nowhere"], ["nowhere"]),
         (["--nodes", "3", "paxos"], ["name the model first"]),
         ([], ["no model given", "paxos"]),

@@ -6,6 +6,8 @@ import sys
 
 import pytest
 
+from support.command import Run
+
 SEARCH = """
 import psutil
 from paxiom import explore
@@ -46,3 +48,12 @@ def test_peak_memory_stays_near_the_limit(shape: dict[str, object], verdict: str
 
     assert found == verdict
     assert float(share) < 1.1
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("search", ["paxos --reference", "raft-elections --nodes 4"])
+def test_searches_in_plain_python_have_the_limit_too(paxiom: Run, search: str) -> None:
+    ran = paxiom("check", *search.split(), "--max-memory", "10MB")
+
+    assert ran.code == 3
+    assert "0.01 GB of memory" in ran.out
