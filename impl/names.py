@@ -3,7 +3,7 @@
 Rounds are numbers that are only compared and counted up, and tallies are not even compared.
 """
 
-from typing import Annotated, Final
+from typing import TYPE_CHECKING, Annotated, Final, NewType
 
 MOST_LABELS = 1_000  # of one kind: far more than can be explored
 
@@ -35,7 +35,10 @@ class Value(Label):
 
 
 ROUND: Final = "round"
-Round = Annotated[int, ROUND]  # a term, a view, an epoch, the round of a ballot; 0: none yet
+if TYPE_CHECKING:
+    Round = Annotated[int, ROUND]  # a term, a view, an epoch, the round of a ballot; 0: none yet
+else:  # Round(x) returns x itself, so the checker can follow a round through the cast
+    Round = Annotated[NewType("Round", int), ROUND]
 
 
 TALLY: Final = "tally"

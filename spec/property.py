@@ -282,7 +282,8 @@ def leads_to(
 def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
     """Declare a predicate that can still become true, whatever has happened.
 
-    From every reachable state, some run must lead to a state that satisfies it.
+    From every reachable state, fair steps and client requests must be able to reach a state that
+    satisfies it. Faults, message loss, duplicates and Byzantine nodes need not help.
     """
     return _decorator(Kind.STAYS_REACHABLE, subject)
 

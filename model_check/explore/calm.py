@@ -59,6 +59,7 @@ def continued(
         runs=runs or before.runs,
         stopped=after.stopped,
         witnesses=before.witnesses | after.witnesses,
+        copies=after.copies if after.stopped else before.copies,
         calm_states=after.states,
         seconds=after.seconds,
     )

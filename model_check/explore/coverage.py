@@ -51,7 +51,7 @@ def covered(
         if result and not coverage.observed:
             require_no_observations_needed(model)
         warnings = list(too_many_faulty(model))
-        if result.verdict is Verdict.INCOMPLETE and result.runs is None:
+        if result.verdict is Verdict.INCOMPLETE and (result.runs is None or result.calm_states):
             warnings += growing(model, result, coverage.latest)
         elif result.verdict is not Verdict.VIOLATED:
             warnings += (*coverage.unchecked(result), *coverage.unused(result))

@@ -13,7 +13,12 @@ FEW = 3  # no sign of growth
 def growing(model: Model, result: Result, latest: Iterable[Hashable]) -> Iterator[str]:
     """Describe what grew with the depth of a search: messages in flight, or a part of a state."""
     few = max(FEW, result.depth // 3)
-    if result.copies > few and model.network.capacity is None:
+    if result.copies > few and result.calm_states:
+        yield (
+            f"up to {result.copies} messages pile up after GST: "
+            "once_calm(..., network=Network(..., capacity=...)) bounds them"
+        )
+    elif result.copies > few and model.network.capacity is None:
         if model.network.delivery is Delivery.FIFO:
             yield f"up to {result.copies} messages in one queue: Network(capacity=...) bounds them"
         else:

@@ -9,6 +9,7 @@ A lookup such as ``term in {7, 9}`` calls no operator of the round. To find thos
 of each kind are also repeated with each of the next ``NEARBY`` rounds.
 """
 
+import math
 import operator
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
@@ -26,24 +27,45 @@ from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 FAR = 1_009  # periods by which each gap grows
 NEARBY = 64  # periods
 NEARBY_CALLS = 4  # of each kind
-ARITHMETIC = ("mul", "floordiv", "truediv", "divmod", "pow", "lshift", "rshift", "and", "or", "xor")
+ARITHMETIC = {
+    "floordiv": "//",
+    "mod": "%",
+    "truediv": "/",
+    "pow": "**",
+    "lshift": "<<",
+    "rshift": ">>",
+    "and": "&",
+    "or": "|",
+    "xor": "^",
+    "divmod": "divmod()",
+}
+# Constants that mean "no round yet", "the first round" or "no limit", or that the difference of
+# adjacent rounds equals. The search reaches both sides of them, so comparing results suffices.
+SENTINELS = (-math.inf, -1, 0, 1, math.inf)
 
 
 class _RoundMisused(BaseException):
     """Not an Exception, so that a handler does not swallow it."""
 
 
-def _reject(*_: object) -> NoReturn:
-    raise _RoundMisused("it computes with a round")
+def _rejected(symbol: str) -> Callable[..., NoReturn]:
+    def reject(*_: object) -> NoReturn:
+        raise _RoundMisused(f"it applies {symbol} to a round")
+
+    return reject
 
 
 @cache
 def _opaque_type(period: int, max_increment: int) -> type[int]:
-    """Return a type of rounds that can be ordered, incremented and taken modulo ``period``."""
+    """Return a type of rounds that can be ordered, incremented and divided by ``period``."""
 
     def comparison(name: str) -> Callable[[int, Any], Any]:
         def compare(self: int, other: Any) -> Any:
-            if isinstance(other, int | float) and type(other) is not opaque and abs(other) > 1:
+            if (
+                isinstance(other, int | float)
+                and type(other) is not opaque
+                and other not in SENTINELS
+            ):
                 raise _RoundMisused(f"it compares a round with {other}")
             return getattr(int, name)(self, other)
 
@@ -57,22 +79,33 @@ def _opaque_type(period: int, max_increment: int) -> type[int]:
 
         return add
 
-    def modulo(self: int, other: int) -> int:
-        if period % other:
-            raise _RoundMisused(f"it takes a round modulo {other}, but period={period}")
-        return operator.index(self) % other
+    def periodic(symbol: str, apply: Callable[[int, int], int]) -> Callable[[int, Any], int]:
+        def compute(self: int, other: Any) -> int:
+            if type(other) is not int or period % other:
+                operand = "round" if type(other) is opaque else repr(other)
+                raise _RoundMisused(f"it computes round {symbol} {operand}, but period={period}")
+            result = apply(operator.index(self), other)
+            return result if symbol == "%" else opaque(result)
 
-    rejected = (*ARITHMETIC, *(f"r{each}" for each in ARITHMETIC), "rmod", "int", "float")
-    methods: dict[str, Any] = {f"__{name}__": _reject for name in rejected}
+        return compute
+
+    methods: dict[str, Any] = {
+        f"__{side}{name}__": _rejected(symbol)
+        for name, symbol in ARITHMETIC.items()
+        for side in ("", "r")
+    }
+    methods |= {f"__{name}__": _rejected(f"{name}()") for name in ("int", "float")}
+    methods["__mod__"] = periodic("%", operator.mod)
+    methods["__floordiv__"] = periodic("//", operator.floordiv)
+    methods["__mul__"] = methods["__rmul__"] = periodic("*", operator.mul)
+    methods["__divmod__"] = lambda self, other: (self // other, self % other)
     for name in ("__eq__", "__ne__", "__lt__", "__le__", "__gt__", "__ge__"):
         methods[name] = comparison(name)
     for name in ("__add__", "__radd__", "__sub__", "__rsub__"):
         methods[name] = addition(name)
     methods["__neg__"] = lambda self: 0 - self
     methods["__abs__"] = lambda self: max(self, -self)
-    opaque: type[int] = type(
-        "Round", (int,), methods | {"__hash__": int.__hash__, "__mod__": modulo}
-    )
+    opaque: type[int] = type("Round", (int,), methods | {"__hash__": int.__hash__})
     return opaque
 
 
@@ -139,12 +172,14 @@ class Probes:
             return
         nearby = range(1, NEARBY + 1) if self._calls[what] <= NEARBY_CALLS else ()
         for shift in (FAR, *nearby):
+            higher, calls = tuple(self._raised(each, shift, lowest) for each in arguments), []
             try:
-                got = function(*(self._raised(each, shift, lowest) for each in arguments))
+                got = function(*higher)
                 expected = self._raise(result, shift, lowest)
                 if expected == got or expected == with_rounds(got, lambda same: same):  # tallies
                     continue
                 reason = "it behaves differently in higher rounds"
+                calls = [f"  -> {result!r}", ", ".join(map(repr, higher)), f"  -> {got!r}"]
             except _RoundMisused as error:
                 reason = str(error)
             except Exception as error:  # noqa: BLE001 - any exception of the user's code
@@ -154,6 +189,7 @@ class Probes:
                 f"({reason}), so they cannot be renamed: remove rounds= and bound them instead. "
                 "Otherwise, declare every field that holds one as Round, and give "
                 f"Rounds(period=...) if they rotate\n  {', '.join(map(repr, arguments))}"
+                + "".join(f"\n  {line}" for line in calls)
             )
 
     def _raise(self, value: Hashable, shift: int, lowest: int | None) -> Any:

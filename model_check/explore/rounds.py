@@ -190,7 +190,23 @@ class States:
         )
         if different := (here - there) + (there - here):
             node, action, *_ = next(iter(different))
+            for step in self.successors(world):
+                if (step.node, step.outcome.action) == (node, action):
+                    self._require_no_fall(world, step)
             raise self._error(f"{action!r} at {node} distinguishes", world)
+
+    def _require_no_fall(self, world: World, step: Transition) -> None:
+        before, after = (
+            self._lowest(world),
+            self._lowest(replace(world, locals=(step.outcome.local,))),
+        )
+        if before is not None and after is not None and after < before:
+            raise ModelError(
+                f"model {self.model.name!r}: with {step.outcome.action!r} at {step.node}, the "
+                f"lowest Rounds.last of the running nodes fell from {before} to {after}, so rounds "
+                "cannot be renamed: never lower a round and persist it across restarts, or remove "
+                f"rounds= and bound them instead\n  {step.outcome.local.state!r}"
+            )
 
     def _error(self, what: str, world: World) -> ModelError:
         states = "\n  ".join(repr(local.state) for local in world.locals)

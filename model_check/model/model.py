@@ -102,6 +102,14 @@ class Network:
         return f"messages to a node <= {self.capacity}"
 
 
+class Ignored(Enum):
+    """What becomes of an unordered message after GST, if its receiver is down or ignores it."""
+
+    DISCARDED = "discarded"
+    MERGED = "merged"  # one copy stays in flight
+    KEPT = "kept"  # all copies stay in flight
+
+
 class Status(Enum):
     """Whether a node runs."""
 
@@ -202,6 +210,9 @@ class Rounds:
     may be up to ``apart`` above the lowest of these: that is a bound. Where a round determines its
     leader, the leaders repeat after ``period`` rounds. Fields of type
     :data:`~paxiom.impl.names.Round` hold rounds.
+
+    ``choices`` are classes of timers that stand for an adversary's alternatives: fairness makes
+    some timer of such a class fire, rather than each.
     """
 
     last: Callable[[Any], int | None]
@@ -209,6 +220,7 @@ class Rounds:
     period: int = 1
     late: Callable[[Any, Any], bool] | None = None
     growing: bool = False  # timeouts, from round to round: see once_calm()
+    choices: tuple[type, ...] = ()
 
     def __post_init__(self) -> None:
         """Refuse numbers out of range."""
@@ -326,7 +338,8 @@ class Model:
     calm: "Model | None" = None  # what it is once the network is calm: see once_calm()
     patient: tuple[Hashable, ...] | None = None  # the network is calm; timers that heartbeats stop
     empty_at_gst: bool = False  # no message is in flight at GST: see once_calm()
-    backlog: int | None = 0  # after GST, copies of an ignored message that stay in flight
+    ignored: Ignored = Ignored.DISCARDED
+    backlog: int | None = None  # limits retransmissions that pile up after GST: see once_calm()
     scope: tuple[str, ...] = ()  # further assumptions, in words
     steps: tuple[str, ...] = ()  # kinds of step expected; a warning reports those never taken
     refines: Scope | None = None
@@ -362,7 +375,13 @@ class Model:
     def reconnected(self) -> "Model":
         """The same model with the connections that there are once the network is calm."""
         broken = self.calm.network.broken if self.calm else self.network.broken
-        return replace(self, network=replace(self.network, broken=broken), rounds=None)
+        network = replace(self.network, broken=broken, capacity=None)
+        return replace(self, network=network, rounds=None)
+
+    @property
+    def has_monitor(self) -> bool:
+        """Whether a history is recorded."""
+        return not isinstance(self.monitor, NoMonitor)
 
     @property
     def keeps_newest(self) -> bool:
@@ -431,24 +450,32 @@ def once_calm(
 
     Args:
         model: The model before GST.
-        properties: Checked on the part of each behaviour that starts at GST.
+        properties: Checked on the part of each behaviour that starts at GST. The history that
+            they read includes what happened before.
         patient: Timers that heartbeats reset, such as election timeouts.
         empty_at_gst: Assume that no message is in flight at GST, which leaves far fewer states.
             On a lossless FIFO network, GST then waits for empty channels. Any other network
             loses what is in flight, and later what a receiver ignores.
-        changes: Fields of the model after GST, which by default has no bounds and no monitor.
+        changes: Fields of the model after GST, which by default has no bounds and no broken
+            links. ``backlog`` defaults to the network's capacity. With that many copies of a
+            message waiting, a step that leaves its node unchanged sends no more. On a FIFO
+            network, a crashed node with a longer queue restarts before any timer fires.
 
     Raises:
-        ModelError: If ``model`` has Byzantine nodes.
+        ModelError: If ``model`` has Byzantine nodes, or another monitor than the one given.
 
     Example::
 
         once_calm(model, somebody_leads, patient=(Timer.ELECTION,))
 
     """
-    backlog = 1 if model.network.delivery is Delivery.DUPLICATING else model.network.capacity
+    ignored = Ignored.MERGED if model.network.delivery is Delivery.DUPLICATING else Ignored.KEPT
     if empty_at_gst or changes.get("rounds", model.rounds):
-        backlog = 0
+        ignored = Ignored.DISCARDED
+    if not model.has_monitor:
+        model = replace(model, monitor=changes.get("monitor", model.monitor))
+    given: tuple[object, ...] = properties  # Model rejects what is not a property
+    reads_history = any(p.subject.reads_history for p in given if isinstance(p, Property))
     in_order = model.network.delivery is Delivery.FIFO
     calm: dict[str, Any] = {
         "properties": properties,
@@ -457,12 +484,13 @@ def once_calm(
         ),
         "faults": Faults(),
         "restarts": True,
-        "monitor": NoMonitor(),
+        "monitor": model.monitor if reads_history else NoMonitor(),
         "bounds": (),
         "symmetry": (),
         "steps": (),
         "patient": patient,
-        "backlog": backlog,
+        "ignored": ignored,
+        "backlog": model.network.capacity,
     }
     return replace(model, empty_at_gst=empty_at_gst, calm=replace(model, **calm | changes))
 
@@ -556,7 +584,7 @@ def _complaints_about_properties(model: Model) -> list[str]:
             for prop in model.properties
             if prop.kind is Kind.STEP and prop.subject is Subject.NODES
         ]
-    if isinstance(model.monitor, NoMonitor):
+    if not model.has_monitor:
         found += [
             f"property {prop.name!r} reads the history, but there is no monitor"
             for prop in model.properties
@@ -568,6 +596,13 @@ def _complaints_about_properties(model: Model) -> list[str]:
             f"{type(model.monitor).__name__} does not record the effect OutOfOrder: subclass "
             "LogMonitor, and pass what you do not handle to super().watches and super().record"
         )
+    if model.calm and model.calm.has_monitor:
+        before, after = ((type(m), m.__getstate__()) for m in (model.monitor, model.calm.monitor))
+        if before != after:
+            found.append(
+                "the history continues at GST, so the monitor cannot change: record everything "
+                "in the model's monitor, and leave out monitor= in once_calm()"
+            )
     if model.observe is show_nothing:
         found += [
             f"property {prop.name!r} reads what nodes show, but observe= is not given"

@@ -140,6 +140,7 @@ def _kind(hint: object, default: object) -> tuple[type | None, bool]:
         parts = [part for part in get_args(hint) if part is not NoneType]
         nullable = len(parts) < len(get_args(hint))
         hint = parts[0] if len(parts) == 1 else None
+    hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
     if not isinstance(hint, type) or get_origin(hint):
         return None, nullable
     usable = hint in KINDS or issubclass(hint, Enum) or is_dataclass(hint)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from paxiom.model_check.model.model import Delivery, Model
+from paxiom.model_check.model.model import Delivery, Ignored, Model
 from paxiom.model_check.semantics.environment import kind_name
 from paxiom.spec.property import Kind, Subject
 
@@ -12,6 +12,8 @@ def assumptions(model: Model) -> dict[str, str]:
     topics = {
         "fairness": _fairness(model),
         "deadlock": _deadlock(model),
+        "reachability": _reachability(model),
+        "duplicates": _duplicates(model),
         "exempt": _exempt(model),
         "GST": _at_gst(model),
         "after GST": _after_gst(model),
@@ -42,6 +44,9 @@ def _fairness(model: Model) -> Iterator[str]:
         unfair += [name for name, occurs in optional.items() if occurs]
         yield f"{prefix}weak for {', '.join(weak)}"
         yield "strong for each timer (if enabled infinitely often, it fires)"
+        if phase.rounds:
+            yield "timers or messages that differ only in rounds count as one"
+            yield from (f"so do all {each.__name__} timers" for each in phase.rounds.choices)
         if unfair:
             yield f"none for {', '.join(unfair)}"
 
@@ -49,6 +54,16 @@ def _fairness(model: Model) -> Iterator[str]:
 def _deadlock(model: Model) -> Iterator[str]:
     if any(prop.kind is Kind.DEAD_END for prop in model.all_properties):
         yield "a state is terminal if no fair step and no client request changes it"
+
+
+def _reachability(model: Model) -> Iterator[str]:
+    if any(prop.kind is Kind.STAYS_REACHABLE for prop in model.all_properties):
+        yield "by fair steps and client requests alone"
+
+
+def _duplicates(model: Model) -> Iterator[str]:
+    if model.tracks_optional:
+        yield "equal messages in flight merge, so only one of them has to arrive"
 
 
 def _exempt(model: Model) -> Iterator[str]:
@@ -84,16 +99,33 @@ def _after_gst(model: Model) -> Iterator[str]:
         return
     if not (after.faults.limits or after.network.lossy):
         yield "no faults or losses"
+    if broken := ", ".join(f"{one}-{other}" for one, other in after.network.broken):
+        yield f"the only broken links are {broken}"
+    elif model.network.broken:
+        yield "all broken links heal"
     yield "timers, requests and restarts wait until no message can be delivered"
-    if after.network.delivery is Delivery.ONCE:
-        yield "messages arrive in lockstep, node by node"
-        if after.backlog == 0 and not after.keeps_all:
-            yield "ignored messages are discarded"
+    yield from _delivery_after_gst(after)
     if after.patient:
         timers = ", ".join(dict.fromkeys(map(kind_name, after.patient)))
         order = "lowest round first" if after.rounds and after.rounds.growing else "in turns"
         yield f"timeouts ({timers}) fire only without heartbeats, and {order}"
     yield from (f"bound: {name}" for name in after.bound_names)
+    if names := ", ".join(repr(prop.name) for prop in after.properties if prop.after):
+        yield f"a premise of {names} that held only before GST requires nothing"
+
+
+def _delivery_after_gst(after: Model) -> Iterator[str]:
+    if after.network.delivery is Delivery.ONCE:
+        yield "messages arrive in lockstep, node by node"
+        if after.ignored is Ignored.DISCARDED and not after.keeps_all:
+            yield "ignored messages are discarded"
+        elif after.ignored is Ignored.KEPT and after.backlog:
+            yield (
+                "a step that leaves its node unchanged does not resend an undeliverable message "
+                f"with {after.backlog} or more copies in flight"
+            )
+    elif after.network.delivery is Delivery.FIFO and after.backlog is not None and after.restarts:
+        yield f"timers and requests wait for a crashed node whose queue exceeds {after.backlog}"
 
 
 def _rounds(model: Model) -> Iterator[str]:

@@ -295,7 +295,8 @@ def outcomes(
             yield Outcome(f"fire {kind_name(Clock.TICK)}", local, costs=(Tick(node),))
         case _:
             call, outcome = call_for(model, node, local, event), None
-            if call and model.faults.byzantine and has_not_moved(model, node, local):
+            restarts = isinstance(event, Recover)  # the crash may have preceded its first step
+            if call and model.faults.byzantine and (restarts or has_not_moved(model, node, local)):
                 call = replace(call, costs=(*call.costs, FirstStep()))
             for outcome in _run(model, node, local, call, once=once) if call else ():
                 yield from _split_by_sender(model, event, outcome)

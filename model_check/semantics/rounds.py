@@ -1,12 +1,13 @@
 """Finding and replacing the rounds inside a value, by the type hints of its fields."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import fields, is_dataclass
-from functools import cache
+from functools import cache, lru_cache
 from operator import is_
 from typing import Any, get_args, get_origin, get_type_hints
 
 from paxiom.impl.names import ROUND, TALLY
+from paxiom.model_check.model.model import ModelError
 from paxiom.model_check.semantics.values import rebuilt
 
 
@@ -20,6 +21,12 @@ def rounds_in(value: Any) -> frozenset[int]:
 
     with_rounds(value, note)
     return frozenset(found)
+
+
+@lru_cache(2**16, typed=True)
+def without_rounds(value: Hashable) -> Hashable:
+    """Return what values have in common that differ only in their rounds."""
+    return type(value), with_rounds(value, lambda _: 1)
 
 
 def with_rounds(value: Any, image: Callable[[int], int], hint: Any = None) -> Any:
@@ -63,7 +70,18 @@ def _hints_of_fields(kind: Any) -> dict[str, Any]:
     names = (
         [each.name for each in fields(kind)] if is_dataclass(kind) else getattr(kind, "_fields", ())
     )
-    hints = get_type_hints(kind, include_extras=True) if names else {}
+    own = {
+        each.__name__: each
+        for each in (*vars(kind).values(), *kind.__mro__)
+        if isinstance(each, type)
+    }
+    try:
+        hints = get_type_hints(kind, localns=own, include_extras=True) if names else {}
+    except NameError as error:
+        raise ModelError(
+            f"rounds= needs the type hints of {kind.__name__}, but {error}: define or import it "
+            "at the top level of the module"
+        ) from None
     return {name: hints.get(name) for name in names}
 
 

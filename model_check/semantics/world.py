@@ -6,12 +6,12 @@ This is the reference semantics: the engine must agree with it, and every trace 
 from collections import Counter
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
-from functools import cache, lru_cache
+from functools import cache
 from typing import Any, cast
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
-from paxiom.model_check.model.model import Delivery, Happening, Model, ModelError, Status
+from paxiom.model_check.model.model import Delivery, Happening, Ignored, Model, ModelError, Status
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.calm import after_turn, calm_events, is_patient
 from paxiom.model_check.semantics.dependencies import describe, runs_user_code
@@ -36,7 +36,7 @@ from paxiom.model_check.semantics.environment import (
     violated_bound,
 )
 from paxiom.model_check.semantics.purity import call_pure, call_user_code, evaluate, intern
-from paxiom.model_check.semantics.rounds import with_rounds
+from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.values import HashedOnce
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 
@@ -113,10 +113,22 @@ def events_at(model: Model, world: World, position: int) -> Iterator[Event]:
         return
     receiver = _next_receiver(model, world)
     if receiver is None:
+        if local.status is Status.UP and _is_restart_due(model, world):
+            return
         nodes = dict(zip(model.nodes, world.locals, strict=True))
         yield from calm_events(model, nodes, node, world.budgets)
     elif model.network.delivery is not Delivery.ONCE or position == receiver:
         yield from network_events(model, world.flight, node)
+
+
+def _is_restart_due(model: Model, world: World) -> bool:
+    """Whether a FIFO queue to a crashed node is longer than ``model.backlog``."""
+    if model.network.delivery is not Delivery.FIFO or model.backlog is None or not model.restarts:
+        return False
+    return any(
+        len(queue) > model.backlog and world.locals[model.nodes.index(to)].status is Status.DOWN
+        for (_, to), queue in world.flight
+    )
 
 
 def transition(
@@ -138,7 +150,10 @@ def _state_after(
     model: Model, world: World, position: int, event: Event, outcome: Outcome, budgets: Budgets
 ) -> World:
     is_calm = model.patient is not None and model.network.delivery is Delivery.ONCE
-    sent = tuple(the_same(model, Next(each)) for each in outcome.sent) if is_calm else outcome.sent
+    sent: tuple[Envelope | Next, ...] = outcome.sent
+    if model.patient is not None:
+        kept = _sent_after_gst(model, world, position, outcome)
+        sent = tuple(the_same(model, Next(each)) if is_calm else each for each in kept)
     after = World(
         (*world.locals[:position], outcome.local, *world.locals[position + 1 :]),
         the_same(model, add_messages(model, consume(model, world.flight, event, outcome), sent)),
@@ -148,6 +163,23 @@ def _state_after(
     if model.rounds and (model.rounds.late or model.patient is None):
         after = replace(after, flight=_without_ignored(model, after))
     return _with_arrivals(model, after) if is_calm else after
+
+
+def _sent_after_gst(
+    model: Model, world: World, position: int, outcome: Outcome
+) -> Iterator[Envelope]:
+    """Leave out messages to stopped nodes, and retransmissions beyond ``model.backlog``."""
+    repeats = model.ignored is Ignored.KEPT and outcome.local == world.locals[position]
+    for each in outcome.sent:
+        receiver = world.locals[model.nodes.index(each.to)]
+        piles_up = (
+            repeats
+            and model.backlog
+            and dict(world.flight).get(each, 0) >= model.backlog
+            and not known_outcomes(model, each.to, receiver, Deliver(each))
+        )
+        if receiver.status is not Status.STOPPED and not piles_up:
+            yield each
 
 
 def _with_arrivals(model: Model, world: World) -> World:
@@ -161,11 +193,11 @@ def _with_arrivals(model: Model, world: World) -> World:
     if model.keeps_all or _next_receiver(model, world) is not None:
         return world
     waiting = (
-        (each, min(copies, model.backlog or copies))
+        (each, 1 if model.ignored is Ignored.MERGED else copies)
         for each, copies in world.flight
         if world.locals[model.nodes.index(each.to)].status is not Status.STOPPED
     )
-    return replace(world, flight=frozenset(() if model.backlog == 0 else waiting))
+    return replace(world, flight=frozenset(() if model.ignored is Ignored.DISCARDED else waiting))
 
 
 def _next_receiver(model: Model, world: World) -> int | None:
@@ -251,12 +283,7 @@ def add_messages(model: Model, flight: Flight, envelopes: tuple[Any, ...]) -> Fl
 
 def link_of(envelope: Envelope) -> tuple[NodeId, NodeId, Hashable]:
     """Return what messages have in common that differ only in their rounds."""
-    return envelope.source, envelope.to, _without_rounds(envelope.message)
-
-
-@lru_cache(2**16, typed=True)
-def _without_rounds(message: Hashable) -> Hashable:
-    return type(message), with_rounds(message, lambda _: 1)
+    return envelope.source, envelope.to, without_rounds(envelope.message)
 
 
 def exceeds_capacity(model: Model, flight: Flight) -> bool:
@@ -270,6 +297,8 @@ def longest_inbox(flight: Flight) -> int:
     for what, held in flight:
         if isinstance(what, Envelope):
             waiting[what.to] += held
+        elif isinstance(what, Next):
+            waiting[what.envelope.to] += held
         else:
             waiting[what[1]] += len(held)
     return max(waiting.values(), default=0)
@@ -345,7 +374,7 @@ def calmed(model: Model, world: World) -> World:
     assert model.calm
     known = {cost for cost, _ in initial_budgets(model.calm).left}
     left = frozenset(each for each in world.budgets.left if each[0] in known)
-    history = initial_history(model.calm)
+    history = world.history if model.calm.has_monitor else None
     due = (each for each in world.flight if not isinstance(each[0], OptionalEnvelope))
     flight = frozenset(() if model.empty_at_gst else due)
     calm = World(world.locals, flight, history, replace(world.budgets, left=left))

@@ -25,7 +25,7 @@ def byzantine(protocol: Automata, *properties: Property, **network: Any) -> Mode
     return model_of(protocol, *properties, network=duplicating, faults=Faults(byzantine=1))
 
 
-@pytest.mark.parametrize("kind", [Kind.EVENTUALLY, Kind.DEAD_END])
+@pytest.mark.parametrize("kind", [Kind.EVENTUALLY, Kind.DEAD_END, Kind.STAYS_REACHABLE])
 @pytest.mark.parametrize("sender", [to("done", n2="go"), to("ready")], ids=["at start", "later"])
 def test_it_may_be_silent(kind: Kind, sender: Step[str]) -> None:
     protocol = Automata(
@@ -85,3 +85,26 @@ def test_it_may_relay_a_broadcast_around_a_partition() -> None:
 def test_byzantine_nodes_after_gst_are_rejected() -> None:
     with pytest.raises(ModelError, match="Byzantine nodes do after GST"):
         once_calm(byzantine(Automata((to("a"),))), temporal(Kind.EVENTUALLY))
+
+
+@pytest.mark.parametrize("faults", [Faults(byzantine=1), Faults(byzantine=2)])
+def test_a_premise_never_sees_it_as_correct(faults: Faults) -> None:
+    protocol = Automata((to("done", n2="go"), to("idle")), {}, {("idle", "go"): to("done")})
+    validity = temporal(
+        Kind.LEADS_TO,
+        lambda nodes: nodes[1] != "idle",
+        Subject.NODES,
+        lambda nodes: nodes[0] is not None,
+    )
+
+    assert verdict(replace(byzantine(protocol, validity), faults=faults)) == "HOLDS"
+
+
+@pytest.mark.parametrize(
+    ("count", "expected"), [(0, "VIOLATED"), (1, "VIOLATED"), (2, "VIOLATED"), (3, "HOLDS")]
+)
+def test_a_behaviour_starts_with_each_byzantine_set(count: int, expected: str) -> None:
+    prop = temporal(Kind.EVENTUALLY, lambda nodes: nodes.count(None) != count, Subject.NODES)
+    model = byzantine(Automata((to("a"),) * 3), prop)
+
+    assert verdict(replace(model, faults=Faults(byzantine=2))) == expected

@@ -1,21 +1,28 @@
 """GST may occur in every reachable state, with whatever is in flight."""
 
+from collections.abc import Hashable
+from dataclasses import dataclass
+
 import pytest
 
 from paxiom import (
     Delivery,
     Faults,
     Model,
+    Monitor,
     Network,
+    Send,
+    Step,
     Subject,
     once_calm,
 )
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import engine
-from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.model.model import Happening, ModelError, Received
+from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.spec.property import Kind
 from support.automata import Automata, temporal, to, verdict
-from support.scripted import NODES, model_of
+from support.scripted import N1, N2, NODES, model_of
 
 DONE = temporal(Kind.EVENTUALLY_ALWAYS)
 ECHO = Automata(
@@ -102,3 +109,108 @@ def test_the_state_limit_applies_after_gst() -> None:
 
     assert verdict(model, max_states=50) == "INCOMPLETE"
     assert {each.name: each.verdict for each in record.properties}["always"] == "holds so far"
+
+
+def test_a_pile_of_messages_after_gst_is_reported_and_can_be_bounded() -> None:
+    model = model_of(
+        Automata((to("a"),), {"a": to("b", n1="m"), "b": to("a")}), network=Network(capacity=1)
+    )
+
+    assert "pile up after GST" in str(
+        engine.explore(once_calm(model, DONE), max_states=50).warnings
+    )
+    assert verdict(once_calm(model, DONE, network=Network(capacity=2))) == "OPEN"
+
+
+@pytest.mark.parametrize(
+    "sending",
+    [
+        {"a": Step("c", (Send(N1, "m"),) * 2)},
+        {"a": to("b", n1="m"), "b": to("c", n1="m")},
+    ],
+    ids=["at once", "one by one"],
+)
+def test_capacity_loses_no_message_after_gst(sending: dict[str, Step[str]]) -> None:
+    counting = {("ready", "m"): to("half"), ("half", "m"): to("done")}
+    protocol = Automata((to("a"),), sending | {"c": to("ready")}, counting)
+    model = model_of(protocol, network=Network(capacity=1))
+
+    assert verdict(once_calm(model, DONE)) == "HOLDS"
+    assert verdict(once_calm(model, temporal(Kind.ALWAYS, lambda s: s != "done"))) == "VIOLATED"
+
+
+@pytest.mark.parametrize("delivery", Delivery)
+@pytest.mark.parametrize(
+    ("faults", "expected"), [(Faults(stops=1), "VIOLATED"), (Faults(crashes=1), "HOLDS")]
+)
+def test_retransmissions_to_a_node_that_is_down(
+    delivery: Delivery, faults: Faults, expected: str
+) -> None:
+    protocol = Automata(
+        (to("asked"), to("done")),
+        {"asked": to("asked", n2="ping"), "restarted": to("done")},
+        {("done", "ping"): to("done", n1="pong"), ("asked", "pong"): to("done")},
+    )
+    model = model_of(protocol, network=Network(delivery=delivery, capacity=1), faults=faults)
+
+    assert verdict(once_calm(model, DONE), max_states=500) == expected
+
+
+@pytest.mark.parametrize(
+    ("network", "phrase"),
+    [
+        (Network(capacity=2), "with 2 or more copies"),
+        (Network(delivery=Delivery.FIFO, capacity=2), "queue exceeds 2"),
+        (Network(broken=((N1, N2),)), "broken links heal"),
+        (Network(), "only before GST requires nothing"),
+    ],
+)
+def test_assumptions_after_gst_are_printed(network: Network, phrase: str) -> None:
+    model = once_calm(model_of(ECHO, network=network), temporal(Kind.LEADS_TO, after=bool))
+
+    assert phrase in assumptions(model)["after GST"]
+
+
+def test_a_link_may_stay_broken() -> None:
+    network = Network(broken=((N1, N2),), capacity=1)
+    protocol = Automata(ECHO.initial, {"asked": ECHO.initial[0]}, ECHO.on_message)
+    model = model_of(protocol, network=network)
+
+    assert verdict(once_calm(model, DONE)) == "HOLDS"
+    assert verdict(once_calm(model, DONE, network=network)) == "VIOLATED"
+
+
+@dataclass(frozen=True)
+class Heard(Monitor):
+    """Records whether a message was received."""
+
+    message: str = "pong"
+
+    def initial(self) -> bool:
+        return False
+
+    def watches(self, happening: Happening) -> bool:
+        return isinstance(happening, Received) and happening.message == self.message
+
+    def record(self, history: Hashable, happening: Happening) -> bool:
+        return True
+
+
+def test_the_history_continues_at_gst() -> None:
+    heard = temporal(Kind.EVENTUALLY, bool, Subject.HISTORY)
+    model = model_of(ECHO, monitor=Heard())
+
+    assert verdict(once_calm(model, heard)) == "HOLDS"
+    assert verdict(once_calm(model, heard, monitor=Heard())) == "HOLDS"
+    assert verdict(once_calm(model_of(ECHO), heard, monitor=Heard())) == "HOLDS"
+    with pytest.raises(ModelError, match="monitor cannot change"):
+        once_calm(model, heard, monitor=Heard("ping"))
+
+
+@pytest.mark.parametrize("wanted", [True, False])
+def test_states_at_gst_that_differ_only_in_their_history(*, wanted: bool) -> None:
+    protocol = Automata((to("a", n1="pong"),), {}, {("a", "pong"): to("a")})
+    model = model_of(protocol, monitor=Heard(), network=Network(lossy=True))
+    prop = temporal(Kind.EVENTUALLY, lambda heard: heard is wanted, Subject.HISTORY)
+
+    assert verdict(once_calm(model, prop)) == "VIOLATED"

@@ -45,7 +45,7 @@ def _properties(phase: int) -> list[Property]:
             after=(lambda seen: seen == 0) if kind is Kind.LEADS_TO else None,
         )
         for kind in Kind
-        if kind.is_liveness or kind is Kind.DEAD_END
+        if kind.of_runs
         for wanted in (True, False)
     ]
 

@@ -83,9 +83,10 @@ def test_stopping_is_no_way_out(kind: Kind) -> None:
     assert verdict(model_of(WAITING, temporal(kind), faults=Faults(stops=1))) == "VIOLATED"
 
 
-def test_a_deadlock_that_only_a_crash_resolves() -> None:
+@pytest.mark.parametrize("kind", [Kind.DEAD_END, Kind.STAYS_REACHABLE])
+def test_a_deadlock_that_only_a_crash_resolves(kind: Kind) -> None:
     protocol = replace(WAITING, on_timer={"restarted": to("done")})
-    model = model_of(protocol, temporal(Kind.DEAD_END), faults=Faults(crashes=1), restarts=True)
+    model = model_of(protocol, temporal(kind), faults=Faults(crashes=1), restarts=True)
 
     assert verdict(model) == "VIOLATED"
 
@@ -133,3 +134,13 @@ def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -
     assert "fair behaviour" in headline
     assert phrase in record.model.assumptions["fairness"]
     assert any(phrase in line and "strong for each timer" in line for line in lines)
+
+
+@pytest.mark.parametrize("bounds", [(), (Bound("not done", lambda state: state != "done"),)])
+def test_reachability_does_not_rely_on_a_duplicate(bounds: tuple[Bound, ...]) -> None:
+    protocol = Automata((to("a", n1="m"),), {}, {("a", "m"): to("b"), ("b", "m"): to("done")})
+    network = Network(delivery=Delivery.DUPLICATING)
+    model = model_of(protocol, temporal(Kind.STAYS_REACHABLE), network=network, bounds=bounds)
+
+    assert verdict(model) == "VIOLATED"
+    assert "merge" in record_of(model, engine.explore(model)).model.assumptions["duplicates"]

@@ -8,6 +8,7 @@ import pytest
 from frozendict import frozendict
 
 from paxiom import (
+    Faults,
     Model,
     NodeId,
     Protocol,
@@ -19,9 +20,10 @@ from paxiom import (
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import reference
 from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.semantics.rounds import rounds_in
 from paxiom.spec.property import Kind, Property
 from support.automata import Automata, temporal, to, verdict
-from support.scripted import N1, invariant, model_of
+from support.scripted import N1, N2, Scripted, invariant, model_of
 
 ROUNDS = Rounds(last=lambda state: state.term)
 
@@ -127,3 +129,73 @@ def test_an_undeclared_round_is_rejected() -> None:
 )
 def test_different_messages_do_not_replace_each_other(messages: tuple[Hashable, ...]) -> None:
     assert verdict(unbounded(Campaigning(messages=messages))) == "VIOLATED"
+
+
+class Repeating(Scripted):
+    """Takes its step forever, with timers that name the term; forgets the term in a crash."""
+
+    def timers(self, state: Server) -> tuple[Order, ...]:
+        return tuple(Order(str(each), state.term) for each in self.choices)
+
+    def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
+        return Step(Server())
+
+
+@pytest.mark.parametrize(
+    "following",
+    [
+        lambda term: Round(term + 1),
+        lambda term: (term // 3 + 1) * 3 + 1,
+        lambda term: 3 * divmod(term, 3)[0] + 3,
+        lambda term: min(term + 1, float("inf")),
+    ],
+)
+def test_valid_ways_to_start_a_round(following: Callable[[int], int]) -> None:
+    protocol = Repeating(lambda state, _: Server(following(state.term)), Server())
+
+    assert verdict(model_of(protocol, rounds=replace(ROUNDS, period=3))) == "HOLDS"
+
+
+@pytest.mark.parametrize(
+    ("fails", "reason"),
+    [
+        (lambda state: state.term >> 20, "applies >> to"),
+        (lambda state: state.term // 100, "round // 100, but period=3"),
+        (lambda state: state.term // 3 == 500, "compares a round with 500"),
+        (lambda state: Round(state.term) == 500, "compares a round with 500"),
+        (lambda state: state.term in {16, 17}, "(?s)-> .*'fine'.*term=16.*-> .*'bad'"),
+    ],
+)
+def test_a_rejection_gives_its_reason(fails: Callable[[Server], bool], reason: str) -> None:
+    with pytest.raises(ModelError, match=reason):
+        reference.explore(unbounded(Campaigning(fails), replace(ROUNDS, period=3)))
+
+
+@pytest.mark.parametrize(("choices", "expected"), [((), "HOLDS"), ((Order,), "VIOLATED")])
+def test_each_timer_of_a_class_is_fair(choices: tuple[type, ...], expected: str) -> None:
+    protocol = Repeating(
+        lambda state, timer: Server(state.term + 1, stage=timer.text), Server(1), ("a", "b", "c")
+    )
+    prop = temporal(Kind.EVENTUALLY, lambda state: state.stage == "c")
+
+    assert verdict(model_of(protocol, prop, rounds=replace(ROUNDS, choices=choices))) == expected
+
+
+def test_a_round_that_falls_is_named() -> None:
+    protocol = Repeating(lambda state, _: Server(state.term + 1), Server(), nodes=(N1, N2))
+
+    with pytest.raises(ModelError, match=r"'recover' .* fell from 2 to 0"):
+        reference.explore(model_of(protocol, rounds=ROUNDS, faults=Faults(crashes=1)))
+
+
+def test_type_hints_of_local_classes() -> None:
+    class Block(NamedTuple):
+        term: Round
+        parent: "Block | None" = None  # type: ignore[misc]
+
+    class Chain(NamedTuple):
+        head: "Block"
+
+    assert rounds_in(Block(2, Block(1))) == {1, 2}
+    with pytest.raises(ModelError, match="'Block' is not defined: define or import it"):
+        rounds_in(Chain(Block(1)))

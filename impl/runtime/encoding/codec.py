@@ -93,6 +93,7 @@ class Codec:
     def kinds(self, hint: Any) -> Kinds:
         """Return how to unpack each kind of value that ``hint`` allows."""
         hint = getattr(hint, "__value__", hint)  # type X = ...
+        hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
         origin, arguments = get_origin(hint) or hint, get_args(hint)
         if origin in (Any, Hashable, object) or isinstance(origin, TypeVar):
             return self.open

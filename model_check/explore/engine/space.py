@@ -1,6 +1,7 @@
 """All states of a finished search as one graph, and what its fair runs do."""
 
 from collections.abc import Callable, Container, Iterator, Sequence
+from copy import copy
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import pairwise
@@ -79,6 +80,16 @@ class Space:
         )
         self.graph = Graph(_Steps(self), fairness)
         self._has_fair_runs = False
+        self._spread_by_any_step = self._spread  # stays bound to this space in without()
+
+    def without(self, kinds: Container[Kind]) -> "Space":
+        """Return the same states without the steps of ``kinds``, which only ``path_to`` takes."""
+        dropped = np.array([kind in kinds for kind in self.names], np.bool_)[self.steps.kinds]
+        if not dropped.any():
+            return self
+        restricted = copy(self)
+        restricted.c = _without_actions(self.c, dropped)
+        return restricted
 
     def _joined(self) -> kernel.Visited:
         """Put the states of all shards into one array, and their numbers into a hash table."""
@@ -100,8 +111,7 @@ class Space:
     def _scratch(self, kinds: list[int]) -> kernel.Steps:
         """Make room for the steps of any one state."""
         c, slots = self.c, self.store.slots
-        built = c.order[: c.sizes[maps.SIZE_ALL]]
-        built = built[c.row_at[built] != maps.NONE]
+        built = _built(c)
         most = np.zeros(slots, np.int64)
         at = c.row_at[built]
         np.maximum.at(most, built % slots, (c.rows[at] - at) // 2)
@@ -136,7 +146,7 @@ class Space:
     def path_to(self, state: int) -> Path:
         """Return a shortest path from the initial state."""
         spreading = self._from_the_initial_state
-        self._finish(lambda: spreading.before[state] != 0 or self._spread(spreading))
+        self._finish(lambda: spreading.before[state] != 0 or self._spread_by_any_step(spreading))
         return self.path(_back_from(state, spreading.before))
 
     @cached_property
@@ -227,6 +237,32 @@ class Space:
         while not work():
             if reason := self.interrupted():
                 raise StoppedError(reason)
+
+
+def _built(c: maps.Components) -> NDArray[np.uint32]:
+    """Return the components whose steps are in the tables."""
+    known = c.order[: c.sizes[maps.SIZE_ALL]]
+    return known[np.flatnonzero(c.row_at[known] != maps.NONE)]
+
+
+def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Components:
+    """Copy the tables, leaving out the rows of the actions that are ``dropped``."""
+    built = _built(c)
+    heads = c.row_at[built]  # a head holds the end of the rows that follow it
+    row, end = heads + 1, c.rows[heads]
+    edges = np.zeros(len(c.rows) + 1, np.int8)  # 1 where a dropped row begins, -1 after it
+    while (more := row < end).any():  # the next row of all components at once
+        row, end = row[more], end[more]
+        info = c.rows[row + 1]
+        following, drop = row + 2 + (info >> 24), dropped[info & 0xFFFF]
+        edges[row[drop]] += 1
+        edges[following[drop]] -= 1
+        row = following
+    kept = np.cumsum(edges, dtype=np.int8) == 0
+    moved = np.cumsum(kept, dtype=np.uint32) - kept
+    rows, row_at = c.rows[kept[:-1]], c.row_at.copy()
+    rows[moved[heads]], row_at[built] = moved[c.rows[heads]], moved[heads]
+    return c._replace(rows=rows, row_at=row_at)
 
 
 class _Spreading(NamedTuple):

@@ -75,6 +75,7 @@ def states_once_calm(search: Search) -> Iterator[tuple[World, int]]:
     tables, store, calm = search.tables, search.store, search.model.calm
     slots = [*range(tables.history_slot), tables.budget_slot]
     assert calm
+    slots += [tables.history_slot] if calm.has_monitor else []
     kinds = tables.c.local if search.model.empty_at_gst else _needed(tables, calm)
     found = dict[tuple[int, ...], int]()
     for number, shard in enumerate(store.shards):

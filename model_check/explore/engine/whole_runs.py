@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import replace
-from functools import cached_property
+from functools import cache, cached_property
 
 import numpy as np
 
@@ -25,6 +25,7 @@ from paxiom.model_check.explore.liveness.graph import Answer, Run
 from paxiom.model_check.explore.liveness.questions import (
     Labels,
     concluded,
+    corruptions,
     groups_of,
     kind_of,
     labels_of,
@@ -74,6 +75,7 @@ class _Judge:
         self.states.begin(initial_world(self.model))
         self.beyond: list[World] = []  # states beyond the bounds, numbered from OUTSIDE on
         self.shown = tables.shown[tables.c.local]  # of each component
+        self.cuts = cache(self._cuts)
 
     @cached_property
     def space(self) -> Space:
@@ -85,14 +87,24 @@ class _Judge:
         return Space(tables.c, search.store, kinds, fairness, transitions, self.interrupted)
 
     @cached_property
+    def behaviours(self) -> Space:
+        """The steps that follow the choice of the Byzantine nodes."""
+        return self.space.without(corruptions(self.model))
+
+    @cached_property
+    def progress(self) -> Space:
+        """The steps that make progress."""
+        kinds = self.tables.kinds
+        return self.space.without({*kinds} - {kinds[each] for each in self.tables.progress})
+
+    @cached_property
     def terminal(self) -> spaces.Flags:
         """The states in which no step makes progress."""
         return ~self.space.enabled({self.tables.kinds[each] for each in self.tables.progress})
 
-    @cached_property
-    def cuts(self) -> loops.Cuts:
-        """The steps that bounds cut off."""
-        tables, c = self.tables, self.tables.c
+    def _cuts(self, space: Space) -> loops.Cuts:
+        """List the steps that bounds cut off."""
+        tables, c = self.tables, space.c
         if not self.count_cut:
             return loops.Cuts(np.zeros(0, np.uint32), np.zeros(0, np.uint32))
         after = np.zeros(4 << len(tables.after).bit_length(), np.uint64)
@@ -109,26 +121,29 @@ class _Judge:
         return worst([self._answer(prop, group) for group in groups])
 
     def _answer(self, prop: Property, group: tuple[int, ...]) -> Answer:
-        known = self._known(prop, group)
+        known = self._known(prop, group, self.space)
         match prop.kind:
             case Kind.EVENTUALLY:
-                known[self.space.initial] |= START
-                answer = spaces.leads_to(self.space, known)
+                initial, setup = (self.space.initial,), corruptions(self.model)
+                known[[*replace(self.space.graph, initial=initial, setup=setup).starts]] |= START
+                answer = spaces.leads_to(self.behaviours, known)
             case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
-                answer = spaces.leads_to(self.space, known)
+                answer = spaces.leads_to(self.behaviours, known)
             case Kind.EVENTUALLY_ALWAYS:
                 answer = spaces.eventually_always(self.space, known)
             case Kind.STAYS_REACHABLE:
-                answer = spaces.stays_reachable(self.space, known)
+                known &= spaces.STARTS_BEYOND  # any step may leave the bounds
+                known |= self._known(prop, group, self.progress)
+                answer = spaces.stays_reachable(self.progress, known)
             case _:
                 answer = spaces.at_dead_ends(self.space, known, self.terminal)
         if answer.run is not None and answer.run.end == OUTSIDE:
             return replace(answer, run=self._leaving(answer.run, prop, group))
         return answer
 
-    def _known(self, prop: Property, group: tuple[int, ...]) -> Known:
+    def _known(self, prop: Property, group: tuple[int, ...], space: Space) -> Known:
         """Evaluate a property once for each observation of a group; return what states satisfy."""
-        tables, store, space = self.tables, self.search.store, self.space
+        tables, store = self.tables, self.search.store
         places = [*group, *([tables.history_slot] if prop.subject.reads_history else [])]
         trie = Trie()
         root = trie.new_root()
@@ -137,7 +152,7 @@ class _Judge:
         while at < space.count:
             end = min(at + spaces.AT_ONCE, space.count)
             at = loops.judge_states(
-                tables.c,
+                space.c,
                 store.slots,
                 store.layout,
                 store.width,
@@ -147,7 +162,7 @@ class _Judge:
                 loops.Question(
                     np.array(places, np.uint64), self.shown, trie.pairs, trie.answers, asked
                 ),
-                self.cuts,
+                self.cuts(space),
                 tables.shown,
                 known,
                 np.empty(store.slots, np.uint32),

@@ -32,6 +32,7 @@ class Graph:
     initial: tuple[int, ...] = (0,)
     raising: AbstractSet[tuple[int, Kind]] = frozenset()
     passive: AbstractSet[Kind] = frozenset()  # do not rule out a deadlock: faults, for example
+    setup: AbstractSet[Kind] = frozenset()  # precede a behaviour: they choose the Byzantine nodes
 
     def changes(self, state: int) -> Iterator[tuple[int, Kind]]:
         """Yield the steps that change something."""
@@ -49,6 +50,11 @@ class Graph:
     def reached(self) -> "Paths":
         """Shortest paths from the initial states."""
         return paths(self, self.initial)
+
+    @cached_property
+    def starts(self) -> AbstractSet[int]:
+        """The first states of behaviours: those after any number of ``setup`` steps."""
+        return paths(self, self.initial, follows=self.setup.__contains__).keys()
 
 
 @dataclass(frozen=True)
@@ -87,10 +93,11 @@ def paths(
     sources: Iterable[int],
     within: Container[int] | None = None,
     until: Callable[[int], object] = lambda _: False,
+    follows: Callable[[Kind], bool] = lambda _: True,
 ) -> Paths:
     """Find shortest paths from ``sources``, through states of ``within`` if given.
 
-    The search ends at the nearest state for which ``until`` is true.
+    The search takes the steps that it ``follows``, up to the nearest state where ``until`` is true.
     """
     before: dict[int, tuple[int, Kind] | None] = {
         state: None for state in sources if within is None or state in within
@@ -98,7 +105,7 @@ def paths(
     waiting = deque(before)
     while waiting and not until(state := waiting.popleft()):
         for to, kind in graph.changes(state):
-            if to not in before and (within is None or to in within):
+            if to not in before and follows(kind) and (within is None or to in within):
                 before[to] = state, kind
                 waiting.append(to)
     return before
@@ -188,7 +195,7 @@ def leads_to(
 ) -> Answer:
     """Check that after ``start``, every fair behaviour reaches ``goal`` or stays in ``exempt``."""
     rest = graph.reached.keys() - goal
-    owing = paths(graph, sorted(rest & start), rest)
+    owing = paths(graph, sorted(rest & start), rest, follows=lambda kind: kind not in graph.setup)
     return _judged(graph, owing, owing.keys() - exempt, fair_components(graph, owing.keys()))
 
 
@@ -202,10 +209,10 @@ def eventually_always(graph: Graph, goal: AbstractSet[int]) -> Answer:
 def stays_reachable(
     graph: Graph, goal: AbstractSet[int], exempt: AbstractSet[int] = frozenset()
 ) -> Answer:
-    """Check that ``goal`` is reachable from every reachable state that is not ``exempt``."""
+    """Check that ``goal`` is reachable without passive steps from every state not ``exempt``."""
     owing = graph.reached.keys() - goal - graph.beyond - exempt
-    surely = leading_to(graph, goal & graph.reached.keys())
-    perhaps = leading_to(graph, surely | (graph.beyond & graph.reached.keys()))
+    surely = leading_to(graph, goal & graph.reached.keys(), graph.passive)
+    perhaps = leading_to(graph, surely | (graph.beyond & graph.reached.keys()), graph.passive)
     for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.OPEN, surely)):
         for state in graph.reached:
             if state not in leading and state not in exempt:
@@ -214,12 +221,13 @@ def stays_reachable(
     return Answer(Verdict.HOLDS, len(owing))
 
 
-def leading_to(graph: Graph, goal: AbstractSet[int]) -> set[int]:
-    """Return the reachable states from which a run leads to ``goal``."""
+def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Kind] = ()) -> set[int]:
+    """Return the reachable states from which a path ``without`` some steps leads to ``goal``."""
     before: dict[int, list[int]] = {state: [] for state in graph.reached}
     for state in graph.reached:
-        for to, _ in graph.changes(state):
-            before[to].append(state)
+        for to, kind in graph.changes(state):
+            if kind not in without:
+                before[to].append(state)
     found, waiting = set(goal), list(goal)
     while waiting:
         for state in before[waiting.pop()]:

@@ -14,7 +14,7 @@ from paxiom.model_check.explore.liveness.questions import (
 )
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.rounds import States
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import BYZANTINE, Model
 from paxiom.model_check.semantics.environment import Ask, Fire, Recover
 from paxiom.model_check.semantics.fairness import Fairness, fairness
 from paxiom.model_check.semantics.run import Trace
@@ -113,7 +113,8 @@ def _answers(model: Model, trace: Trace, prop: Property) -> dict[Group, Answer]:
     back = [] if loop in (None, last) else [(loop + 1, "next")]
     steps = [*([(number + 1, "next")] for number in range(last)), back]
     beyond = frozenset({last} if loop is None else ())
-    graph = Graph(steps, {"next": Fairness.WEAK}, beyond)
+    setup = (at for at, step in enumerate(trace.steps, 1) if step.outcome.fault == BYZANTINE)
+    graph = Graph(steps, {"next": Fairness.WEAK}, beyond, initial=(max(setup, default=0),))
     return answers_to(model, graph, worlds, prop)
 
 

@@ -10,11 +10,11 @@ from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind, Run, fair_components
 from paxiom.model_check.explore.result import Obligation, Verdict, Violation, WholeRuns
 from paxiom.model_check.explore.rounds import States
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import BYZANTINE, Model
 from paxiom.model_check.semantics.environment import Deliver, Fire
 from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
 from paxiom.model_check.semantics.purity import evaluate
-from paxiom.model_check.semantics.rounds import rounds_in
+from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.run import Trace
 from paxiom.model_check.semantics.world import (
     Transition,
@@ -87,7 +87,15 @@ def graph_of(states: States, worlds: list[World]) -> Graph:
             elif not is_progress(states.model, step.event, step.outcome):
                 passive.add(kind)
     initial = tuple(numbers[start] for start in states.starts)
-    return Graph(steps, fair, frozenset(beyond), initial, raising, passive)
+    return Graph(
+        steps, fair, frozenset(beyond), initial, raising, passive, corruptions(states.model)
+    )
+
+
+def corruptions(model: Model) -> set[Kind]:
+    """Return the kinds of step, as of :func:`kind_of`, that make a node Byzantine."""
+    nodes = model.nodes if model.faults.byzantine else ()
+    return {(node, BYZANTINE.label) for node in nodes}
 
 
 def steps_from(states: States, world: World) -> Iterator[tuple[Transition, World]]:
@@ -102,13 +110,14 @@ def steps_from(states: States, world: World) -> Iterator[tuple[Transition, World
 def kind_of(model: Model, step: Transition) -> Kind:
     """Return what fairness distinguishes: the node and the event, with its message.
 
-    With unbounded rounds, messages that differ only in rounds count as one. So do the timers of a
-    class that name their round, of which each is possible in that round only.
+    With unbounded rounds, messages or timers that differ only in rounds count as one.
     """
-    if step.outcome.fault and model.rounds:
+    if step.outcome.fault == BYZANTINE or (step.outcome.fault and model.rounds):
         return step.node, step.outcome.action
-    if isinstance(step.event, Fire) and model.rounds and rounds_in(step.event.timer):
-        return step.node, type(step.event.timer)
+    if isinstance(step.event, Fire) and model.rounds:
+        timer = step.event.timer
+        is_choice = isinstance(timer, model.rounds.choices)
+        return step.node, Fire(type(timer) if is_choice else without_rounds(timer))
     if model.rounds and isinstance(step.event, Deliver):
         return link_of(step.event.envelope)
     return step.node, step.event, step.outcome.fault, fairness(model, step.event, step.outcome)
@@ -157,7 +166,7 @@ def answers_to(
         down = {state for state, each in enumerate(labels) if each.down}
         match prop.kind:
             case PropertyKind.EVENTUALLY:
-                found[group] = graphs.leads_to(graph, set(graph.initial), goal, down)
+                found[group] = graphs.leads_to(graph, graph.starts, goal, down)
             case PropertyKind.ALWAYS_EVENTUALLY | PropertyKind.LEADS_TO:
                 found[group] = graphs.leads_to(graph, start, goal, down)
             case PropertyKind.EVENTUALLY_ALWAYS:

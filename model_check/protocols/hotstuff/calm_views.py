@@ -206,7 +206,7 @@ def hotstuff_calm(*, protocol: type[HotStuff] = HotStuff, nodes: int = 4, wild: 
         protocol=CalmViews(protocol=replicas, wild=wild),
         properties=(a_block_is_decided,),
         observe=has_decided,
-        rounds=Rounds(last=lambda each: each.view),
+        rounds=Rounds(last=lambda each: each.view, choices=(View,)),
         scope=(
             f"{replicas.tolerates} of {nodes} replicas are faulty; the others lead in turn",
             f"views before the network is calm: {wild}; then only faulty replicas vote late",
