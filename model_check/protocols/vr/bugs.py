@@ -69,7 +69,7 @@ class TruncatesWhileCatchingUp(ViewstampedReplication):
 @bugs.add(
     "VR2",
     breaks=LACKING,
-    length=17,
+    length=16,
     shown={**SIX, "faults": TWO_CRASHES},
     hidden={"faults": CRASH},
     source=DISC17,
@@ -85,7 +85,7 @@ class ForgetsView(ViewstampedReplication):
 @bugs.add(
     "VR2b",
     breaks=LACKING,
-    length=17,
+    length=16,
     shown={**SIX, "faults": TWO_CRASHES},
     hidden={"faults": CRASH},
     source="as VR2",
