@@ -22,6 +22,7 @@ from paxiom import (
     step,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
+from support.agreement import essence
 from support.reduction import telling
 from support.resuming import explore_in_stages
 from support.scripted import N1, N2, invariant, model_of
@@ -84,3 +85,13 @@ def test_resuming_across_restarts(model: Model, rounds: int, tmp_path: Path) -> 
 
     assert stages > 1
     assert telling(result) == telling(explore(model, whole=True))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", ["budgets", "history"])
+def test_no_state_of_an_abandoned_search_is_resumed(name: str, tmp_path: Path) -> None:
+    uninterrupted, _ = explore_in_stages(MODELS[name], tmp_path / "all", 10_000)
+    for rounds in (7, 11, 17):
+        result, _ = explore_in_stages(MODELS[name], tmp_path / str(rounds), rounds)
+
+        assert essence(result) == essence(uninterrupted)
