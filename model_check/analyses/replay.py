@@ -26,12 +26,14 @@ class SecondRun:
     recorded step with another outcome now, None if there is none, and 0 if the initial states
     differ.
     ``instead`` is the step taken now, None if the step is not possible or the node ignores it.
+    If all steps agree, ``changed`` says why they no longer form a fair lasso.
     """
 
     document: TraceDocument
     taken: tuple[int, ...]
     departs_at: int | None
     instead: StepRecord | None = None
+    changed: str | None = None
 
 
 def replay(model: Model, recorded: TraceDocument) -> Violation | None:
@@ -109,7 +111,7 @@ def compared(model: Model, recorded: TraceDocument, again: Rerun) -> SecondRun:
         new = steps.get(old.number)
         if new is None or outcome_of(old) != outcome_of(new):
             return SecondRun(document, again.taken, old.number, new)
-    return SecondRun(document, again.taken, None)
+    return SecondRun(document, again.taken, None, changed=again.changed)
 
 
 def outcome_of(step: StepRecord) -> tuple[object, ...]:

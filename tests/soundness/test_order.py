@@ -42,7 +42,7 @@ class FirstSend(Monitor):
         return isinstance(happening, Emitted) and isinstance(happening.effect, Send)
 
     def record(self, history: Hashable, happening: Any) -> Hashable:
-        first: Hashable = history or getattr(happening.effect, self.field)
+        first: Hashable = getattr(happening.effect, self.field) if history == "" else history
         return first
 
 

@@ -18,7 +18,9 @@ def departure_lines(
 ) -> Iterator[Text]:
     """Describe the first difference; ``where`` says what is special about the second run."""
     line = Text(f"{where}, ", "bold")
-    if second.departs_at is None:
+    if second.changed:
+        line.append(f"the steps are the same, but {second.changed}.")
+    elif second.departs_at is None:
         line.append("the run is the same.")
     elif second.departs_at == 0:
         line.append("the initial state differs.")

@@ -109,7 +109,8 @@ def test_a_recorded_counterexample_replays_only_without_the_rule(bug: Bug) -> No
     again = replayed(correct, document)
 
     assert (recorded["property"]["name"], len(recorded["steps"])) == (bug.breaks, bug.length)
-    assert compared(correct, document, again).departs_at is not None or again.misfit
+    second = compared(correct, document, again)
+    assert second.departs_at is not None or second.changed or again.misfit
     assert again.violation is None
 
 

@@ -242,7 +242,8 @@ def test_a_spec_is_checked_at_the_given_size(paxiom: Run) -> None:
     assert ran.code == 0
     assert ran.out.startswith("HOLDS  spec:consensus")
     assert "Value: value0, value1, value2" in ran.out
-    assert "states        4, 3 transitions, 1 step deep" in ran.out
+    # 8 sets of proposals, and 3 * 4 with a chosen value; 3 proposals in each state, and 12 choices.
+    assert "states        20, 72 transitions, 4 steps deep" in ran.out
     assert "network" not in ran.out
 
 
