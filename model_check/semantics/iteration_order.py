@@ -31,7 +31,8 @@ MAX_ORDERLESS = 1 << 18
 _orderless: dict[int, Any] = {}  # by id: values without a set or mapping of two or more members
 
 # Callables that iterate over an argument, and whose result may reveal the order.
-ITERATING_MODULES = {"itertools", "heapq", "statistics", "frozendict", "rpds"}
+ITERATING_MODULES = {"itertools", "heapq", "statistics"}
+MAPPING_MODULES = {"frozendict", "rpds"}  # their constructors do, but not methods such as set()
 ITERATING_CLASSES = {
     tuple,
     list,
@@ -180,10 +181,13 @@ def _stand_in(function: Any) -> Any:
         return lambda *given: frozenset if type(given[0]) is Ordered else type(*given)
     if function is random.Random:
         return _generator
-    if function in ITERATING_CLASSES or module_of(function).partition(".")[0] in ITERATING_MODULES:
+    package = module_of(function).partition(".")[0]
+    if function in ITERATING_CLASSES or package in ITERATING_MODULES:
         return partial(_iterate, function)
     if isinstance(function, type):
-        return function
+        return partial(_iterate, function) if package in MAPPING_MODULES else function
+    if package in MAPPING_MODULES and function.__name__ == "fromkeys":
+        return lambda kind, keys, *value: function(kind, _iterable(keys), *value)
     if module_of(function) == "functools" and hasattr(function, "dispatch"):
         return partial(_dispatch, function, ())
     return _copy(function)

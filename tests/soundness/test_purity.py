@@ -114,6 +114,7 @@ ORDER: dict[str, Source] = {
     "text": ("", "return f'{set(\"az\")}'[2]"),
     "generic function": ("f = functools.singledispatch(lambda _: [*set('az')][0])", "return f(1)"),
     "callable object": ("class F:\n def __call__(self): return [*set('az')][0]", "return F()()"),
+    "keys of a frozendict": ("", "return next(iter(frozendict.fromkeys(set('az'))))"),
     "hash": ("", "return 'abc'[hash(key) % 3]"),
     "memoized": ("@functools.cache\ndef f(): return ''.join(set('az'))[0]", "return f()"),
     "property and super": (
@@ -151,6 +152,10 @@ PURE: dict[str, Source] = {
         "return B().now()",
     ),
     "sets in any order": ("", "s = set('xyz')\nreturn min(s), *sorted(s), {key}.pop(), len([*s])"),
+    "sets in a frozendict": (
+        "S = frozenset('az')",
+        "return frozendict().set(key, S).setdefault(S, S), frozendict.fromkeys(S, S)",
+    ),
     "hash of numbers": ("", "return hash((1, 2)) % 3"),
 }
 IMPURE = [
