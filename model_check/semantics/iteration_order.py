@@ -47,7 +47,8 @@ ITERATING_CLASSES = {
     enumerate,
 }
 # Built-in functions and methods that do so with their first argument.
-ITERATING_FUNCTIONS = {"iter", "repr", "join", "extend", "update", "fromkeys", "from_iterable"}
+ITERATING_FUNCTIONS = {"iter", "repr", "sum", "join", "extend", "update"}
+ITERATING_FUNCTIONS |= {"fromkeys", "from_iterable"}
 SORTING_FUNCTIONS = {"min", "max", "sorted"}  # they break ties by the order
 MEMOIZED = type(cache(len))
 
@@ -216,6 +217,8 @@ def _iterate(function: Any, /, *arguments: Any, **named: Any) -> Any:
         return function(rotating(arguments[0]), *map(_iterable, arguments[1:]), **named)
     if isinstance(function, type | FunctionType):
         return function(*map(_iterable, arguments), **named)
+    if function.__name__ in SORTING_FUNCTIONS:
+        named["key"] = rotating(named.get("key"))
     if not arguments or (function.__name__ in SORTING_FUNCTIONS and len(arguments) > 1):
         return function(*arguments, **named)
     return function(_iterable(arguments[0]), *arguments[1:], **named)

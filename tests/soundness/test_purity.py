@@ -115,6 +115,8 @@ ORDER: dict[str, Source] = {
     "generic function": ("f = functools.singledispatch(lambda _: [*set('az')][0])", "return f(1)"),
     "callable object": ("class F:\n def __call__(self): return [*set('az')][0]", "return F()()"),
     "keys of a frozendict": ("", "return next(iter(frozendict.fromkeys(set('az'))))"),
+    "sum": ("", "return sum({('a',), ('z',)}, ())[0]"),
+    "sort key": ("def rank(it): return [*set('az')].index(it)", "return min('az', key=rank)"),
     "hash": ("", "return 'abc'[hash(key) % 3]"),
     "memoized": ("@functools.cache\ndef f(): return ''.join(set('az'))[0]", "return f()"),
     "property and super": (
