@@ -152,9 +152,7 @@ class _Reader(ast.NodeVisitor):
     def _visit_statement(self, node: ast.stmt) -> None:
         match node:
             case _ if _only_logs(node, self.loggers):
-                for each in ast.walk(node):  # the logger itself may be defined in another file
-                    if isinstance(each, ast.Expr) and isinstance(each.value, ast.Call):
-                        self.visit(each.value.func)
+                self._visit_logging(node, [])
             case ast.Assign([ast.Name(name)], value) | ast.AnnAssign(
                 ast.Name(name), _, ast.expr() as value
             ) if name in self.local_names and not self._may_mutate(value):
@@ -176,6 +174,22 @@ class _Reader(ast.NodeVisitor):
                 self.reads.imports |= {a.asname or a.name: f"{module}.{a.name}" for a in aliases}
             case _:
                 self.generic_visit(node)
+
+    def _visit_logging(self, node: ast.stmt, tests: list[ast.expr]) -> None:
+        """Skip what is logged, unless it goes to a local variable that the function reads."""
+        match node:
+            case ast.If(test, body, otherwise):
+                for each in body + otherwise:
+                    self._visit_logging(each, [*tests, test])
+            case ast.Expr(ast.Call(ast.Attribute(ast.Name(owner), name)) as call) if (
+                owner in self.local_names - {"self", "cls"}
+            ):
+                self.reads.attributes.add(name)
+                self.assigned.setdefault(owner, []).extend([*tests, call])
+            case ast.Expr(ast.Call(function)):  # the logger may be defined in another file
+                self.visit(function)
+            case _:
+                pass
 
     def _visit_expression(self, node: ast.AST) -> None:
         match node:

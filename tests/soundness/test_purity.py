@@ -63,6 +63,10 @@ CLOCK: dict[str, Source] = {
         "class Out(list):\n def error(self): self.append(1)",
         "out = Out()\nif time.time() < 0:\n out.error()\nreturn len(out)",
     ),
+    "written to a buffer": (
+        "import io",
+        "out = io.StringIO()\nout.write(str(time.time() < 0))\nreturn out.getvalue()",
+    ),
     "unused result": ("def f(out): out += [time.time() < 0]", "o = []\n_ = f(o)\nreturn o[0]"),
     "decorated override": (
         (
@@ -133,6 +137,7 @@ PURE: dict[str, Source] = {
     "lazy constant": ("T = None", "global T\nT = T or {'a': 1}\nreturn T.get(key)"),
     "logging": ("log = logging.getLogger('x')", "log.debug('%s', time.time())\nprint(key)"),
     "timing": ("", "began = time.monotonic()\nlogging.debug(time.monotonic() - began)"),
+    "local logger": ("", "log = logging.getLogger('x')\nlog.debug(time.time())"),
     "call log": ("CALLS = []", "CALLS.append((time.time(), key))"),
     "progress": ("N = 0", "global N\nN += 1\nif N % 99 == 0:\n print(N)"),
     "statistics": ("S = {}", "S[key] = S.get(key, 0) + 1"),
