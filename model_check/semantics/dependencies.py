@@ -26,6 +26,7 @@ from types import (
 from typing import Any
 
 from paxiom.model_check.semantics.user_code import (
+    ARGUMENTS,
     NO_ARGUMENTS,
     Path,
     definition,
@@ -305,6 +306,10 @@ class Dependencies:
         """Follow a path through modules and classes, as far as it is certain."""
         name = path[0]
         for attribute in path[1:]:
+            if attribute == ARGUMENTS:
+                if value is dt.datetime or value is dt.date:  # a fixed time, not a clock
+                    return
+                break
             if attribute == NO_ARGUMENTS:
                 if fault := _fault_of(value, NO_ARGUMENTS):
                     self.sources.append(complaint(reader, fault, f"{name}()"))
@@ -330,7 +335,8 @@ def _delegated(method: object) -> set[str]:
         if isinstance(function, FunctionType):
             reads = reads_of(function.__code__)
             for first, *attributes in reads.paths:
-                found.update((attributes or reads.attributes) if first == "super" else ())
+                if first == "super":
+                    found |= {*attributes} - {ARGUMENTS, NO_ARGUMENTS} or reads.attributes
             held = [_variables(cell).get("cell_contents") for cell in function.__closure__ or ()]
             functions += [it for it in held if isinstance(it, FunctionType) and it not in functions]
     return found

@@ -14,6 +14,7 @@ Definition = ast.FunctionDef | ast.Lambda
 Path = tuple[str, ...]  # a variable and the attributes taken from it: ("time", "monotonic")
 
 NO_ARGUMENTS = "()"  # ends a path that is called without arguments
+ARGUMENTS = "(...)"  # or with some
 LOGGING = {"print", "pprint", "write", "log", "debug", "info", "warn", "warning", "error"}
 LOGGING |= {"critical", "exception"}
 APPENDING = {"append", "add", "extend", "update"}
@@ -202,6 +203,12 @@ class _Reader(ast.NodeVisitor):
             case _ if path := _path(node):
                 self.reads.paths.add(path)
                 self.reads.attributes.update(path[1:])
+                return
+            case ast.Call(function, positional, named) if path := _path(function):
+                self.reads.paths.add((*path, ARGUMENTS))
+                self.reads.attributes.update(path[1:])
+                for each in (*positional, *named):
+                    self.visit(each)
                 return
             case ast.Attribute(_, name):
                 self.reads.attributes.add(name)

@@ -75,6 +75,13 @@ CLOCK: dict[str, Source] = {
         ),
         "return B().f()",
     ),
+    "super with arguments": (
+        (
+            "class A:\n def f(self): return time.time() < 0\n"
+            "class B(A):\n def f(self): return super(B, self).f()"
+        ),
+        "return B().f()",
+    ),
     "module as a value": ("", "clock = time\nreturn clock.perf_counter() < 0"),
     "property": (
         "class Lease:\n @property\n def over(self): return time.time() < 0",
@@ -151,6 +158,10 @@ PURE: dict[str, Source] = {
             " def jitter(self): return random.random()\nc = C(int)"
         ),
         "c.seen.append(key)\nreturn c.now()",
+    ),
+    "simulated clock": (
+        "@dataclass\nclass S:\n now: object",
+        "return S(datetime.datetime(2020, 1, 1)).now.year",
     ),
     "duration": ("", "return datetime.timedelta(seconds=1).seconds"),
     "unused method": ("class C:\n n = 1\n def jitter(self): return random.random()", "return C.n"),
