@@ -165,6 +165,8 @@ class _Reader(ast.NodeVisitor):
             case ast.Expr(ast.Call(ast.Attribute(target, name), values, [])) if name in APPENDING:
                 self.reads.attributes.add(name)
                 self._write(target, values, accumulates=True)
+            case ast.Expr(ast.Call(ast.Attribute(ast.Name(), "close" | "flush"), [], [])):
+                self._visit_logging(node, [])
             case ast.Import(aliases):
                 self.reads.imports |= {
                     each.asname or top: each.name if each.asname else top
@@ -198,6 +200,9 @@ class _Reader(ast.NodeVisitor):
                 self.reads.attributes.add(name)
             case ast.Call(ast.Name("getattr" | "hasattr"), [_, computed, *_]):
                 self.reads.prefixes.add(_prefix(computed))
+            case ast.withitem(context, ast.Name()):
+                self.visit(context)
+                return
             case ast.MatchClass(kwd_attrs=names):
                 self.reads.attributes.update(names)
             case _ if path := _path(node):

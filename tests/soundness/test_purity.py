@@ -145,6 +145,7 @@ PURE: dict[str, Source] = {
     "logging": ("log = logging.getLogger('x')", "log.debug('%s', time.time())\nprint(key)"),
     "timing": ("", "began = time.monotonic()\nlogging.debug(time.monotonic() - began)"),
     "local logger": ("", "log = logging.getLogger('x')\nlog.debug(time.time())"),
+    "log file": ("", "with open(os.devnull, 'w') as f:\n f.write(str(time.time()))\n f.flush()"),
     "call log": ("CALLS = []", "CALLS.append((time.time(), key))"),
     "progress": ("N = 0", "global N\nN += 1\nif N % 99 == 0:\n print(N)"),
     "statistics": ("S = {}", "S[key] = S.get(key, 0) + 1"),
