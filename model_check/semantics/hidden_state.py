@@ -13,9 +13,10 @@ from paxiom.model_check.semantics.dependencies import (
     Dependencies,
     complaint,
     describe,
+    runs_user_code,
 )
 from paxiom.model_check.semantics.purity import CallLog, Invocation, Listener, differ, logging_to
-from paxiom.model_check.semantics.user_code import is_users, never_returns
+from paxiom.model_check.semantics.user_code import module_of, never_returns
 from paxiom.spec.property import Subject
 
 MAX_WRITERS, MAX_READERS = 32, 2000  # calls that are tried in pairs
@@ -26,7 +27,7 @@ Calls = list[tuple[Invocation, object]]  # each with the result that the search 
 def require_no_observations_needed(model: Model) -> None:
     """Reject a model whose ``observe`` returns only None, if a property reads the nodes."""
     needed = any(prop.subject is not Subject.HISTORY for prop in model.all_properties)
-    if needed and is_users(model.observe):
+    if needed and (runs_user_code(model.observe) or module_of(model.observe) == "operator"):
         raise ModelError(
             f"observe={describe(model.observe)} returns None for every state, so properties see "
             "nothing of the nodes. Add the missing return, or raise the bounds"

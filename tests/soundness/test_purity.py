@@ -6,8 +6,11 @@ Most of the impure ones would give the same result if they were merely called tw
 import os
 import subprocess
 import sys
+from functools import partial
+from operator import methodcaller
 from pathlib import Path
 from textwrap import indent
+from types import MethodType
 
 import pytest
 
@@ -281,6 +284,9 @@ def test_an_observe_that_returns_nothing_is_rejected(explore: Explore) -> None:
         model_of(protocol, observe=forgets_to_return),
         model_of(protocol, invariant(lambda seen: seen is not None), observe=forgets_to_return),
         model_of(protocol, observe=lambda state: getattr(state, "misspelt", None)),
+        model_of(protocol, observe=partial(forgets_to_return)),
+        model_of(protocol, observe=MethodType(lambda *_: None, protocol)),
+        model_of(protocol, observe=methodcaller("__init__")),
     ):
         with pytest.raises(ModelError, match="returns None for every state"):
             explore(model)
