@@ -71,7 +71,10 @@ def explore(
     Raises ModelError if the model or its protocol breaks a rule of the checker.
     """
     if model.rounds:
-        raise ModelError(f"model {model.name!r}: only the reference explorer supports rounds=")
+        raise ModelError(
+            f"model {model.name!r}: only the reference explorer supports rounds=: use paxiom "
+            "check, the model_check fixture, or paxiom.model_check.explore.reference.explore"
+        )
     places = _directories(resume, checkpoint, checkpoint_seconds)
     with rarely_collecting(), places as (old, saved):
         group = Symmetry.of(model) if symmetry and not (model.of_runs or model.calm) else None
