@@ -1,6 +1,6 @@
 """Speed and memory of the engine, measured together with its peers.
 
-    make bench                           about five minutes; needs spin, rumur and gcc for the peers
+    make bench                           about eight minutes; needs spin, rumur and gcc for the peers
     python benchmarks/run.py --large     and 148 million states: five minutes more, 6 GB
 
 All of it is single-decree Paxos with three acceptors. P proposers with one ballot each and V
@@ -194,7 +194,9 @@ def of_whole_runs() -> None:
     )
     models = {
         "Paxos, 3 ballots": replace(model(3, 1), observe=lambda server: server.decided is not None),
-        "Raft, 2 terms": replace(raft(), observe=lambda server: server.commit > 0),
+        "Raft, 2 terms, lossy": replace(
+            raft(network=Network(lossy=True, capacity=2)), observe=lambda server: server.commit > 0
+        ),
     }
     for name, each in models.items():
         seconds = []
