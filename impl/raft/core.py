@@ -1,7 +1,8 @@
 """Raft: a leader, elected for a term, replicates a log of commands to its followers.
 
 Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consensus Algorithm
-(Extended Version)", 2014 (cited as RAFT); Figure 2 is the whole protocol on one page.
+(Extended Version)", 2014 (cited as RAFT); Figure 2 is the whole protocol on one page. Also Diego
+Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014 (OD).
 
 A *follower* that hears from no leader becomes a *candidate*: it starts a new term and asks for
 votes. With votes from a quorum it becomes the *leader* of that term, the only one. The leader
@@ -15,17 +16,24 @@ Why it is safe (RAFT Figure 3):
 - Leader Completeness: a committed entry is in the log of every later leader.
 - State Machine Safety: no two servers apply different entries at the same index.
 
+A follower that rejects entries answers with a *conflict hint*, the index from which the leader
+should resend. The leader thus finds where the logs match in one round trip if the follower's log is
+too short, and one more for each term with conflicting entries (RAFT §5.3, OD §3.5). Safety does not
+depend on the hint: the follower checks the next AppendEntries like any other.
+
 Departures. A server that denies its vote answers only if the candidate's term is old: other denials
-carry no information. A follower that rejects entries names the index at which the logs differ, and
-the leader backs up to before it, so that late or repeated rejections do no harm. A leader sends
-entries as soon as it has them, and again with every heartbeat. Servers that do not lead ignore
-client requests; ``leader_hint`` says where to redirect them.
+carry no information. The conflict hint is an index without its term, so the leader may resend
+entries of that term which the follower already has, though none that it knows to be committed. A
+rejection never increases nextIndex, nor decreases it to matchIndex, so late or repeated ones do no
+harm. A leader sends entries as soon as it has them, and again with every heartbeat. Servers that do
+not lead ignore client requests; ``leader_hint`` says where to redirect them.
 
 Left out, for extensions in the modules beside this one: pre-vote, leadership transfer, reads
 without the log, snapshots, membership changes. Clusters run all of them together, as
 :mod:`paxiom.impl.raft.whole` has them. Sessions are in :mod:`paxiom.impl.service`.
 """
 
+from bisect import bisect_left
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
 from enum import Enum
@@ -81,7 +89,7 @@ class AppendEntries:
 
 @dataclass(frozen=True, slots=True)
 class Appended:
-    """The answer to AppendEntries: the logs match up to ``index``, or else differ at ``index``."""
+    """The answer to AppendEntries: the logs match up to ``index``, or it is a conflict hint."""
 
     term: Round
     success: bool
@@ -277,6 +285,19 @@ class Raft(Protocol[Server, Message]):
             return False
         return term_at(log, append.prev_index) == append.prev_term
 
+    def conflict_hint(self, server: Server, append: AppendEntries) -> int:
+        """Skip all missing entries, or all of the conflicting term (RAFT §5.3, OD §3.5).
+
+        The hint is at most ``prev_index``, so the leader always backs up. Committed entries match
+        the leader's and are not searched; they include all that a snapshot has replaced.
+        """
+        log, rejected = server.log, append.prev_index
+        if rejected > len(log):
+            return len(log) + 1
+        earlier = range(server.commit + 1, rejected)  # their terms never decrease
+        first = bisect_left(earlier, term_at(log, rejected), key=lambda at: term_at(log, at))
+        return earlier[first] if first < len(earlier) else rejected
+
     def merge(self, log: Log, append: AppendEntries) -> Log:
         """Delete the first conflicting entry and all that follow it; append new ones (§5.3)."""
         at = append.prev_index
@@ -299,7 +320,7 @@ class Raft(Protocol[Server, Message]):
         return replace(peer, match=match, next=max(peer.next, match + 1))
 
     def after_rejection(self, peer: Peer, index: int) -> Peer:
-        """Decrease nextIndex to the rejected index, but keep it above matchIndex (RAFT §5.3)."""
+        """Decrease nextIndex to the conflict hint, but keep it above matchIndex (RAFT §5.3)."""
         return replace(peer, next=max(peer.match + 1, min(peer.next, index)))
 
     def may_commit(self, server: Server, peers: frozenset[Peer], index: int) -> bool:
@@ -511,7 +532,8 @@ class Raft(Protocol[Server, Message]):
             return None
         server = self.follow(server, source)
         if not self.has_previous_entry(server.log, append):
-            rejection = Appended(server.term, success=False, index=append.prev_index)
+            hint = self.conflict_hint(server, append)
+            rejection = Appended(server.term, success=False, index=hint)
             return Step(server, (Send(source, rejection),))
         server = with_log(server, self.merge(server.log, append))
         server = replace(server, commit=self.follower_commit_index(server, append))

@@ -40,6 +40,7 @@ OLD_LOGS = {**ONE_COMMAND, "nodes": 3, "terms": 2, "network": ONE_AT_A_TIME}
 STALE_TAIL = {"nodes": 3, "terms": 2, "log": 1, "network": ONE_AT_A_TIME}
 SHORT_MESSAGES = {"nodes": 3, "terms": 1, "log": 2, "requests": 1, "batch": 1}
 AGAIN = {"nodes": 2, "terms": 3, "log": 2}
+FAR_BEHIND = {**AGAIN, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
 BETWEEN_EFFECTS = "a node must crash between two effects of a certain step; not found in 103 runs"
 ALONE = "No other property breaks within these bounds."
 
@@ -312,6 +313,14 @@ class RejectionRewinds(Raft):
 
     def after_rejection(self, peer: Peer, index: int) -> Peer:
         return replace(peer, next=min(peer.next, index))
+
+
+@bugs.harmless("NoHint", shown=FAR_BEHIND, source="RAFT §5.3: the hint is an optimization")
+class RejectsWithoutHint(Raft):
+    """A follower sends no conflict hint, so the leader backs up one entry per round trip."""
+
+    def conflict_hint(self, server: Server, append: AppendEntries) -> int:
+        return append.prev_index
 
 
 @bugs.add(
