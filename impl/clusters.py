@@ -9,13 +9,14 @@ from paxiom.impl.multi_paxos.snapshots import SnapshotPaxos
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft.snapshots import InstallSnapshot, SnapshotRaft
+from paxiom.impl.raft.snapshots import InstallSnapshot, Received, SnapshotRaft
 from paxiom.impl.raft.transfer import HandOver
 from paxiom.impl.raft.whole import WholeLeaseRaft, WholeRaft
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.encoding.chunks import Chunks
+from paxiom.impl.runtime.server import BATCH_BYTES
 from paxiom.impl.runtime.timing import Timing
-from paxiom.impl.service import Service, Sessions
+from paxiom.impl.service import Service, Sessions, size_of
 
 BATCH = 100  # entries in a message, or undecided slots
 
@@ -36,12 +37,25 @@ class Choice:
     hand_over: Hashable = None
 
 
+def has_data(message: raft.AppendEntries | InstallSnapshot) -> bool:
+    """Return whether a message of Raft's leader carries entries or a chunk of a snapshot."""
+    return bool(message.chunk if isinstance(message, InstallSnapshot) else message.entries)
+
+
 RAFT = Choice(
     WholeRaft,
-    lambda nodes: {"quorum": majority(nodes), "batch": BATCH, "keep": BATCH},
+    lambda nodes: {
+        "quorum": majority(nodes),
+        "batch": BATCH,
+        "keep": BATCH,
+        "size": size_of,
+        "batch_bytes": BATCH_BYTES,
+    },
     Timing(
         regular=frozenset({raft.Timer.HEARTBEAT}),
         cumulative=(raft.AppendEntries, InstallSnapshot),
+        acknowledgements=(raft.Appended, Received),
+        has_data=has_data,
     ),
     HandOver(),
 )
@@ -63,7 +77,9 @@ PROTOCOLS = {
     "vr": Choice(
         vr.ViewstampedReplication,
         lambda nodes: {"quorum": majority(nodes)},
-        Timing(regular=frozenset({vr.Timer.COMMIT, vr.Timer.RECOVER})),
+        Timing(
+            regular=frozenset({vr.Timer.COMMIT, vr.Timer.RECOVER}), non_heartbeats=(vr.Recovery,)
+        ),
     ),
 }
 

@@ -13,6 +13,7 @@ apply it once all the same, and repeat the answer.
 """
 
 from collections.abc import Hashable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any, Final, runtime_checkable
 from typing import Protocol as Interface
@@ -21,6 +22,9 @@ from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import SNAPSHOT, Apply, Effect, Protocol, Reply, Restore, Step
 from paxiom.impl.requests import Change, Client, Members, Objection, Request
+
+MAX_REASON = 1_000  # characters
+MAX_SESSIONS = 10_000
 
 
 @runtime_checkable
@@ -48,25 +52,39 @@ class Failure:
     kind: str
     reason: str
 
+    @staticmethod
+    def of(error: BaseException) -> "Failure":
+        """Describe ``error`` in a short string that can always be stored."""
+        reason = ""
+        with suppress(Exception):  # __str__ is the user's code too
+            reason = str(error)[:MAX_REASON].encode(errors="replace").decode()
+        return Failure(type(error).__name__, reason)
+
 
 def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
     """Apply ``operation``; if that fails, the state stays as it is, and the answer says why."""
     try:
         after, answer = service.apply(state, operation)
-    except (MemoryError, RecursionError):  # another copy may have more of it
-        raise
-    except Exception as error:  # noqa: BLE001 - the user's code may raise anything
-        return state, Failure(type(error).__name__, str(error))
-    if getattr(operation, "only_reads", False) and not (after is state or after == state):
+        if not getattr(operation, "only_reads", False):
+            return after, answer
+        if after is state or after == state:
+            return state, answer
         return state, Failure("ValueError", f"{operation} says that it only reads, but it writes")
-    return after, answer
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:  # noqa: BLE001 - or the entry would crash every replay
+        return state, Failure.of(error)
 
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """The operation of a request that stands for several others, applied one after the other."""
+    """The operation of a request that stands for several others, applied one after the other.
+
+    ``size`` is about the number of bytes that they take in a message.
+    """
 
     requests: tuple[Request, ...]
+    size: int = 0
 
     def __hash__(self) -> int:
         """Return a number quickly: the request that has this batch is unique without it."""
@@ -82,6 +100,15 @@ def operations_in(command: Any) -> tuple[Any, ...]:
             return requests
         case _:
             return (command,)
+
+
+def size_of(command: Any) -> int:
+    """Return the size of a batch in bytes, and 0 for any other command."""
+    match command:
+        case Request(_, _, Batch(_, size)):
+            return size
+        case _:
+            return 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -195,6 +222,7 @@ class Replicated(Protocol[Copy, Any]):
                     for operation in operations_in(command):
                         machine, answer = attempt(self.service, machine, operation)
                         effects.append(Reply(answer))
+                    effects += self.after_entry(applied, machine)
                 case Reply(command) if command in answered:
                     pass  # some protocols say themselves what to answer
                 case Reply(command):
@@ -204,6 +232,10 @@ class Replicated(Protocol[Copy, Any]):
                 case _:
                     effects.append(effect)
         return Step(Copy(step.state, machine, applied), tuple(effects))
+
+    def after_entry(self, index: int, machine: Any) -> tuple[Effect, ...]:
+        """Return further effects once the entry at ``index`` is applied: none by default."""
+        return ()
 
     def read(self, machine: Any, operation: Hashable) -> Any:
         """Return what the service would answer now: a stale answer, as others may be ahead."""
@@ -226,9 +258,13 @@ class Answer:
 class Open:
     """A request for a session; the value of the answer is the name of the client in it.
 
-    The name in the request itself only has to find its way back: it may be any that nobody else
-    uses.
+    The client in the request itself is a random token, which becomes a part of that name.
     """
+
+
+@dataclass(frozen=True, slots=True)
+class Close:
+    """A request to end the client's session, and drop its cached answer."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -308,6 +344,9 @@ class Sessions:
             return self.expire(state, number), Answer(client, number, None)
         if isinstance(operation.operation, Open):
             return self.open(state, operation)
+        if isinstance(operation.operation, Close):
+            closed = replace(state, sessions=state.sessions.discard(client))
+            return closed, Answer(client, number, None)
         session = self.session_of(state, client)
         if session is None:
             return state, Answer(client, number, Forgotten())
@@ -316,14 +355,21 @@ class Sessions:
         machine, value = attempt(self.service, state.machine, operation.operation)
         answer = Answer(client, number, value)
         sessions = state.sessions.insert(client, Session(answer, state.time))
-        return replace(state, machine=machine, sessions=sessions), answer
+        return Table(machine, sessions, state.opened, state.time), answer
 
     def open(self, table: Table, request: Request) -> tuple[Table, Answer]:
-        """Open a session under a name that no client has had (OD §6.3)."""
-        opened = table.opened + 1
-        client = Client(f"c{opened}")
+        """Open a session under a name that no client has had (OD §6.3).
+
+        The counter makes it unique in this log, and the token also after a restore from a backup.
+        A full table drops its least recently used half.
+        """
+        sessions, opened = table.sessions, table.opened + 1
+        if len(sessions) >= MAX_SESSIONS:
+            by_age = sorted(sessions.items(), key=lambda item: item[1].used)
+            sessions = Map(by_age[MAX_SESSIONS // 2 :])
+        client = Client(f"{request.client}{opened}")
         session = Session(Answer(client, 0, None), table.time)
-        table = replace(table, sessions=table.sessions.insert(client, session), opened=opened)
+        table = replace(table, sessions=sessions.insert(client, session), opened=opened)
         return table, Answer(request.client, request.number, client)
 
     def expire(self, table: Table, now: int) -> Table:

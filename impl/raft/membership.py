@@ -191,7 +191,8 @@ class Membership(Raft):
             return Objection("the last voter cannot be removed: add another one first")
         if not self.is_settled(state):
             return Objection("another change of the members is not committed yet", passes=True)
-        if (then.voters, then.learners) == (now.voters, now.learners):
+        has_moved = not {*change.addresses} <= {*now.addresses}
+        if (then.voters, then.learners) == (now.voters, now.learners) and not has_moved:
             return DONE
         if not self.has_committed(state):
             return Objection("the leader has not committed anything in its term yet", passes=True)

@@ -1,13 +1,14 @@
 """Raft as clusters run it: with all its extensions."""
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
+from itertools import accumulate
 from typing import ClassVar
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Step
+from paxiom.impl.protocol import Send, Step
 from paxiom.impl.raft import reads, snapshots, transfer
-from paxiom.impl.raft.core import Peer, Server
+from paxiom.impl.raft.core import AppendEntries, Peer, Server
 from paxiom.impl.raft.lease import LeaseServer, LeaseTransferRaft, LeaseTransferServer, leased
 from paxiom.impl.raft.membership import Members, MemberServer, Membership
 from paxiom.impl.raft.reads import AskIndex, FollowerReadRaft, MustSee, ReadServer
@@ -28,11 +29,24 @@ class WholeServer(SnapshotServer, MemberServer, ReadServer, TransferServer):
 class WholeRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
     """Raft with snapshots, membership changes, pre-vote, check-quorum, transfer and ReadIndex.
 
-    There may be witnesses; what they cannot do for lack of data is here.
+    There may be witnesses; what they cannot do for lack of data is here. A message carries one
+    entry, and more as long as the ``size`` of their commands adds up to at most ``batch_bytes``.
     """
 
     state: ClassVar[type[Server]] = WholeServer
     witnesses: tuple[NodeId, ...] = ()
+    size: Callable[[Hashable], int] | None = None
+    batch_bytes: int = 0
+
+    def replicate_to(self, server: Server, peer: Peer) -> Send:
+        """Limit a batch by bytes too, so that it does not delay heartbeats on a slow link."""
+        send = super().replicate_to(server, peer)
+        append = send.message
+        if not (self.size and isinstance(append, AppendEntries) and len(append.entries) > 1):
+            return send
+        totals = accumulate(self.size(entry.command) for entry in append.entries)
+        fitting = max(1, sum(total <= self.batch_bytes for total in totals))
+        return Send(send.to, replace(append, entries=append.entries[:fitting]))
 
     def may_stand(self, server: Server) -> bool:
         """Only voters that have the data stand for elections."""

@@ -1,128 +1,153 @@
-"""Clients of a replicated service.
+"""Clients of a replicated service: :class:`~paxiom.impl.runtime.client_core.ClientCore` on asyncio.
 
-    async with connect(KeyValueStore(), "127.0.0.1:7001") as store:
-        await store.call(Put("x", "1"))
-
-    with connect(KeyValueStore(), "127.0.0.1:7001") as store:
-        store.call(Put("x", "1"))
-
-Any node will do: a client learns of the others, and finds the leader. It sends a request until
-there is an answer, and the request is carried out once.
+Any node will do as the address: a client learns the others, and finds the leader. It retries a
+request until there is an answer, and the request is executed once.
 """
 
 import asyncio
-from collections.abc import Hashable, Sequence
-from dataclasses import dataclass
-from itertools import count
+import os
+from collections.abc import Callable, Hashable, Sequence
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from secrets import token_hex
-from typing import Any
+from selectors import PollSelector
+from typing import Any, Self
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.requests import DONE, Change, Request
-from paxiom.impl.requests import Client as Name
-from paxiom.impl.runtime.cluster import codec_of_clients, types_of
+from paxiom.impl.requests import DONE, Change
+from paxiom.impl.runtime.client_core import PAUSE, Call, ClientCore, Done
+from paxiom.impl.runtime.cluster import codec_of_clients, hints_of
 from paxiom.impl.runtime.disk.folder import RefusedError
-from paxiom.impl.runtime.encoding.codec import Codec
+from paxiom.impl.runtime.encoding.codec import Codec, incompatibility
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.messages import (
+    MAX_ANSWER,
+    MAX_OPERATION,
     Begun,
-    Elsewhere,
     Greeting,
     Hello,
     Inquiry,
     OtherGroup,
-    Peek,
     Refusal,
-    Seen,
     Status,
     ToClient,
     Welcome,
 )
 from paxiom.impl.runtime.network.addresses import Certificates, parse
-from paxiom.impl.runtime.network.frames import Connection, dial
-from paxiom.impl.service import Answer, Failure, Forgotten, Open, Service, only_reads
-
-MOST = 1 << 30  # bytes in an answer
-ATTEMPT = 1.0  # seconds until another node is tried
-PAUSE = 0.02  # seconds before a node is asked again
-
-
-class UnknownOutcome(Exception):  # noqa: N818 - nothing need be wrong
-    """No answer came in time: the operation may have been carried out, or may be yet."""
+from paxiom.impl.runtime.network.frames import STRANGER, Connection, dial
+from paxiom.impl.runtime.node import LoopClock
+from paxiom.impl.service import Failure, Service
 
 
 class OperationError(Exception):
-    """The service raised an exception; the operation has changed nothing."""
+    """The operation has failed and changed nothing: ``apply`` raised, or it was rejected."""
 
     def __init__(self, failure: Failure) -> None:
         super().__init__(f"{failure.kind}: {failure.reason}")
         self.failure = failure
 
 
-class Line:
-    """A connection to one node, and the questions that wait for an answer there."""
+class Channel:
+    """The core of a client for one ``group``, and its transport on the running event loop."""
 
-    def __init__(self, connection: Connection, codec: Codec) -> None:
-        self.connection, self.codec = connection, codec
-        self.decode = codec.decoder(Greeting | ToClient)
-        self.waiting: dict[Hashable, asyncio.Future[Any]] = {}
-        self.is_closed = False
-        self.welcome: Welcome
-        connection.most, connection.receive, connection.closed = MOST, self.receive, self.fail
+    def __init__(self, client: "AsyncClient", group: int, nodes: Sequence[str]) -> None:
+        self.client, self.group, self.codec = client, group, client.codec
+        self.decode = self.codec.decoder(Greeting | ToClient)
+        self.clock = LoopClock(asyncio.get_running_loop(), self.fail)
+        self.core = ClientCore(
+            nodes, self.clock, self, partial(token_hex, 16), spread=client.spread
+        )
+        self.connections: dict[str, Connection] = {}
+        self.dialling: set[asyncio.Task[None]] = set()
 
-    async def ask(self, key: Hashable, question: Any) -> Any:
-        """Send ``question``, and return the answer, which :func:`key_of` finds to have ``key``."""
-        answer = self.waiting[key] = asyncio.get_running_loop().create_future()
-        self.connection.send(self.codec.encode(question))
+    def fail(self, error: Exception) -> None:
+        """Pass a bug in the core on to the callers, who would otherwise wait forever."""
+        for call in list(self.core.calls.values()):
+            self.core.finish(call, error=error)
+
+    # The transport.
+
+    def connect(self, address: str) -> None:
+        """Open a connection in the background."""
+        task = asyncio.create_task(self.dial(address))
+        self.dialling.add(task)
+        task.add_done_callback(self.dialling.discard)
+
+    async def dial(self, address: str) -> None:
+        """Open a connection, and send the Hello."""
         try:
-            async with asyncio.timeout(ATTEMPT):
-                return await answer
+            new = await dial(parse(address), self.client.certificates)
+        except OSError as error:
+            self.core.disconnected(address, error.strerror or str(error))
+            return
+        self.connections[address] = new
+        new.most, new.receive = MAX_ANSWER + STRANGER, partial(self.receive, address)
+        new.closed = partial(self.core.disconnected, address)
+        new.send(self.codec.encode(Hello(group=self.group)))
+        if new.is_closed:
+            new.closed(new.reason)
+
+    def send(self, address: str, message: Hashable) -> None:
+        """Send a message."""
+        self.connections[address].send(self.codec.encode(message))
+
+    def close(self, address: str) -> None:
+        """End a connection."""
+        self.connections[address].close()
+
+    def receive(self, address: str, content: bytes) -> None:
+        """Pass a message to the core, unless it ends the handshake."""
+        message = self.decode(content)
+        if isinstance(message, Refusal):
+            self.connections[address].close(message.reason)
+        elif isinstance(message, Welcome) and (
+            problem := incompatibility(self.codec.schemas(), message.schemas)
+        ):
+            self.connections[address].close(f"{problem}: upgrade this client")
+        else:
+            self.core.receive(address, message)
+
+    # Awaiting the core.
+
+    async def wait(self, start: Callable[[Done], Call]) -> Any:
+        """Start a call, and return its result or raise its error."""
+        outcome: asyncio.Future[Any] = self.clock.loop.create_future()
+
+        def done(result: Any, error: Exception | None) -> None:
+            if not outcome.done():
+                outcome.set_exception(error) if error else outcome.set_result(result)
+
+        call = start(done)
+        try:
+            return await outcome
+        except asyncio.CancelledError:
+            self.core.cancel(call)
+            raise
+
+    async def query(self, address: str, message: Inquiry | Change, seconds: float) -> Any:
+        """Return one node's response, or raise ConnectionError."""
+        return await self.wait(partial(self.core.query, address, message, seconds))
+
+    async def shut_down(self) -> None:
+        """Close the sessions, and then the connections."""
+        closed = asyncio.Event()
+        try:
+            self.core.close(self.client.timeout, closed.set)
+            await closed.wait()
         finally:
-            self.waiting.pop(key, None)
-
-    def receive(self, content: bytes) -> None:
-        """Hand an answer to who waits for it."""
-        answer = self.decode(content)
-        if isinstance(answer, Refusal):
-            self.fail(answer.reason)
-        waiting = self.waiting.pop(key_of(answer), None)
-        if waiting and not waiting.done():
-            waiting.set_result(answer)
-
-    def fail(self, reason: str) -> None:
-        """Tell all who wait that no answer will come."""
-        self.is_closed = True
-        for waiting in self.waiting.values():
-            if not waiting.done():
-                waiting.set_exception(ConnectionError(reason))
-
-
-def key_of(answer: Any) -> Hashable:
-    """Return what an answer has in common with its question."""
-    match answer:
-        case Answer(client, number) | Elsewhere(client, number):
-            return client, number
-        case Seen(number):
-            return number
-        case _:
-            return type(answer).__name__
-
-
-@dataclass
-class Session:
-    """A session for one request at a time; ``number`` is that of the last."""
-
-    client: Name
-    number: int = 0
+            self.clock.close()
+            for task in self.dialling:
+                task.cancel()
+            for connection in self.connections.values():
+                connection.close()
+            await asyncio.gather(asyncio.sleep(0), *self.dialling, return_exceptions=True)
 
 
 class AsyncClient:
-    """Calls a service; many calls may be under way at once.
+    """A client for ``async with``; see :func:`connect`. Many calls may be under way at once.
 
-    If the service has several groups, this client has others for all but its own ``group``. It
-    knows which one to ask if it has the ``service``; otherwise it is told. With ``spread``, reads
-    go to all nodes in turn.
+    With the ``service``, it knows the group of an operation; otherwise a node redirects it.
     """
 
     def __init__(
@@ -132,258 +157,199 @@ class AsyncClient:
         certificates: Certificates | None,
         timeout: float,
         service: Service | None = None,
-        group: int = 0,
         *,
         spread: bool = False,
     ) -> None:
-        self.codec, self.certificates, self.timeout = codec, certificates, timeout
-        self.service, self.group, self.spread = service, group, spread
-        self.groups, self.others = 1, dict[int, AsyncClient]()
-        self.nodes = list(nodes)  # the addresses known
-        self.named: dict[NodeId, str] = {}
-        self.best = self.nodes[0]  # that of the leader, as far as is known
-        self.lines: dict[str, asyncio.Task[Line]] = {}
-        self.idle: list[Session] = []
-        self.numbers = count()
+        for address in nodes:
+            parse(address)
+        self.codec, self.nodes, self.certificates = codec, nodes, certificates
+        self.timeout, self.service, self.spread = timeout, service, spread
+        # A forked child must share neither sessions nor sockets with its parent, nor close them.
+        self.by_process: dict[tuple[int, asyncio.AbstractEventLoop], dict[int, Channel]] = {}
 
-    # Calls.
+    @property
+    def channels(self) -> dict[int, Channel]:
+        """The channels of this process and event loop, by group."""
+        return self.by_process.setdefault((os.getpid(), asyncio.get_running_loop()), {})
+
+    def channel(self, group: int = 0) -> Channel:
+        """Return the channel to a group."""
+        channels = self.channels
+        if group not in channels:
+            nodes = channels[0].core.nodes if 0 in channels else self.nodes
+            channels[group] = Channel(self, group, nodes)
+        return channels[group]
 
     async def call(self, operation: Any, *, stale: bool = False) -> Any:
-        """Carry out ``operation`` once, and return the answer of the service.
+        """Execute ``operation`` once, and return the service's answer. Calls are linearizable.
 
-        It comes after all operations that were answered before this call. With ``stale``, any node
-        answers from what it knows, which may be old, and nothing is changed.
+        Args:
+            operation: A value of the type that the service's ``apply`` takes.
+            stale: Let one node answer a read from its own state, which may be old.
+
+        Raises:
+            OperationError: ``apply`` raised, or the operation was rejected. Nothing has changed.
+            ConnectionError: No node was reached within the timeout. Nothing has changed.
+            UnknownOutcome: No answer came within the timeout. It may have been executed.
         """
-        group = group_of(self.service, operation, self.groups)
-        asked = self.of_group(0 if isinstance(group, Failure) else group)
-        value = await asked.carry_out(operation, stale=stale)
-        if isinstance(value, OtherGroup):
-            value = await self.of_group(value.group).carry_out(operation, stale=stale)
+        self.validate(operation)
+        welcome = self.channel().core.welcome
+        group = group_of(self.service, operation, welcome.groups if welcome else 1)
+        value = OtherGroup(0 if isinstance(group, Failure) else group)
+        deadline = self.channel().clock.now() + self.timeout
+        timeout = self.timeout
+        while isinstance(value, OtherGroup):
+            channel = self.channel(value.group)
+            value = await channel.wait(partial(channel.core.call, operation, timeout, stale=stale))
+            timeout = deadline - channel.clock.now()
         if isinstance(value, Failure):
             raise OperationError(value)
         return value
 
-    async def carry_out(self, operation: Any, *, stale: bool) -> Any:
-        """Return what this group answers."""
-        if stale:
-            number = next(self.numbers)
-            seen, _ = await self.ask(number, Peek(number, operation), self.best)
-            return seen.value
-        session = self.idle.pop() if self.idle else await self.open()
-        session.number += 1
-        request = Request(session.client, session.number, operation)
+    def validate(self, operation: Any) -> None:
+        """Raise OperationError if no node would accept ``operation``."""
         try:
-            key = session.client, session.number
-            answer, attempts = await self.ask(key, request, self.first_for(operation))
-        finally:
-            self.idle.append(session)
-        if not isinstance(answer.value, Forgotten):
-            return answer.value
-        self.idle.remove(session)  # it had expired
-        if attempts > 1:
-            raise UnknownOutcome(f"the session expired before there was an answer to {operation}")
-        return await self.carry_out(operation, stale=stale)
+            size = len(self.codec.encode(operation))
+        except (TypeError, ValueError, RecursionError) as error:
+            raise OperationError(Failure.of(error)) from None
+        if size > MAX_OPERATION:
+            reason = f"the operation has {size:,} bytes; the limit is {MAX_OPERATION:,}"
+            raise OperationError(Failure("ValueError", reason))
 
-    def of_group(self, group: int) -> "AsyncClient":
-        """Return the client of a group."""
-        if group == self.group:
-            return self
-        if group not in self.others:
-            made = AsyncClient(
-                self.codec,
-                self.nodes,
-                self.certificates,
-                self.timeout,
-                group=group,
-                spread=self.spread,
-            )
-            made.named, made.best = self.named, self.best
-            self.others[group] = made
-        return self.others[group]
+    # Administration.
 
-    async def of_all_groups(self) -> list["AsyncClient"]:
-        """Return a client for each group."""
-        if not self.named:
-            await self.line(self.best)  # which knows how many there are
-        return [self.of_group(group) for group in range(self.groups)]
+    async def welcome(self, group: int = 0) -> Welcome:
+        """Return the Welcome of a node, or raise ConnectionError if none responds."""
+        channel, problem = self.channel(group), ConnectionError()
+        for address in channel.core.nodes:
+            if channel.core.welcome is None:
+                try:
+                    await channel.query(address, Inquiry(), self.timeout)
+                except ConnectionError as error:
+                    problem = error
+        if channel.core.welcome is None:
+            raise problem
+        return channel.core.welcome
 
-    async def open(self) -> Session:
-        """Open a session."""
-        stranger = Name(token_hex(8))
-        answer, _ = await self.ask((stranger, 1), Request(stranger, 1, Open()), self.best)
-        return Session(answer.value)
+    async def status(self, group: int = 0) -> dict[NodeId, Status | None]:
+        """Return the status of each member, or None for those that do not respond."""
+        members = dict((await self.welcome(group)).nodes)
+        found = await asyncio.gather(*(self.status_at(each, group) for each in members.values()))
+        return dict(zip(members, found, strict=True))
 
-    def first_for(self, operation: Any) -> str:
-        """Return the address of the node to ask first."""
-        if self.spread and only_reads(operation):
-            return self.nodes[next(self.numbers) % len(self.nodes)]
-        return self.best
-
-    async def ask(self, key: Hashable, question: Any, address: str) -> tuple[Any, int]:
-        """Ask the node at ``address``, and then others until there is an answer.
-
-        Return it, and how often the question was sent.
-        """
-        attempts, problem = 0, ""
+    async def status_at(self, address: str, group: int = 0) -> Status | None:
+        """Return the status of the node at ``address``, if it responds promptly."""
+        channel = self.channel(group)
         try:
+            status: Status = await channel.query(address, Inquiry(), channel.core.patience)
+        except ConnectionError:
+            return None
+        return status
+
+    async def change(self, change: Change, group: int = 0) -> None:
+        """Change the members, and return when that is committed; else raise RefusedError."""
+        channel, problem = self.channel(group), "there is no leader"
+        core = channel.core
+        with suppress(TimeoutError):
             async with asyncio.timeout(self.timeout):
                 while True:
-                    try:
-                        line = await self.line(address)
-                        attempts += 1
-                        answer = await line.ask(key, question)
-                    except OSError as error:  # also if the answer was late
-                        problem = f"; {address}: {error.strerror or error}"
-                        answer = Elsewhere(Name(""), 0, None)
-                    if not isinstance(answer, Elsewhere):
-                        return answer, attempts
-                    if not self.redirect(address, answer.leader):
-                        await asyncio.sleep(PAUSE)
-                    address = self.best
-        except TimeoutError:
-            if not attempts:
-                raise ConnectionError(f"no node can be reached{problem}") from None
-            raise UnknownOutcome(f"no answer within {self.timeout:g} seconds{problem}") from None
-
-    def redirect(self, address: str, leader: NodeId | None) -> bool:
-        """Choose another node than that at ``address``; return whether it is said to lead."""
-        found = self.named.get(leader) if leader else None
-        if leader and not found:  # it has joined since
-            self.forget(address)
-        if self.best == address:
-            following = self.nodes[(self.nodes.index(address) + 1) % len(self.nodes)]
-            self.best = found or following
-        return found not in (None, address)
-
-    # Connections.
-
-    def forget(self, address: str) -> None:
-        """End the connection to a node; the next one will say who takes part now."""
-        task = self.lines.pop(address, None)
-        if task and task.done() and not task.exception():
-            task.result().connection.close()
-
-    async def line(self, address: str) -> Line:
-        """Return the connection to a node, or make one."""
-        task = self.lines.get(address)
-        if task is None or (task.done() and (task.exception() or task.result().is_closed)):
-            task = self.lines[address] = asyncio.create_task(self.connect(address))
-            task.add_done_callback(lambda done: done.cancelled() or done.exception())
-        return await asyncio.shield(task)
-
-    async def connect(self, address: str) -> Line:
-        """Connect to a node, and learn of the others."""
-        async with asyncio.timeout(ATTEMPT):
-            line = Line(await dial(parse(address), self.certificates), self.codec)
-            line.welcome = await line.ask(Welcome.__name__, Hello(group=self.group))
-        self.named, self.groups = dict(line.welcome.nodes), line.welcome.groups
-        self.nodes = list(dict.fromkeys([*self.nodes, *self.named.values()]))
-        return line
-
-    async def change(self, change: Change) -> None:
-        """Change the nodes of the cluster, and return when that is done."""
-        problem = "there is no leader"
-        try:
-            async with asyncio.timeout(self.timeout):
-                while True:
-                    begun = await self.ask_leader(change)
+                    address, begun = core.best, Begun(None, None)
+                    with suppress(ConnectionError):
+                        begun = await channel.query(address, change, core.patience)
                     if begun.objection == DONE:
                         return
                     if begun.objection:
                         problem = begun.objection.reason
                         if not begun.objection.passes:
                             break
+                    elif core.named.get(begun.leader or NodeId("")) != address:
+                        core.redirect(address, begun.leader)
                     await asyncio.sleep(PAUSE)
-        except TimeoutError:
-            pass
         raise RefusedError(problem)
 
-    async def ask_leader(self, change: Change) -> Begun:
-        """Send a change to the leader, or look for it."""
-        address = self.best
-        try:
-            line = await self.line(address)
-            begun: Begun = await line.ask(Begun.__name__, change)
-        except OSError:
-            begun = Begun(None, None)
-        if self.named.get(begun.leader or NodeId("")) != address:
-            self.redirect(address, begun.leader)
-        return begun
-
-    async def status(self) -> dict[NodeId, Status | None]:
-        """Return how each node is, None for those that do not answer."""
-        if not self.named:
-            await self.line(self.best)  # which knows the others
-        found = await asyncio.gather(*map(self.status_at, self.named.values()))
-        return dict(zip(self.named, found, strict=True))
-
-    async def status_at(self, address: str) -> Status | None:
-        """Return how the node at ``address`` is."""
-        try:
-            line = await self.line(address)
-            status: Status = await line.ask(Status.__name__, Inquiry())
-        except OSError:
-            return None
-        return status
-
     async def close(self) -> None:
-        """Close all connections."""
-        for other in self.others.values():
-            await other.close()
-        for task in self.lines.values():
-            task.cancel()
-        for ended in await asyncio.gather(*self.lines.values(), return_exceptions=True):
-            if isinstance(ended, Line):
-                ended.connection.close()
+        """Close the sessions and connections of this process."""
+        channels = [*self.channels.values()]
+        self.channels.clear()
+        await asyncio.gather(*(each.shut_down() for each in channels))
 
-
-@dataclass(frozen=True)
-class BlockingClient:
-    """Calls a service, and waits for the answer."""
-
-    client: AsyncClient
-    runner: asyncio.Runner
-
-    def call(self, operation: Any, *, stale: bool = False) -> Any:
-        """Do what :meth:`AsyncClient.call` does."""
-        return self.runner.run(self.client.call(operation, stale=stale))
-
-
-class Connecting:
-    """A client, for ``with`` or ``async with``."""
-
-    def __init__(self, client: AsyncClient) -> None:
-        self.client, self.runner = client, asyncio.Runner()
-
-    async def __aenter__(self) -> AsyncClient:
-        return self.client
+    async def __aenter__(self) -> Self:
+        return self
 
     async def __aexit__(self, *_: object) -> None:
-        await self.client.close()
+        await self.close()
 
-    def __enter__(self) -> BlockingClient:
-        return BlockingClient(self.client, self.runner)
+    def __enter__(self) -> "BlockingClient":
+        self.blocking = BlockingClient(self)
+        return self.blocking
 
     def __exit__(self, *_: object) -> None:
-        with self.runner:
-            self.runner.run(self.client.close())
+        self.blocking.close()
+
+
+class BlockingClient:
+    """A client for ``with``; see :func:`connect`. It is thread-safe, and survives a fork.
+
+    Each concurrent call borrows an event loop, which has its own sessions and connections.
+    """
+
+    def __init__(self, client: AsyncClient) -> None:
+        self.client, self.is_closed = client, False
+        self.pools: dict[int, list[asyncio.Runner]] = {}  # of idle loops, by process
+
+    def call(self, operation: Any, *, stale: bool = False) -> Any:
+        """Do what :meth:`AsyncClient.call` does, and wait for the answer."""
+        with suppress(RuntimeError):
+            if asyncio.get_running_loop().is_running():
+                raise TypeError("inside an event loop, use 'async with connect(...)' and await")
+        pool = self.pools.setdefault(os.getpid(), [])
+        try:
+            runner = pool.pop()
+        except IndexError:  # with poll, because a fork would share the state of epoll
+            runner = asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(PollSelector()))
+        try:
+            return runner.run(self.client.call(operation, stale=stale))
+        finally:
+            pool.append(runner)
+            if self.is_closed:
+                self.close()
+
+    def close(self) -> None:
+        """Close the sessions and connections of this process."""
+        self.is_closed = True
+        with suppress(IndexError):
+            while True:
+                with self.pools.get(os.getpid(), []).pop() as runner:
+                    runner.run(self.client.close())
 
 
 def connect(
     service: Service | type[Service],
     node: str,
     *others: str,
-    certificates: Path | None = None,
+    certificates: Path | str | None = None,
     timeout: float = 10.0,
     spread: bool = False,
-) -> Connecting:
-    """Connect to a replicated ``service``: to the node at this address, or to one of ``others``.
+) -> AsyncClient:
+    """Return a client of a replicated service, for ``with`` or ``async with``.
 
-    A call without an answer after ``timeout`` seconds raises UnknownOutcome. ``certificates`` is a
-    folder: see :mod:`paxiom.impl.runtime.network.addresses`. With ``spread``, all nodes in turn
-    answer what only reads, and no answer is old.
+    Args:
+        service: The service or its class, whose type hints define the operations and answers.
+        node: The address of any node, as HOST:PORT.
+        *others: Addresses to try if that node is down.
+        certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
+        timeout: The seconds that a call may take, retries included.
+        spread: Send read-only operations to all nodes in turn; they stay linearizable.
+
+    Raises:
+        RefusedError: An address or the certificates are invalid.
+
+    Example::
+
+        with connect(KeyValueStore, "127.0.0.1:7001") as store:
+            store.call(Put("x", "1"))
     """
     made = service() if isinstance(service, type) else service
-    codec = codec_of_clients(*types_of(made))
-    known = Certificates(certificates) if certificates else None
-    return Connecting(AsyncClient(codec, [node, *others], known, timeout, made, spread=spread))
+    known = Certificates(Path(certificates)) if certificates else None
+    codec = codec_of_clients(*hints_of(made))
+    return AsyncClient(codec, [node, *others], known, timeout, made, spread=spread)

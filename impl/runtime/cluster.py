@@ -4,17 +4,27 @@ from collections.abc import Hashable
 from dataclasses import dataclass
 from functools import cached_property
 from inspect import signature
-from typing import Any, get_args, get_type_hints
+from typing import Any, get_type_hints
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol
-from paxiom.impl.runtime.digests import Digest
-from paxiom.impl.runtime.encoding.codec import Codec
+from paxiom.impl.runtime.digests import Audited, Digest
+from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
 from paxiom.impl.runtime.encoding.differences import Difference
-from paxiom.impl.runtime.messages import Greeting, OtherGroup, ToClient, ToNode
+from paxiom.impl.runtime.fingerprint import fingerprint
+from paxiom.impl.runtime.messages import (
+    MAX_ANSWER,
+    Greeting,
+    OtherGroup,
+    Stamp,
+    ToClient,
+    ToNode,
+    ToPeer,
+)
 from paxiom.impl.runtime.timing import Timing
 from paxiom.impl.service import (
     Batch,
+    Close,
     Failure,
     Forgotten,
     Open,
@@ -56,35 +66,45 @@ class Cluster:
 
     @cached_property
     def replicated(self) -> Replicated:
-        """The protocol whose nodes have copies of the service, with sessions for its clients."""
-        checked = Checked(self.service, self.codec_of_clients)
-        return Replicated(log=self.log, service=self.sessions(service=checked, lifetime=LIFETIME))
+        """The protocol whose nodes are replicas of the service, with sessions for its clients."""
+        checked = Checked(self.service, self.codec_of_service)
+        return Audited(log=self.log, service=self.sessions(service=checked, lifetime=LIFETIME))
 
     @property
     def message(self) -> Any:
         """The type of what nodes send to each other."""
-        return get_type_hints(self.log.receive)["message"] | Digest
+        own = get_type_hints(self.log.receive)["message"] | Digest | ToPeer
+        return tuple[Stamp, own]  # type: ignore[valid-type]  # it depends on the protocol
+
+    @cached_property
+    def codec_of_service(self) -> Codec:
+        """For the values of the service; raises UnsupportedTypeError if they cannot be stored."""
+        codec = Codec(unchecked=hints_of(self.service))
+        codec.check(self.service.initial)
+        return codec
 
     @cached_property
     def codec(self) -> Codec:
         """For what nodes store, and send to each other."""
         state = type(self.log.start(self.log.nodes[0]).state)
-        services = Sessions.apply, self.service.apply
-        hints = [hint for apply in services for hint in get_type_hints(apply).values()]
-        own = Batch, Open, Failure, Forgotten, Difference, Greeting
-        codec = Codec(self.message, state, *hints, *own)
-        codec.encode(self.service.initial)  # or say now that snapshots are not possible
-        return codec
+        sessions = *get_type_hints(Sessions.apply).values(), Batch, Open, Close, Failure, Forgotten
+        own = self.message, state, *sessions, Difference, Greeting
+        return Codec(*own, unchecked=hints_of(self.service))
 
     @cached_property
     def codec_of_clients(self) -> Codec:
-        """For what clients and nodes say to each other."""
-        return codec_of_clients(*types_of(self.service))
+        """For what clients and nodes send to each other."""
+        return codec_of_clients(*hints_of(self.service))
+
+    @cached_property
+    def code(self) -> str:
+        """The fingerprint of the service."""
+        return fingerprint(self.service, self.codec_of_service)
 
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """A ``service`` with answers that can be sent: any other is an error, for all copies alike."""
+    """A ``service`` whose operations fail if their state or answer cannot be serialized."""
 
     service: Service
     codec: Codec
@@ -95,20 +115,27 @@ class Checked:
         return self.service.initial
 
     def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
-        """Apply ``operation``, and look at the answer."""
+        """Apply ``operation``, and check what is new in the result."""
         after, answer = self.service.apply(state, operation)
-        self.codec.encode(answer)
+        self.codec.check(after, state)
+        self.codec.check(answer)
+        if answer is not None and (size := len(self.codec.encode(answer))) > MAX_ANSWER:
+            raise ValueError(f"the answer has {size:,} bytes; the limit is {MAX_ANSWER:,}")
         return after, answer
 
 
-def types_of(service: Service) -> tuple[Any, Any]:
-    """Return the types of the operations of ``service`` and of their answers."""
-    hints = get_type_hints(service.apply)
-    _, operation = signature(service.apply).parameters
-    _, answer = get_args(hints.get("return")) or (Any, Any)  # of tuple[State, Answer]
-    return hints.get(operation, Any), answer
+def hints_of(service: Service) -> tuple[Any, ...]:
+    """Return the type hints of the service's ``apply``: of the operation first, then the others."""
+    try:
+        hints = get_type_hints(service.apply)
+        _, operation = signature(service.apply).parameters
+    except (NameError, ValueError) as error:
+        remedy = f"write apply(self, state, operation) with hints that can be resolved ({error})"
+        raise UnsupportedTypeError(f"the values of {type(service).__name__}", remedy) from None
+    return hints.pop(operation, Any), *hints.values()
 
 
-def codec_of_clients(*types: Any) -> Codec:
-    """Return a codec for what clients of a service with these ``types`` and its nodes say."""
-    return Codec(*types, Open, Failure, Forgotten, OtherGroup, Greeting, ToNode, ToClient)
+def codec_of_clients(*hints: Any) -> Codec:
+    """Return a codec for the messages between nodes and the clients of a service."""
+    own = Open, Close, Failure, Forgotten, OtherGroup, Greeting, ToNode, ToClient
+    return Codec(*own, unchecked=hints)

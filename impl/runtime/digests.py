@@ -1,66 +1,164 @@
-"""Whether the copies of a service answer alike.
+"""Divergence detection: replicas compare digests of their states and answers.
 
-They do if ``apply`` is deterministic. A node adds up its answers, tells the others the sum after
-every few entries of the log, and stops when most of them have another one.
+Every ``PERIOD`` entries, a replica sends its digest to the others. It stops if a majority of them
+cannot agree with it, which means that ``apply`` is not deterministic.
+
+The digest of a value is a sum over its parts, each hashed with its position. So equal values have
+equal digests, whatever the order of their sets and mappings, and an update costs only what changed.
 """
 
-import zlib
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, fields, is_dataclass
+from enum import Enum
+from functools import cache
+from typing import Any
+from zlib import crc32
 
 from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Effect
+from paxiom.impl.runtime.encoding.changes import ABSENT, changes, children, field_names
+from paxiom.impl.service import Failure, Replicated
 
 PERIOD = 64  # entries
-KEPT = 64  # periods, for nodes that are behind
+KEPT = 64  # periods, for replicas that are behind
+MODULUS = 2**64
+CONTAINERS = tuple, frozenset, Mapping
+
+
+def digest(value: Any, seed: int = 0) -> int:
+    """Return a 64-bit digest of a value that the codec accepts; ``seed`` is its position."""
+    if isinstance(value, str):
+        return crc32(value.encode(), seed) ** 2  # squared, because a CRC is linear
+    match value:
+        case None:
+            content = b"\xffnone"
+        case float() if not value.is_integer():
+            content = b"\xff" + value.hex().encode()
+        case int() | float():
+            content = b"\xff%x" % int(value)
+        case bytes():
+            content = b"\xfe" + value
+        case Enum():
+            content = f"\0{type(value).__name__}.{value.name}".encode()
+        case _ if value is ABSENT:
+            return 0
+        case _:
+            kind = "mapping" if isinstance(value, Mapping) else type(value).__name__
+            own = crc32(f"\0{kind}".encode(), seed) ** 2
+            return (own + _sum(type(value), children(value), seed)) % MODULUS
+    return crc32(content, seed) ** 2
+
+
+def digest_change(old: Any, new: Any, seed: int = 0) -> int:
+    """Return ``digest(new) - digest(old)`` up to the modulus, skipping the parts they share."""
+    if old is new:
+        return 0
+    cls: type = type(new)
+    is_same_kind = cls is type(old)
+    if not is_same_kind or not (field_names(cls) or issubclass(cls, CONTAINERS)):
+        return digest(new, seed) - digest(old, seed)
+    before, after = changes(old, new)
+    return sum(
+        digest_change(before.get(key, ABSENT), after.get(key, ABSENT), _position(key, seed))
+        for key in {*before, *after} - _uncompared(cls)
+    )
+
+
+def _sum(cls: type, parts: Mapping[Any, Any], seed: int) -> int:
+    skip = _uncompared(cls)
+    return sum(digest(v, _position(k, seed)) for k, v in parts.items() if k not in skip)
+
+
+def _position(key: Any, seed: int) -> int:
+    return digest(key, seed) % (2**32 - 5)  # a prime, so that all 64 bits count
+
+
+@cache
+def _uncompared(cls: type) -> frozenset[str]:
+    own = fields(cls) if is_dataclass(cls) else ()
+    return frozenset(field.name for field in own if not field.compare)
+
+
+@dataclass(frozen=True, slots=True)
+class Checkpoint(Effect):
+    """The service is in ``state`` after the entry at ``index``, the last one of a period."""
+
+    index: int
+    state: Any
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Audited(Replicated):
+    """A replicated service with sessions that reports its state at the end of each period."""
+
+    def after_entry(self, index: int, machine: Any) -> tuple[Effect, ...]:
+        """Emit a checkpoint after every ``PERIOD`` entries."""
+        return () if index % PERIOD else (Checkpoint(index, machine.machine),)
 
 
 @dataclass(frozen=True, slots=True)
 class Digest:
-    """A checksum of all answers to a period of the log, the last entry of which is ``index``."""
+    """The digest of the state after entry ``index``, and of the answers in its period."""
 
     index: int
     value: int
 
 
 class DivergedError(Exception):
-    """Most other copies of the service have given other answers."""
+    """The replica's state or answers differ from those of at least half of the replicas."""
 
 
 class Digests:
-    """Compares the answers of ``node`` with those of the other ``nodes``."""
+    """Compares the digests of ``node`` with those of the other ``replicas``.
 
-    def __init__(self, node: NodeId, nodes: tuple[NodeId, ...]) -> None:
-        self.node, self.nodes = node, nodes
-        self.value: int | None = None  # of this period, if all of it was seen
+    ``dispute`` describes a difference on which too few replicas have reported to decide it.
+    """
+
+    def __init__(self, node: NodeId, replicas: tuple[NodeId, ...]) -> None:
+        self.node, self.replicas = node, replicas
+        self.state, self.of_state = ABSENT, 0
+        self.of_answers: int | None = None  # None if part of this period was not applied here
         self.found: dict[int, dict[NodeId, int]] = {}
+        self.dispute = ""
 
-    def add(self, answer: bytes) -> None:
-        """Add an answer of this copy."""
-        if self.value is not None:
-            self.value = zlib.crc32(answer, self.value)
+    def begin_entry(self, index: int) -> None:
+        """Note that the answers to entry ``index`` follow."""
+        if index % PERIOD == 1:
+            self.of_answers = 0
 
-    def next_entry(self, index: int) -> Digest | None:
-        """Note that answers to entry ``index`` follow; return the digest of a period that ended."""
-        if index % PERIOD != 1:
+    def add(self, answer: Any) -> None:
+        """Add an answer. Of an exception only the type counts: Python rewords its messages."""
+        if self.of_answers is not None:
+            value = answer.kind if isinstance(answer, Failure) else answer
+            self.of_answers = _position(value, self.of_answers)
+
+    def restore(self, state: Any) -> None:
+        """Note that a snapshot has replaced the state."""
+        self.state, self.of_state, self.of_answers = state, digest(state), None
+
+    def end_period(self, checkpoint: Checkpoint) -> Digest | None:
+        """Return the digest of a period, if all of it was applied here."""
+        self.of_state += digest_change(self.state, checkpoint.state)
+        self.state = checkpoint.state
+        if self.of_answers is None:
             return None
-        ended, self.value = self.value, 0
-        return None if ended is None else Digest(index - 1, ended)
+        return Digest(checkpoint.index, (self.of_state + self.of_answers) % MODULUS)
 
-    def restart(self) -> None:
-        """Wait for the next period: the state was replaced."""
-        self.value = None
-
-    def compare(self, node: NodeId, digest: Digest) -> None:
-        """Note the digest of a node; raise DivergedError if most others differ from this one."""
-        found = self.found.setdefault(digest.index, {})
-        found[node] = digest.value
+    def compare(self, node: NodeId, reported: Digest) -> None:
+        """Note the digest of ``node``; raise DivergedError if this replica is outvoted."""
+        found = self.found.setdefault(reported.index, {})
+        found[node] = reported.value
         if self.node in found:
-            differ = sum(value != found[self.node] for value in found.values())
-            if 2 * differ >= len(self.nodes):
-                first = digest.index - PERIOD + 1
+            differ = sorted(each for each, value in found.items() if value != found[self.node])
+            problem = f"after entry {reported.index} it has diverged from {', '.join(differ)}"
+            if 2 * len(differ) >= len(self.replicas) and differ:
                 raise DivergedError(
-                    f"its answers to entries {first} to {digest.index} of the log are not those of "
-                    "the other nodes; apply must use no clock, no random numbers, no I/O, and "
-                    "nothing that depends on the order of a set"
+                    f"{problem}; apply must use no clock, no random numbers, no I/O, and nothing "
+                    "that depends on the order of a set"
                 )
+            if 2 * (len(found) - len(differ)) > len(self.replicas):
+                self.dispute = ""
+            elif differ:
+                self.dispute = problem
         while len(self.found) > KEPT:
             del self.found[min(self.found)]

@@ -15,6 +15,7 @@ from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from errno import ENOSPC
 from functools import partial
+from itertools import count
 from typing import Any, Generic, TypeVar, assert_never
 
 from paxiom.impl.names import NodeId
@@ -22,6 +23,7 @@ from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Protocol, Send, Step
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import Part
+from paxiom.impl.runtime.messages import Probe, ProbeReply
 from paxiom.impl.runtime.ports import Clock, Network, Random
 from paxiom.impl.runtime.timing import Timing
 
@@ -81,6 +83,15 @@ class Meet(Effect):
     members: Members
 
 
+@dataclass(slots=True)
+class InFlight:
+    """The cumulative message ``number`` is unacknowledged; a probe follows it at ``deadline``."""
+
+    number: int
+    has_data: bool
+    deadline: float
+
+
 class Driver(Generic[State]):
     """Runs one ``node`` of ``protocol``.
 
@@ -109,7 +120,9 @@ class Driver(Generic[State]):
         self.alarm = math.inf
         self.effects: deque[tuple[int, Effect]] = deque()  # each with the write it waits for
         self.latest: dict[NodeId, Hashable] = {}  # cumulative messages to send
-        self.unanswered: dict[NodeId, float] = {}  # until when to wait for an answer to the last
+        self.in_flight: dict[NodeId, InFlight] = {}
+        self.numbers = count()
+        self.record: Hashable = None  # the latest, which may not be written yet
         self.records: list[Hashable] = []  # to write: one, unless a step has several
         self.begun = self.synced = self.needed = 0  # writes, counted; the next effect needs one
         self.has_room = True
@@ -124,6 +137,7 @@ class Driver(Generic[State]):
 
     def restart(self) -> None:
         """Begin with what is on disk."""
+        self.record = self.journal.record
         if self.journal.is_new:
             self.take(self.protocol.start(self.node))
         else:
@@ -183,9 +197,11 @@ class Driver(Generic[State]):
         """Call the handler of an event."""
         match event:
             case Receive(source, message):
-                self.unanswered.pop(source, None)
+                if isinstance(message, self.timing.acknowledgements):
+                    self.acknowledge(source)
                 step = self.protocol.receive(self.state, source, message)
-                if self.protocol.leader_hint(step.state if step else self.state) == source:
+                leader = self.protocol.leader_hint(step.state if step else self.state)
+                if leader == source and not isinstance(message, self.timing.non_heartbeats):
                     self.restart_patience()
                 return step
             case Request(command):
@@ -208,6 +224,7 @@ class Driver(Generic[State]):
         at = -1  # a record replaces the last that waits, unless that is of the same step
         for effect in step.effects:
             if isinstance(effect, Persist):
+                self.record = effect.record
                 self.records[at:] = [effect.record]
                 at = len(self.records)
                 self.needed = self.begun + at
@@ -249,12 +266,39 @@ class Driver(Generic[State]):
                 self.network.send(effect.to, effect.message)
         self.send_latest()
 
+    # Flow control.
+
     def send_latest(self) -> None:
-        """Send the cumulative messages, each once the node has answered the one before, or late."""
+        """Send the cumulative messages, or a probe where an earlier one is overdue.
+
+        On a slow link, a retransmission would queue up behind the message that it repeats.
+        """
         now = self.clock.now()
-        for node in [node for node in self.latest if self.unanswered.get(node, now) <= now]:
-            self.unanswered[node] = now + self.timing.interval
-            self.network.send(node, self.latest.pop(node))
+        for node in list(self.latest):
+            sent = self.in_flight.get(node)
+            if sent is None or (sent.deadline <= now and not sent.has_data):
+                message = self.latest.pop(node)
+                has_data, deadline = self.timing.has_data(message), now + self.timing.interval
+                self.in_flight[node] = InFlight(next(self.numbers), has_data, deadline)
+                self.network.send(node, message)
+            elif sent.deadline <= now:
+                sent.deadline = now + self.timing.interval
+                self.network.send(node, Probe(sent.number))
+
+    def acknowledge(self, node: NodeId) -> None:
+        """Note that ``node`` has received the last cumulative message."""
+        sent = self.in_flight.pop(node, None)
+        if sent and sent.has_data:
+            self.latest.pop(node, None)  # it starts with the same data
+
+    def probed(self, source: NodeId, probe: Probe | ProbeReply) -> None:
+        """Reply to a probe after all earlier messages; if a reply overtakes them, they are lost."""
+        sent = self.in_flight.get(source)
+        if isinstance(probe, Probe):
+            self.effects.append((self.needed, Send(source, ProbeReply(probe.number))))
+        elif sent and sent.number == probe.number:
+            del self.in_flight[source]
+        self.carry_out()
 
     # A full disk.
 

@@ -13,7 +13,7 @@ def group_of(service: Service | None, operation: Any, groups: int) -> int | Fail
     try:
         key = service.key(operation)  # type: ignore[attr-defined]  # paxiom run has looked
     except Exception as error:  # noqa: BLE001 - the user's code may raise anything
-        return Failure(type(error).__name__, str(error))
+        return Failure.of(error)
     match key:
         case str():
             content = key.encode()

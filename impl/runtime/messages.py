@@ -1,24 +1,24 @@
-"""What is said on connections, besides the messages of the protocol."""
+"""The messages of the runtime, as opposed to those of the consensus protocol."""
 
 from dataclasses import dataclass
 from typing import Any
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.requests import Change, Client, Objection, Request
+from paxiom.impl.requests import Change, Client, Members, Objection, Request
+from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Answer
 
-Types = tuple[tuple[str, tuple[str, ...]], ...]
-
-VERSION = 1  # of all that is said on connections
+VERSION = 2  # of the wire format
+MAX_OPERATION, MAX_ANSWER = 1 << 20, 1 << 23  # bytes, encoded
 
 
 @dataclass(frozen=True, slots=True)
 class Hello:
     """The first message on every connection; a client names no node.
 
-    ``cluster`` and ``mark`` say whose data the node has: see
-    :mod:`paxiom.impl.runtime.disk.folder`. Others reach it at its ``address``. All that follows is
-    for one ``group``.
+    ``cluster`` and ``mark`` identify the node's data (see :mod:`paxiom.impl.runtime.disk.folder`),
+    and ``code`` is the fingerprint of its service. Others reach it at ``address``. The connection
+    serves one ``group``.
     """
 
     version: int = VERSION
@@ -27,35 +27,81 @@ class Hello:
     mark: str = ""
     address: str = ""
     group: int = 0
+    code: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """The answer to a Hello that is not accepted; the connection ends."""
+    """The response to a Hello that is rejected; the connection then closes."""
 
     reason: str
 
 
 @dataclass(frozen=True, slots=True)
 class Welcome:
-    """The answer to a client's Hello: what runs here, and the address of each node.
+    """The response to a client's Hello: the service, its classes, and the address of each member.
 
-    The cluster began with the nodes ``first``, and has so many ``groups``.
-
-    The types of operations and answers are described by their kinds and the names of their fields.
+    ``operations`` are the kinds that occur in operations, and ``first`` the founding members.
     """
 
     service: str
-    nodes: tuple[tuple[NodeId, str], ...]
-    operations: Types
-    answers: Types
+    nodes: Members
+    schemas: tuple[Schema, ...] = ()
+    operations: tuple[str, ...] = ()
     first: tuple[NodeId, ...] = ()
     groups: int = 1
 
 
+# --- between nodes ------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class Stamp:
+    """Accompanies each message between nodes, so that a rolled-back disk is detected.
+
+    ``boot`` is random for each start of the sender. Its write-ahead log had the sequence number
+    ``recovered`` then, and has ``synced`` now.
+    """
+
+    boot: int
+    recovered: int
+    synced: int
+
+
+@dataclass(frozen=True, slots=True)
+class Ping:
+    """Shows that the sender is alive, and vouches for the ``members`` that it knows."""
+
+    members: Members
+
+
+@dataclass(frozen=True, slots=True)
+class RolledBack:
+    """The receiver's start ``boot`` has recovered fewer records than it had synced before."""
+
+    boot: int
+
+
+@dataclass(frozen=True, slots=True)
+class Probe:
+    """Sent instead of retransmitting the cumulative message ``number``; answered by ProbeReply."""
+
+    number: int
+
+
+@dataclass(frozen=True, slots=True)
+class ProbeReply:
+    """The message ``number`` has been acknowledged before this reply, or was lost."""
+
+    number: int
+
+
+# --- between clients and nodes ------------------------------------------------------------------
+
+
 @dataclass(frozen=True, slots=True)
 class Elsewhere:
-    """Send the request again, to ``leader`` if that is known; it may have been carried out."""
+    """Retry the request, at ``leader`` if that is known; it may have been executed."""
 
     client: Client
     number: int
@@ -71,10 +117,7 @@ class OtherGroup:
 
 @dataclass(frozen=True, slots=True)
 class Peek:
-    """A client's question to this node alone, which may not know the latest state.
-
-    The answer is :class:`Seen`.
-    """
+    """A stale read, which one node answers from its own state, with :class:`Seen`."""
 
     number: int
     operation: Any
@@ -82,7 +125,7 @@ class Peek:
 
 @dataclass(frozen=True, slots=True)
 class Seen:
-    """The answer to Peek."""
+    """The response to Peek."""
 
     number: int
     value: Any
@@ -90,7 +133,7 @@ class Seen:
 
 @dataclass(frozen=True, slots=True)
 class Begun:
-    """The answer to a Change: the leader, and its objection if the change does not begin."""
+    """The response to a Change: the leader, and its objection if the change does not begin."""
 
     leader: NodeId | None
     objection: Objection | None
@@ -98,12 +141,12 @@ class Begun:
 
 @dataclass(frozen=True, slots=True)
 class Inquiry:
-    """The question how a node is."""
+    """A request for the node's status."""
 
 
 @dataclass(frozen=True, slots=True)
 class Status:
-    """How a node is. What is counted is counted since it was started; times are in seconds."""
+    """The status of a node. Counters start at 0 with the process; times are in seconds."""
 
     node: NodeId
     leader: NodeId | None
@@ -119,8 +162,11 @@ class Status:
     busy: float
     up: float
     is_witness: bool = False
+    rolled_back: tuple[NodeId, ...] = ()  # other nodes that have lost synced data
+    divergence: str = ""
 
 
 Greeting = Hello | Refusal | Welcome
+ToPeer = Ping | RolledBack | Probe | ProbeReply
 ToNode = Request | Peek | Inquiry | Change
 ToClient = Answer | Elsewhere | Seen | Status | Begun

@@ -1,6 +1,5 @@
-"""How a node is, for Prometheus: its text format, over HTTP."""
+"""How a node is, for Prometheus: its text format."""
 
-import asyncio
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -10,7 +9,6 @@ from operator import attrgetter
 from paxiom.impl.runtime.messages import Status
 
 LIMITS = 0.001, 0.0025, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5  # seconds
-PATIENCE = 5.0  # seconds for one request
 
 GAUGES = {
     "term": "The latest term (view, round) with a leader that this node knows.",
@@ -69,27 +67,3 @@ def exposition(groups: Sequence[Status], syncs: Histogram) -> str:
         sample(f"paxiom_{each}_total", attrgetter(each))
     describe("paxiom_sync_seconds", "histogram", "How long writes to disk take.")
     return "\n".join([*lines, *syncs.lines("paxiom_sync_seconds"), ""])
-
-
-async def publish(page: Callable[[], str], host: str, port: int) -> asyncio.Server:
-    """Answer every request to ``/metrics`` with the ``page``."""
-
-    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        try:
-            async with asyncio.timeout(PATIENCE):
-                request = await reader.readuntil(b"\r\n\r\n")
-                found = request.startswith(b"GET /metrics ")
-                body = page().encode() if found else b"GET /metrics\n"
-                status = "200 OK" if found else "404 Not Found"
-                writer.write(
-                    f"HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4\r\n"
-                    f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n".encode()
-                )
-                writer.write(body)
-                await writer.drain()
-        except (OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
-            pass  # the client has disconnected, or sent no complete request
-        finally:
-            writer.close()
-
-    return await asyncio.start_server(answer, host, port)

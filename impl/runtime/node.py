@@ -1,37 +1,50 @@
 """A node in the real world: the event loop, connections and files around a :class:`Server`."""
 
 import asyncio
+import logging
 import time
-from collections.abc import Awaitable, Callable, Mapping
-from contextlib import ExitStack, closing
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from random import Random
-from typing import Any
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.cluster import Cluster
-from paxiom.impl.runtime.disk.disk import FileDisk
-from paxiom.impl.runtime.disk.folder import Folder, Owner, RefusedError
-from paxiom.impl.runtime.disk.journal import DamagedJournalError, Journal
+from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
+from paxiom.impl.runtime.disk.folder import Folder, RefusedError
+from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import Part, journals_of
 from paxiom.impl.runtime.driver import Request
-from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.messages import VERSION, Hello, Status
-from paxiom.impl.runtime.metrics import exposition, publish
+from paxiom.impl.runtime.metrics import exposition
 from paxiom.impl.runtime.network.addresses import Certificates, parse
 from paxiom.impl.runtime.network.links import SOON, Link, Links
+from paxiom.impl.runtime.network.listener import Listener, Scrape
 from paxiom.impl.runtime.network.reception import Desk, Reception
+from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import Server
+from paxiom.impl.runtime.upgrade import final_record, has_snapshots, open_journal
+
+log = logging.getLogger("paxiom")
+
+REPLACE = "It may have been restored from an old copy. Replace the node with paxiom member"
 
 
 class LoopClock:
-    """The :class:`~paxiom.impl.runtime.ports.Clock` of an event loop."""
+    """The :class:`~paxiom.impl.runtime.ports.Clock` of an event loop.
 
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self.loop = loop
+    The first exception in an action closes the clock, and is passed to ``fail``.
+    """
+
+    def __init__(
+        self, loop: asyncio.AbstractEventLoop, fail: Callable[[Exception], object]
+    ) -> None:
+        self.loop, self.fail = loop, fail
+        self.timers: dict[object, asyncio.TimerHandle] = {}
+        self.is_closed = False
 
     def now(self) -> float:
         """Return the time since the machine was started, sleep included."""
@@ -43,18 +56,45 @@ class LoopClock:
 
     def call_at(self, when: float, action: Callable[[], object]) -> None:
         """Call ``action`` at ``when``."""
-        wait = when - self.now()
-        if wait > 0:
-            self.loop.call_later(wait, action)
-        else:
-            self.loop.call_soon(action)
+        wait, key = when - self.now(), object()
+        if wait <= 0:
+            self.loop.call_soon(self.run, action)
+        elif not self.is_closed:
+            self.timers[key] = self.loop.call_later(wait, self.run, action, key)
+
+    def post(self, action: Callable[[], object]) -> None:
+        """Call ``action`` soon; any thread may ask for that."""
+        self.loop.call_soon_threadsafe(self.run, action)
+
+    def run(self, action: Callable[[], object], key: object = None) -> None:
+        """Call ``action``, unless the clock is closed."""
+        self.timers.pop(key, None)
+        try:
+            if not self.is_closed:
+                action()
+        except Exception as error:  # noqa: BLE001 - the owner of the clock decides
+            self.close()
+            self.fail(error)
+
+    def close(self) -> None:
+        """Cancel all actions."""
+        self.is_closed = True
+        while self.timers:
+            self.timers.popitem()[1].cancel()
 
 
 @dataclass(frozen=True, kw_only=True)
 class Place:
-    """Where a node runs; ``peers`` has the addresses of all nodes, this one included.
+    """Where a node runs.
 
-    It publishes its metrics at the address ``metrics``.
+    Attributes:
+        node: Its name.
+        peers: The addresses that the operator has given, its own included.
+        listen: The address to listen on.
+        data: Its data directory.
+        certificates: For TLS.
+        metrics: The address at which it publishes metrics.
+        members: The members according to the node through which this one joins.
     """
 
     node: NodeId
@@ -63,45 +103,54 @@ class Place:
     data: Path
     certificates: Certificates | None = None
     metrics: str | None = None
+    members: Members = ()
 
 
 class Node:
-    """A node of ``cluster`` at its ``place``; raises RefusedError if it cannot run there."""
+    """A node of ``cluster`` at its ``place``. With ``upgrade``, the service's code may be new.
 
-    def __init__(self, cluster: Cluster, place: Place) -> None:
+    Raises:
+        RefusedError: It cannot run there.
+    """
+
+    def __init__(self, cluster: Cluster, place: Place, *, upgrade: bool = False) -> None:
         self.cluster, self.place, self.name = cluster, place, place.node
         self.loop = asyncio.get_running_loop()
-        self.clock, random = LoopClock(self.loop), Random()  # noqa: S311 - for patience alone
+        self.clock, random = LoopClock(self.loop, self.fail), Random()  # noqa: S311 - for timeouts
+        self.failure: Exception | None = None
+        self.is_listening, self.has_ended = asyncio.Event(), asyncio.Event()
+        code = cluster.code  # an invalid service leaves no directory behind
         with ExitStack() as resources:
-            folder = resources.enter_context(
-                closing(Folder(place.data, str(cluster), self.name, cluster.log.nodes))
+            self.folder = Folder(place.data, str(cluster), self.name, cluster.log.nodes)
+            resources.callback(self.folder.close)
+            owner = self.folder.owner
+            if owner.rolled_back:
+                raise RefusedError(f"{self.name} has lost data: {owner.rolled_back}. {REPLACE}")
+            self.disk = resources.enter_context(closing(FileDisk(place.data, self.clock.post)))
+            self.journal = open_journal(cluster, self.folder, self.disk, random, upgrade=upgrade)
+            stored = {NodeId(node): address for node, address in owner.addresses.items()}
+            self.addresses = {**dict(place.members), **stored, **place.peers}
+            self.hello = Hello(
+                VERSION, self.name, str(cluster), owner.mark, place.peers[self.name], code=code
             )
-            self.disk = resources.enter_context(
-                closing(FileDisk(place.data, self.loop.call_soon_threadsafe))
-            )
-            self.journal = self.read_journal(cluster.codec, random, folder.owner)
+            self.links = [self.links_of(group, random) for group in range(cluster.groups)]
+            self.started = self.clock.now()
+            self.logged: dict[NodeId, str] | None = None  # the addresses in the log
+            self.desks: list[Desk] = []
+            for group, journal in enumerate(journals_of(self.journal, self.clock, cluster.groups)):
+                self.desks.append(self.desk_of(group, journal, random))
+            self.logged = {node: at for each in self.servers for node, at in each.driver.members}
             self.resources = resources.pop_all()
-        self.addresses = dict(place.peers)
-        self.hello = Hello(
-            VERSION, self.name, str(cluster), folder.owner.mark, self.addresses[self.name]
-        )
-        self.links = [self.links_of(group, random) for group in range(cluster.groups)]
-        self.meet(tuple(place.peers.items()))
-        self.started = self.clock.now()
-        self.desks: list[Desk] = []
-        for group, journal in enumerate(journals_of(self.journal, self.clock, cluster.groups)):
-            self.desks.append(self.desk_of(group, journal, random))
+        self.listener = Listener()
         self.reception = Reception(
             cluster,
             self.name,
-            folder,
+            self.folder,
             self.addresses,
-            self.meet,
+            self.greeted,
             self.desks,
             is_certified=place.certificates is not None,
         )
-        self.listening: list[asyncio.Server] = []
-        self.ended: asyncio.Future[None] = self.loop.create_future()
 
     @property
     def servers(self) -> list[Server]:
@@ -111,11 +160,8 @@ class Node:
     def links_of(self, group: int, random: Random) -> Links:
         """Return the connections of a group to its other nodes."""
         hello = self.cluster.codec.encode(replace(self.hello, group=group))
-        certificates = self.place.certificates
-        return Links(
-            lambda node, address: Link(node, address, hello, random, certificates),
-            self.cluster.codec,
-        )
+        connect = partial(Link, hello=hello, random=random, certificates=self.place.certificates)
+        return Links(connect, self.addresses, self.cluster.codec)
 
     def desk_of(self, group: int, journal: Journal | Part, random: Random) -> Desk:
         """Run this node in a group."""
@@ -129,41 +175,88 @@ class Node:
             random=random,
             tell=lambda *answer: self.desks[group].tell(*answer),  # noqa: PLW0108 - made below
             meet=self.meet,
+            vouch=self.vouch,
         )
         return Desk(self.cluster, group, server, partial(self.status, group))
 
-    def read_journal(self, codec: Codec, random: Random, owner: Owner) -> Journal:
-        """Read what the node has persisted."""
-        problem = "it is gone"
-        try:
-            journal = Journal(self.disk, codec, random)
-        except DamagedJournalError as error:
-            problem = str(error)
-        else:
-            if not (journal.is_new and owner.known):  # the node has not spoken to others yet
-                return journal
-        raise RefusedError(
-            f"{self.disk.path} is damaged: {problem}. Do not repair it: {self.name} may have "
-            "promised what is lost. The others go on without it while they are a majority"
-        )
+    # Addresses: the latest information wins, but a peer's word never overrides the operator's.
 
     def meet(self, members: Members) -> None:
-        """Keep connections to other nodes, wherever they are now."""
-        for node, address in members:
-            if node != self.name and address:
-                self.addresses[node] = address
-                for links in self.links:
-                    links.reach(node, address)
+        """Adopt the addresses that a membership change has set."""
+        if self.logged is not None:
+            self.learn({node: at for node, at in members if self.logged.get(node) != at})
+            self.logged.update(members)
+        self.vouch(members)
+
+    def vouch(self, members: Members) -> None:
+        """Learn of members, perhaps before this node's log has them: one of them may lead."""
+        self.learn({node: at for node, at in members if node not in self.addresses})
+
+    def greeted(self, hello: Hello) -> None:
+        """Connect back to a peer at once, wherever it is now."""
+        assert hello.node
+        if hello.node not in self.place.peers:
+            parse(hello.address)
+            self.learn({hello.node: hello.address})
+        if link := self.links[hello.group].link(hello.node):
+            link.is_back.set()
+
+    def learn(self, addresses: Mapping[NodeId, str]) -> None:
+        """Use these addresses, and store them."""
+        self.addresses.update({n: at for n, at in addresses.items() if at and n != self.name})
+        if self.is_listening.is_set() and self.addresses != self.folder.owner.addresses:
+            with suppress(OSError):  # a full disk; the next ping tries again
+                self.folder.update(addresses=dict(self.addresses))
+
+    # Life cycle.
+
+    async def run(self) -> None:
+        """Serve until the node is stopped; raise the exception that ends it otherwise."""
+        try:
+            await self.start()
+            await self.has_ended.wait()
+        finally:
+            await self.close()
+        if self.failure:
+            raise self.failure
+
+    async def start(self) -> None:
+        """Listen and connect, once the journal exists."""
+        while self.journal.is_new:
+            if self.has_ended.is_set():
+                return
+            await asyncio.sleep(SOON / 10)
+        tls = self.place.certificates.serving if self.place.certificates else None
+        self.listener.listen(self.place.listen, self.reception.accept, tls)
+        if self.place.metrics:
+            self.listener.listen(self.place.metrics, partial(Scrape, self.metrics))
+        owner, schemas = self.folder.owner, self.cluster.codec_of_service.schemas()
+        if (owner.code, owner.addresses) != (self.cluster.code, self.addresses):
+            addresses = dict(self.addresses)
+            self.folder.update(code=self.cluster.code, schemas=schemas, addresses=addresses)
+        for links, server in zip(self.links, self.servers, strict=True):
+            links.is_open = True
+            for node in dict(server.driver.members).keys() - {self.name}:
+                links.link(node)
+        self.is_listening.set()
 
     def stop(self) -> None:
-        """End the node."""
-        if not self.ended.done():
-            self.ended.set_result(None)
+        """Make the node stop."""
+        self.has_ended.set()
+
+    def fail(self, error: Exception) -> None:
+        """Stop the node because of ``error``."""
+        if isinstance(error, RolledBackError):
+            with suppress(OSError):
+                self.folder.update(rolled_back=str(error))
+            error = RolledBackError(f"it has lost data: {error}. {REPLACE}")
+        self.failure = error
+        self.stop()
 
     def leave(self) -> None:
-        """End the node; where it leads, let others take over first, if that is soon possible."""
+        """Make the node stop, after a leadership transfer if one completes soon."""
         led = [server for server in self.servers if server.leader == self.name]
-        if not led or self.cluster.hand_over is None:
+        if not led or self.cluster.hand_over is None or len(led[0].driver.members) == 1:
             self.stop()
             return
         for server in led:
@@ -172,51 +265,38 @@ class Node:
         self.stop_when_replaced(led)
 
     def stop_when_replaced(self, led: list[Server]) -> None:
-        """End the node as soon as it knows of other leaders."""
+        """Stop the node as soon as it knows of other leaders."""
         if any(server.leader in (None, self.name) for server in led):
             self.clock.call_at(self.clock.now() + SOON, partial(self.stop_when_replaced, led))
         else:
             self.stop()
 
-    async def run(self) -> None:
-        """Serve until the node is stopped, or raise what goes wrong."""
-        self.loop.set_exception_handler(self.fail)
+    async def close(self) -> None:
+        """Release everything. After a clean stop, leave a snapshot, which an upgrade requires."""
+        self.clock.close()
+        self.stop()
         with self.resources:
-            while self.journal.is_new:  # noqa: ASYNC110 - until there is something to lose
-                await asyncio.sleep(SOON)
-            tls = self.place.certificates.serving if self.place.certificates else None
-            accept = partial(self.loop.create_server, self.reception.accept, ssl=tls)
-            try:
-                await self.listen(self.place.listen, accept)
-                if self.place.metrics:
-                    await self.listen(self.place.metrics, partial(publish, self.metrics))
-                for links in self.links:
-                    links.open()
-                await self.ended
-            finally:
-                for server in self.listening:
-                    server.close()
-                await asyncio.sleep(0)  # so that connections just accepted are known
-                self.reception.close()
-                for links in self.links:
-                    await links.close()
+            await self.listener.close()
+            self.reception.close()
+            for links in self.links:
+                await links.close()
+            await asyncio.sleep(0)  # the transports close their sockets
+            self.disk.close()
+            if self.is_listening.is_set() and not self.failure and has_snapshots(self.cluster):
+                record = final_record([server.driver for server in self.servers])
+                try:
+                    replace_file(self.disk.path, self.journal.file_with(record))
+                except OSError as error:
+                    log.warning("%s stops without a snapshot: %s", self.name, error.strerror)
 
-    async def listen(
-        self, address: str, serve: Callable[[str, int], Awaitable[asyncio.Server]]
-    ) -> None:
-        """Accept connections at ``address``, until the node ends."""
-        try:
-            server = await serve(*parse(address))
-        except OSError as error:
-            raise RefusedError(f"cannot listen on {address}: {error.strerror}") from None
-        self.listening.append(server)
+    # Monitoring.
 
     def metrics(self) -> str:
-        """Return how the node is, for Prometheus."""
+        """Return the node's metrics in Prometheus's format."""
         return exposition([desk.status() for desk in self.desks], self.disk.syncs)
 
-    def status(self, group: int) -> Status:
-        """Return how the node is in a group."""
+    def status(self, group: int = 0) -> Status:
+        """Return the node's status in a group."""
         server = self.servers[group]
         return Status(
             node=self.name,
@@ -233,14 +313,9 @@ class Node:
             busy=server.driver.busy,
             up=self.clock.now() - self.started,
             is_witness=self.name in self.cluster.witnesses,
+            rolled_back=tuple(sorted(server.peers.rolled_back)),
+            divergence=server.digests.dispute,
         )
-
-    def fail(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        """End the node if one of its own calls has failed, and not only a connection."""
-        if "handle" not in context:
-            loop.default_exception_handler(context)
-        elif not self.ended.done():
-            self.ended.set_exception(context["exception"])
 
 
 def new_event_loop() -> asyncio.AbstractEventLoop:

@@ -4,36 +4,65 @@ Like the driver, it works between ports.
 """
 
 import logging
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Lead, Reply, Restore
-from paxiom.impl.requests import Change, Client, Members, Request
+from paxiom.impl.quorum import majority
+from paxiom.impl.requests import Change, Client, Members, Objection, Request
 from paxiom.impl.runtime import driver
-from paxiom.impl.runtime.digests import Digest, Digests
+from paxiom.impl.runtime.digests import Checkpoint, Digest, Digests
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import Part
 from paxiom.impl.runtime.driver import Driver, Follow, Ignored, Meet
-from paxiom.impl.runtime.messages import Begun, Elsewhere
+from paxiom.impl.runtime.messages import (
+    Begun,
+    Elsewhere,
+    Ping,
+    Probe,
+    ProbeReply,
+    RolledBack,
+    Stamp,
+)
+from paxiom.impl.runtime.peers import Peers
 from paxiom.impl.runtime.ports import Clock, Network, Random
 from paxiom.impl.runtime.timing import Timing
-from paxiom.impl.service import Answer, Batch, OwnReply, Replicated, attempt, only_reads, time_is
+from paxiom.impl.service import (
+    Answer,
+    Batch,
+    Failure,
+    OwnReply,
+    Replicated,
+    attempt,
+    only_reads,
+    time_is,
+)
 
 log = logging.getLogger("paxiom")
 
-PERIOD, MINUTE = 0.1, 60.0  # seconds
+PERIOD, PING, MINUTE = 0.1, 0.25, 60.0  # seconds
+RETRY, MAX_WAIT = 0.5, 5.0  # seconds until a request is proposed again, and until it is redirected
 FEW, MOST = 16, 10_000  # requests that may wait, at first and ever
+MAX_WAITING_BYTES, BATCH_BYTES = 1 << 24, 1 << 18
 
 Tell = Callable[[Any, Answer | Elsewhere], object]
+
+
+class Pending(NamedTuple):
+    """A request of ``size`` bytes was proposed at ``time``; its client waits on ``connection``."""
+
+    connection: Any
+    size: int
+    time: float
 
 
 class Server:
     """Runs ``node`` of ``cluster``, whose service has sessions.
 
     ``tell`` is called with answers, and the connections on which the requests came; ``meet`` with
-    the nodes that take part, whenever they change.
+    the members, whenever they change; ``vouch`` with the members according to a peer.
     """
 
     def __init__(
@@ -48,14 +77,18 @@ class Server:
         random: Random,
         tell: Tell,
         meet: Callable[[Members], object] = lambda _: None,
+        vouch: Callable[[Members], object] = lambda _: None,
     ) -> None:
         """Start the node."""
         self.cluster, self.node, self.timing = cluster, node, timing
-        self.clock, self.network = clock, network
-        self.digests, self.codec = Digests(node, cluster.nodes), journal.codec
-        self.tell, self.meet = tell, meet
-        self.waiting: dict[tuple[Client, int], Any] = {}
-        self.arrived: list[Request] = []
+        self.clock, self.codec = clock, journal.codec
+        self.peers = Peers(network, clock, random, lambda: journal.sequence)
+        self.digests = Digests(node, self.replicas(cluster.nodes))
+        self.tell, self.meet, self.vouch = tell, meet, vouch
+        self.waiting: dict[tuple[Client, int], Pending] = {}
+        self.waiting_bytes = 0
+        self.arrived: list[tuple[Request, int]] = []  # with their sizes
+        self.changes: dict[Change, float] = {}  # when each was first requested
         self.name, self.batches = Client(f"{node}-{random.uniform(0, 1)}"), 0
         self.leader: NodeId | None = None
         self.term = self.applied = self.answered = self.elections_won = self.leader_changes = 0
@@ -65,95 +98,152 @@ class Server:
             node,
             timing,
             clock=clock,
-            network=network,
+            network=self.peers,
             journal=journal,
             random=random,
             perform=self.perform,
         )
         self.set_limit()
+        self.ping()
 
     # Requests.
 
     @property
     def is_full(self) -> bool:
         """Return whether further requests should wait at their clients."""
-        return len(self.waiting) >= self.most
+        return len(self.waiting) >= self.most or self.waiting_bytes >= MAX_WAITING_BYTES
 
-    def request(self, request: Request, connection: Any) -> None:
-        """Have ``request`` carried out once, and tell the answer on ``connection``."""
-        self.waiting[request.client, request.number] = connection
+    def request(self, request: Request, connection: Any, size: int = 0) -> None:
+        """Execute ``request``, of ``size`` bytes, once, and send the answer on ``connection``."""
+        key, now = (request.client, request.number), self.clock.now()
+        known = self.waiting.get(key)
+        if known and now < known.time + RETRY:
+            self.waiting[key] = known._replace(connection=connection)
+            return
+        self.waiting[key] = Pending(connection, size, now)
+        self.waiting_bytes += size - (known.size if known else 0)
         if not self.arrived:
-            self.clock.call_at(self.clock.now(), self.submit)
-        self.arrived.append(request)
+            self.clock.call_at(now, self.submit)
+        self.arrived.append((request, size))
 
     def submit(self) -> None:
-        """Put all writes that have arrived into one entry of the log, and make all reads at once.
+        """Propose the writes that have arrived in as few entries as possible, and batch the reads.
 
         An entry begins with the time, by which sessions expire, if the last one is a while ago, or
         this node has not heard yet that it leads.
         """
-        reads: list[Request] = []
-        writes: list[Request] = []
+        reads: list[tuple[Request, int]] = []
+        writes: list[tuple[Request, int]] = []
         for each in self.arrived:
-            (reads if only_reads(each) else writes).append(each)
+            (reads if only_reads(each[0]) else writes).append(each)
         self.arrived.clear()
         date = self.clock.date()
         if writes and (self.leader != self.node or date > self.dated + MINUTE):
             self.dated = date
-            writes.insert(0, time_is(int(date)))
-        for requests in filter(None, (writes, reads)):
+            writes.insert(0, (time_is(int(date)), 0))
+        for batch in (*batches(writes), *batches(reads)):
             self.batches += 1
-            batch = Batch(tuple(requests))
             self.driver.add(driver.Request(Request(self.name, self.batches, batch)))
 
     def change(self, change: Change) -> Begun:
-        """Change the nodes of the cluster, if this one leads and has no objection."""
+        """Change the members, if this node leads and has no objection."""
         if self.leader != self.node:
             return Begun(self.leader, None)
-        objection = self.cluster.objection(self.driver.state, change)
+        objection = self.cluster.objection(self.driver.state, change) or self.loses_quorum(change)
+        if not (objection and objection.passes):
+            self.changes.pop(change, None)
         if objection is None:
             self.driver.add(driver.Request(change))
         return Begun(self.leader, objection)
 
+    def loses_quorum(self, change: Change) -> Objection | None:
+        """Object until a majority of the new voters has been heard from since the first request."""
+        log: Any = self.cluster.log  # one without membership changes has objected already
+        voters = log.members_of(self.driver.state.server).after(change).voters
+        now = self.clock.now()
+        since = self.changes.setdefault(change, now)
+        alive = {self.node, *(node for node, time in self.peers.heard.items() if time > since)}
+        if majority(tuple(voters)).is_quorum(alive):
+            return None
+        return Objection(
+            f"the cluster would lose its quorum: its voters would be {', '.join(sorted(voters))}, "
+            f"and there is no response from {', '.join(sorted(voters - alive))}",
+            passes=now < since + self.timing.patience[1] + PING,
+        )
+
     def disconnect(self, connection: Any) -> None:
-        """Nobody waits on ``connection`` any longer."""
-        self.waiting = {key: each for key, each in self.waiting.items() if each is not connection}
+        """Forget the requests that wait on ``connection``."""
+        for key in [key for key, each in self.waiting.items() if each.connection is connection]:
+            self.waiting_bytes -= self.waiting.pop(key).size
 
     def peek(self, operation: Any) -> Any:
-        """Return what this copy of the service answers; others may be ahead."""
+        """Return what this replica answers now, unless the operation would change its state."""
         sessions: Any = self.cluster.service
-        return attempt(sessions.service, self.driver.state.machine.machine, operation)[1]
+        state = self.driver.state.machine.machine
+        after, answer = attempt(sessions.service, state, operation)
+        if after is state or after == state:
+            return answer
+        return Failure("ValueError", "a stale call must only read, and this one would write")
 
     # What the node does.
 
-    def receive(self, source: NodeId, message: Hashable) -> None:
-        """Handle what another node has sent."""
-        if isinstance(message, Digest):
-            compare = partial(self.digests.compare, source, message)
-            self.clock.call_at(self.clock.now(), compare)  # it may stop the node
-        else:
-            self.driver.add(driver.Receive(source, message))
+    def receive(self, source: NodeId, stamped: tuple[Stamp, Hashable]) -> None:
+        """Handle what another node has sent, in order, and never before returning."""
+        stamp, message = stamped
+        if not self.peers.admit(source, stamp):
+            return
+        later = partial(self.clock.call_at, self.clock.now())
+        match message:
+            case Digest():
+                later(partial(self.digests.compare, source, message))
+            case RolledBack():
+                later(partial(self.peers.accused, source, message))
+            case Probe() | ProbeReply():
+                later(partial(self.driver.probed, source, message))
+            case Ping(members):
+                later(partial(self.vouch, members))
+            case _:
+                self.driver.add(driver.Receive(source, message))
+
+    def ping(self) -> None:
+        """Ping the other members, and redirect the requests that have waited too long."""
+        now, ping = self.clock.now(), Ping(self.driver.members)
+        for node, _ in ping.members:
+            if node != self.node:
+                self.peers.send(node, ping)
+        for key in [key for key, each in self.waiting.items() if each.time + MAX_WAIT < now]:
+            self.answer(Elsewhere(*key, self.leader))
+        self.changes = {each: at for each, at in self.changes.items() if now < at + MAX_WAIT}
+        self.clock.call_at(now + PING, self.ping)
+
+    def replicas(self, nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:
+        """Return those of ``nodes`` that run the service."""
+        witnesses = getattr(self.cluster.log, "witnesses", ())
+        return tuple(node for node in nodes if node not in witnesses)
 
     def perform(self, effect: Effect) -> None:
         """Carry out an effect of the node."""
         match effect:
             case Apply(index, _, term):
                 self.applied, self.term = index, max(self.term, term)
-                if digest := self.digests.next_entry(index):
+                self.digests.begin_entry(index)
+            case Checkpoint():
+                if digest := self.digests.end_period(effect):
                     self.publish(digest)
-            case Restore():
-                self.digests.restart()
+            case Restore(index, table):
+                self.applied = index
+                self.digests.restore(getattr(table, "machine", None))  # a witness has none
             case OwnReply(Answer() as answer):
                 self.answer(answer)
             case Reply(Answer() as answer):
-                self.digests.add(self.codec.encode(answer))
+                self.digests.add(answer.value)
                 self.answer(answer)
             case Ignored(Request(_, _, Batch(requests))):
                 for each in requests:
                     self.answer(Elsewhere(each.client, each.number, self.leader))
             case Meet(members):
-                self.digests.nodes = tuple(node for node, _ in members)
-                log.info("%s: the nodes are now %s", self.node, ", ".join(self.digests.nodes))
+                self.digests.replicas = self.replicas(dict(members))
+                log.info("%s: the nodes are now %s", self.node, ", ".join(dict(members)))
                 self.meet(members)
             case Lead(term):
                 self.term = max(self.term, term)
@@ -176,16 +266,16 @@ class Server:
     def publish(self, digest: Digest) -> None:
         """Tell all nodes how this one has answered."""
         self.digests.compare(self.node, digest)
-        for node in self.digests.nodes:
+        for node in self.digests.replicas:
             if node != self.node:
-                self.network.send(node, digest)
+                self.peers.send(node, digest)
 
     def answer(self, answer: Answer | Elsewhere) -> None:
         """Tell the client, if it waits here."""
         self.answered += 1
-        connection = self.waiting.pop((answer.client, answer.number), None)
-        if connection is not None:
-            self.tell(connection, answer)
+        if pending := self.waiting.pop((answer.client, answer.number), None):
+            self.waiting_bytes -= pending.size
+            self.tell(pending.connection, answer)
 
     def set_limit(self) -> None:
         """Let as many requests wait as the service can apply between two heartbeats.
@@ -199,3 +289,17 @@ class Server:
         else:
             self.most = min(2 * self.most, MOST)
         self.clock.call_at(self.clock.now() + PERIOD, self.set_limit)
+
+
+def batches(requests: Iterable[tuple[Request, int]]) -> Iterator[Batch]:
+    """Group (request, size) pairs into batches of at most BATCH_BYTES, or of one request."""
+    batch: list[Request] = []
+    total = 0
+    for request, size in requests:
+        if total and total + size > BATCH_BYTES:
+            yield Batch(tuple(batch), total)
+            batch, total = [], 0
+        batch.append(request)
+        total += size
+    if batch:
+        yield Batch(tuple(batch), total)

@@ -32,7 +32,7 @@ _orderless: dict[int, Any] = {}  # by id: values without a set or mapping of two
 
 # Callables that iterate over an argument, and whose result may reveal the order.
 ITERATING_MODULES = {"itertools", "heapq", "statistics"}
-MAPPING_MODULES = {"frozendict", "rpds"}  # their constructors do, but not methods such as set()
+MAPPING_MODULES = {"frozendict"}  # their constructors do, but not methods such as set()
 ITERATING_CLASSES = {
     tuple,
     list,

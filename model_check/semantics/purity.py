@@ -193,7 +193,6 @@ def _require_same_result(
 
 def differ(one: object, other: object) -> bool:
     """Compare two values by ``==``, which is user code and may raise."""
-    # Not ``!=``, which is wrong for a Map.
     return not call_user_code(
         lambda: f"comparing {one!r} and {other!r}", lambda: bool(one == other)
     )

@@ -13,7 +13,8 @@ from random import Random
 from typing import Any
 
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.runtime.client import OperationError, UnknownOutcome, connect
+from paxiom.impl.runtime.client import OperationError, connect
+from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.testing.faulty_node import Fault
@@ -79,7 +80,7 @@ class Chaos:
         self.tell = tell
         self.processes = Processes(words, self.addresses, data, FIRST)
         self.proxies = Proxies(self.addresses)
-        self.outcome = Outcome(Recorder(self.service))
+        self.outcome = Outcome(Recorder(self.service, cluster.codec_of_service))
         self.began = self.heard = time.monotonic()
 
     async def run(self, seconds: float, operations: Iterator[Any]) -> Outcome:

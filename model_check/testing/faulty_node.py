@@ -12,7 +12,7 @@ from pathlib import Path
 
 import msgspec
 
-from paxiom.impl.runtime import node
+from paxiom.impl.runtime import node, upgrade
 from paxiom.impl.runtime.disk.disk import FileDisk
 from paxiom.impl.runtime.node import LoopClock
 from paxiom.model_check.testing.flight_recorder import FlightRecorder
@@ -76,4 +76,5 @@ def install() -> None:
     """Let the node that this process runs have these, a short log, and a flight recorder."""
     FaultyClock.folder = Path(sys.argv[sys.argv.index("--data") + 1])
     own = {"FileDisk": FaultyDisk, "LoopClock": FaultyClock}
-    vars(node).update(own, Journal=ShortJournal, Server=FlightRecorder)
+    vars(node).update(own, Server=FlightRecorder)
+    vars(upgrade).update(Journal=ShortJournal)

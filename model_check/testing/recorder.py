@@ -4,6 +4,8 @@ from dataclasses import dataclass, fields, is_dataclass, replace
 from math import inf
 from typing import Any
 
+from paxiom.impl.runtime.cluster import Checked
+from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.service import Service, attempt
 from paxiom.model_check.model.codec import to_json
 from paxiom.model_check.traces.history import RETURNED_FALSE, SECOND, Event
@@ -37,10 +39,11 @@ class Recorder:
     """Records the calls of a ``service``, as events and as what they mean.
 
     If the service has a method ``key``, operations with different keys do not affect each other.
+    With a ``codec``, an operation must fail if its result cannot be stored, as in a cluster.
     """
 
-    def __init__(self, service: Service) -> None:
-        self.service = Tolerant(service)
+    def __init__(self, service: Service, codec: Codec | None = None) -> None:
+        self.service = Tolerant(Checked(service, codec) if codec else service)
         self.key_of = getattr(service, "key", lambda _: None)
         self.events: list[Event] = []
         self.calls: dict[int, Recorded] = {}

@@ -8,7 +8,7 @@ from random import Random
 from types import NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 
-from paxiom.impl.runtime.cluster import types_of
+from paxiom.impl.runtime.cluster import hints_of
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import Cas, Delete, Get, KeyValueStore, Put
 from paxiom.model_check.model.model import UserError
@@ -40,7 +40,7 @@ def calls_of(service: Service, random: Random) -> Iterator[Any]:
     """Call any service, with arguments made up from the type hints of ``apply``."""
     if isinstance(service, KeyValueStore):
         yield from kv_calls(random)
-    operation, _ = types_of(service)
+    operation, *_ = hints_of(service)
     while True:
         yield made_up(operation, random)
 

@@ -17,11 +17,17 @@ from support.shown import require_shown
 PAGE = (SOURCE / "docs" / "cluster.md").read_text()
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SHOWN = re.compile(r"^ {4}\$ paxiom (.*)\n((?: {4}(?!\$).*\n)*)", re.MULTILINE)
+PID = re.compile(r"(?<=process )\d+")
+
+
+def output_of(program: str, directory: Path) -> str:
+    (directory / "program.py").write_text(program)
+    return subprocess.check_output([sys.executable, "program.py"], cwd=directory, text=True)
 
 
 @pytest.mark.thorough
 def test_the_page_leads_to_a_running_service(tmp_path: Path) -> None:
-    program, better, client, reads, tests = PYTHON.findall(PAGE)
+    program, better, client, embedded, reads, tests = PYTHON.findall(PAGE)
     file = tmp_path / "theatre.py"
     (violated, told), (holds, also_told), (run, addresses), *calls = SHOWN.findall(PAGE)
 
@@ -37,15 +43,12 @@ def test_the_page_leads_to_a_running_service(tmp_path: Path) -> None:
         assert running.stderr
         for line in addresses.splitlines()[:4]:
             shown = re.sub("700([123])", lambda found: str(port + int(found[1]) - 1), line.strip())
-            assert running.stderr.readline() == f"{shown}\n"
+            assert PID.sub("", running.stderr.readline()) == PID.sub("", f"{shown}\n")
         for words, answer in calls:
             call = [*shlex.split(words), "--at", f"127.0.0.1:{port}"]
             require_shown(answer, patiently(partial(spawn, *call, cwd=tmp_path)).out)
-        (tmp_path / "client.py").write_text(client.replace("7001", str(port)))
-        bought = subprocess.run(
-            [sys.executable, "client.py"], cwd=tmp_path, capture_output=True, text=True, check=True
-        )
-        assert bought.stdout == "cem\n"
+        assert output_of(client.replace("7001", str(port)), tmp_path) == "cem\n"
+    assert output_of(embedded.replace("7011", str(port)), tmp_path) == "dee\n"
     (tmp_path / "test_theatre.py").write_text(tests)
     tested = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "test_theatre.py"],

@@ -13,6 +13,7 @@ from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import (
     Answer,
+    Close,
     Failure,
     Forgotten,
     Open,
@@ -25,7 +26,7 @@ from support.cluster import Cluster
 
 N1, N2, N3 = NODES = node_ids(3)
 MAJORITY = majority(NODES)
-ME, C1 = Client("me"), Client("c1")
+ME, C1 = Client("me"), Client("me1")
 
 
 class Counter:
@@ -105,7 +106,49 @@ def test_time_does_not_go_back() -> None:
 
 
 def test_no_name_is_given_twice() -> None:
-    assert answers(OPEN, time_is(11), OPEN) == [C1, None, Client("c2")]
+    assert answers(OPEN, time_is(11), OPEN) == [C1, None, Client("me2")]
+
+
+def test_a_log_restored_from_a_backup_gives_no_client_the_session_of_another() -> None:
+    (before,), (after,) = answers(OPEN), answers(Request(Client("you"), 1, Open()))
+    assert before != after
+
+
+def test_a_closed_session_executes_no_late_request() -> None:
+    assert answers(OPEN, Request(C1, 2, Close()), Request(C1, 1, 3)) == [C1, None, Forgotten()]
+
+
+def test_a_full_table_drops_the_least_recently_used(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("paxiom.impl.service.MAX_SESSIONS", 2)
+    old = Client("me2")
+    found = answers(
+        OPEN, OPEN, time_is(1), Request(C1, 1, 3), OPEN, Request(old, 1, 1), Request(C1, 2, 1)
+    )
+    assert found[-2:] == [Forgotten(), 4]
+
+
+class UnprintableError(Exception):
+    """An exception whose message raises."""
+
+    def __str__(self) -> str:
+        raise ValueError
+
+
+@pytest.mark.parametrize(
+    "error",
+    [RecursionError(), MemoryError(), SystemExit(2), UnprintableError(), OSError("\ud800" * 9999)],
+    ids=lambda error: type(error).__name__,
+)
+def test_any_exception_of_apply_is_a_storable_answer(error: BaseException) -> None:
+    class Raises:
+        initial = 0
+
+        def apply(self, state: int, operation: int) -> tuple[int, int]:
+            raise error
+
+    state, answer = attempt(Raises(), 7, 1)
+    assert (state, answer.kind) == (7, type(error).__name__)
+    assert len(answer.reason.encode()) <= 1_000
 
 
 @dataclass(frozen=True)

@@ -2,15 +2,18 @@
 
 import asyncio
 import socket
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
+
+import trustme
 
 from paxiom.impl.clusters import cluster
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.cluster import Cluster
-from paxiom.impl.runtime.network.addresses import Certificates, parse
+from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.impl.runtime.node import Node, Place
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import KeyValueStore
@@ -42,13 +45,15 @@ def place(data: Path, address: str, certificates: Path | None = None) -> Place:
 
 
 @asynccontextmanager
-async def running(cluster: Cluster, *places: Place) -> AsyncIterator[list[Node]]:
+async def running(
+    cluster: Cluster, *places: Place, upgrade: bool = False
+) -> AsyncIterator[list[Node]]:
     """Run nodes, from when they listen."""
-    nodes = [Node(cluster, each) for each in places]
+    nodes = [Node(cluster, each, upgrade=upgrade) for each in places]
     tasks = [asyncio.create_task(node.run()) for node in nodes]
     try:
-        for each, task in zip(places, tasks, strict=True):
-            while not task.done() and not await answers(each.listen):  # noqa: ASYNC110 - a node
+        for each, task in zip(nodes, tasks, strict=True):
+            while not (task.done() or each.is_listening.is_set()):  # noqa: ASYNC110 - two events
                 await asyncio.sleep(0.001)
         yield nodes
     finally:
@@ -57,11 +62,30 @@ async def running(cluster: Cluster, *places: Place) -> AsyncIterator[list[Node]]
         await asyncio.gather(*tasks)
 
 
-async def answers(address: str) -> bool:
-    """Return whether somebody listens at ``address``."""
-    try:
-        _, writer = await asyncio.open_connection(*parse(address))
-    except ConnectionRefusedError:
-        return False
-    writer.close()
-    return True
+def places(data: Path, count: int = 3) -> list[Place]:
+    """Return where the nodes of a cluster run, each with a directory in ``data``."""
+    peers = dict(zip(node_ids(count), free_addresses(count), strict=True))
+    return [Place(node=n, peers=peers, listen=at, data=data / n) for n, at in peers.items()]
+
+
+async def until(condition: Callable[[], object]) -> None:
+    """Wait for ``condition``; fail instead of hanging."""
+    async with asyncio.timeout(60):
+        while not condition():  # noqa: ASYNC110 - nodes signal no events
+            await asyncio.sleep(0.005)
+
+
+def state_of(node: Node) -> Any:
+    """Return the state of the service at a node."""
+    return node.servers[0].driver.state.machine.machine
+
+
+def issue_certificates(directory: Path, *names: str) -> None:
+    """Issue a certificate to each name from a new authority, in a subdirectory of that name."""
+    authority = trustme.CA()
+    for name in names:
+        (own := directory / name).mkdir(parents=True)
+        issued = authority.issue_cert(name, common_name=name)
+        authority.cert_pem.write_to_path(own / "ca.pem")
+        issued.cert_chain_pems[0].write_to_path(own / "cert.pem")
+        issued.private_key_pem.write_to_path(own / "key.pem")

@@ -3,6 +3,7 @@
 A thread writes and syncs, so that a node with a slow disk still receives messages.
 """
 
+import fcntl
 import os
 from collections.abc import Callable
 from contextlib import suppress
@@ -21,7 +22,15 @@ RESERVE = 1 << 20  # bytes, for votes on a full disk
 Job = tuple[Callable[[bytes], None], bytes, Done]
 Post = Callable[[Callable[[], object]], object]
 
-sync = getattr(os, "fdatasync", os.fsync)  # macOS has only the latter
+
+def sync(file: int, *, metadata: bool = False) -> None:
+    """Make what was written to ``file`` durable."""
+    if hasattr(fcntl, "F_FULLFSYNC"):  # on macOS, fsync leaves data in the drive's cache; untested
+        fcntl.fcntl(file, fcntl.F_FULLFSYNC)
+    elif metadata:
+        os.fsync(file)
+    else:
+        os.fdatasync(file)
 
 
 class FileDisk:
@@ -35,6 +44,8 @@ class FileDisk:
         self.syncs, self.last_sync = Histogram(), 0.0
         self.path, self.reserve = folder / "journal", folder / "reserve"
         self.file = self.open()
+        sync(self.file)  # a killed process may have left a record in the page cache only
+        sync_directory(folder)
         self.has_room()
         self.jobs: SimpleQueue[Job | None] = SimpleQueue()
         self.thread = Thread(target=self.work, name="disk", daemon=True)
@@ -52,6 +63,7 @@ class FileDisk:
         """Return whether there is room for more than votes, after reserving some for these."""
         try:
             if not self.reserve.exists():
+                self.reserve.touch(0o600)
                 self.reserve.write_bytes(bytes(RESERVE))
         except OSError:
             self.reserve.unlink(missing_ok=True)
@@ -68,9 +80,10 @@ class FileDisk:
 
     def close(self) -> None:
         """Finish all writes, and close the file."""
-        self.jobs.put(None)
-        self.thread.join()
-        os.close(self.file)
+        if self.thread.is_alive():
+            self.jobs.put(None)
+            self.thread.join()
+            os.close(self.file)
 
     # In the thread.
 
@@ -101,7 +114,7 @@ class FileDisk:
             raise
 
     def replace_now(self, content: bytes) -> None:
-        """Replace the file, and go on with the new one."""
+        """Replace the file, and append to the new one from now on."""
         replace_file(self.path, content)
         os.close(self.file)
         self.file = self.open()
@@ -111,19 +124,24 @@ def replace_file(path: Path, content: bytes) -> None:
     """Replace a file, so that even after a power cut it is the old one or the new one."""
     new = path.with_suffix(".new")
     try:
-        with new.open("wb", buffering=0) as file:
+        with open(new, "wb", buffering=0, opener=partial(os.open, mode=0o600)) as file:
             write_all(file.fileno(), content)
-            os.fsync(file.fileno())
+            sync(file.fileno(), metadata=True)
     except OSError:
         with suppress(OSError):
             new.unlink()
         raise
     new.replace(path)
-    folder = os.open(path.parent, os.O_RDONLY)
+    sync_directory(path.parent)
+
+
+def sync_directory(path: Path) -> None:
+    """Make the names in a directory durable."""
+    directory = os.open(path, os.O_RDONLY)
     try:
-        os.fsync(folder)
+        sync(directory, metadata=True)
     finally:
-        os.close(folder)
+        os.close(directory)
 
 
 def write_all(file: int, content: bytes) -> None:

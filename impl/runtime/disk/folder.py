@@ -1,29 +1,41 @@
-"""The folder of a node: it has the data of one node of one cluster, and one process uses it."""
+"""The data directory of a node: it holds one node of one cluster, and one process uses it."""
 
 import fcntl
 import os
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from secrets import token_hex
+from typing import Any
 
 from msgspec import MsgspecError, json
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.runtime.disk.disk import replace_file
+from paxiom.impl.runtime.disk.disk import replace_file, sync_directory
+from paxiom.impl.runtime.encoding.codec import Schema
+
+FORMAT = 2
 
 
 class RefusedError(Exception):
-    """A node or a client cannot go on; the message says why, and what to do."""
+    """A node cannot start, or a command was rejected; the message says why, and what to do."""
 
 
 @dataclass(frozen=True, slots=True)
 class Owner:
-    """The node that a folder belongs to, and its cluster, which both are known by name.
+    """The content of ``owner.json``: whose data the directory holds.
 
-    ``mark`` is drawn at random for a new folder, and ``known`` has the marks of the other nodes:
-    one that comes with another mark has lost its data, and does not know what it has promised. The
-    cluster began with the nodes ``first``.
+    Attributes:
+        cluster: The description of the cluster.
+        node: The name of the node.
+        mark: Random for each new directory.
+        known: The mark of each peer. One that comes with another mark has lost its data.
+        first: The founding members.
+        addresses: The last known address of each node that is, or was, a member.
+        code: The fingerprint of the service that has written the journal; empty before it exists.
+        schemas: The classes of that service.
+        rolled_back: The evidence that this directory has lost synced data, if any.
+        format: The version of the directory's layout.
     """
 
     cluster: str
@@ -31,30 +43,40 @@ class Owner:
     mark: str
     known: dict[str, str] = field(default_factory=dict)
     first: tuple[str, ...] = ()
+    addresses: dict[str, str] = field(default_factory=dict)
+    code: str = ""
+    schemas: tuple[Schema, ...] = ()
+    rolled_back: str = ""
+    format: int = 1
 
 
 class Folder:
-    """Takes the folder at ``path`` for ``node``, or raises RefusedError."""
+    """Locks the directory at ``path`` for ``node``, or raises RefusedError."""
 
     def __init__(self, path: Path, cluster: str, node: NodeId, first: tuple[NodeId, ...]) -> None:
         self.path, self.file = path, path / "owner.json"
         with ExitStack() as opened:
             try:
-                path.mkdir(parents=True, exist_ok=True)
+                path.mkdir(0o700, parents=True, exist_ok=True)
                 self.lock = os.open(path, os.O_RDONLY)
                 opened.callback(self.close)
                 fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                new = Owner(cluster, node, token_hex(8), first=first)
-                self.owner = read_owner(path) or self.write(new)
+                found = read_owner(path)
+                self.owner = found or Owner(cluster, node, token_hex(8), first=first, format=FORMAT)
+                self.check(cluster, node)
+                with suppress(PermissionError):  # a mount point of another user; files are 0600
+                    path.chmod(0o700)
+                if not found:
+                    self.update()
+                    sync_directory(path.resolve().parent)
             except BlockingIOError:
                 raise RefusedError(f"{path} is in use: {node} seems to be running") from None
             except OSError as error:
                 raise RefusedError(f"{path} cannot be used: {error.strerror}") from None
-            self.check(cluster, node)
             opened.pop_all()
 
     def check(self, cluster: str, node: NodeId) -> None:
-        """Raise RefusedError if the data is another's."""
+        """Raise RefusedError if the data is another node's."""
         if self.owner.cluster != cluster:
             raise RefusedError(
                 f"{self.path} has the data of another cluster: {self.owner.cluster}; this one is "
@@ -63,39 +85,45 @@ class Folder:
         if self.owner.node != node:
             raise RefusedError(f"{self.path} has the data of {self.owner.node}, not of {node}")
 
-    def write(self, owner: Owner) -> Owner:
-        """Write whose data is there."""
+    def update(self, **changes: Any) -> None:
+        """Change fields of the owner, durably."""
+        owner = replace(self.owner, **changes)
         replace_file(self.file, json.encode(owner, enc_hook=str))
-        return owner
+        self.owner = owner
 
     def has_met(self, node: NodeId, mark: str) -> bool:
-        """Return whether ``node`` has the data that it had when this node first met it."""
-        known = self.owner.known
-        if node not in known:
-            self.owner = self.write(replace(self.owner, known={**known, node: mark}))
-        return known.get(node, mark) == mark
+        """Return whether ``node`` has the data directory that it had at its first contact."""
+        if node not in self.owner.known:
+            self.update(known={**self.owner.known, node: mark})
+        return self.owner.known[node] == mark
 
     def close(self) -> None:
-        """Let other processes use the folder."""
+        """Release the lock."""
         os.close(self.lock)
 
 
 def read_owner(path: Path) -> Owner | None:
-    """Return whose data is in a folder, or None if it is new."""
+    """Return whose data is in a directory, or None if it is new."""
     file = path / "owner.json"
     if not file.exists():
-        if others := {each.name for each in path.glob("*")} - {"owner.new"}:
+        if others := {each.name for each in path.glob("*")} - {"owner.new", "lost+found"}:
             raise RefusedError(
                 f"{path} has other files, such as {min(others)}; name an empty folder"
             )
         return None
     try:
-        return json.decode(file.read_bytes(), type=Owner)
-    except MsgspecError as error:
+        owner = json.decode(file.read_bytes(), type=Owner)
+    except (MsgspecError, UnicodeError) as error:
         raise RefusedError(f"{file} is not as paxiom writes it: {error}") from None
+    if owner.format != FORMAT:
+        raise RefusedError(
+            f"{path} has format {owner.format}, and this version of paxiom reads format {FORMAT}; "
+            "run it with the version that wrote it"
+        )
+    return owner
 
 
 def began_with(path: Path) -> tuple[NodeId, ...]:
-    """Return the nodes that the cluster of a folder began with; none if the folder is new."""
+    """Return the founding members of a directory's cluster; none if the directory is new."""
     owner = read_owner(path)
     return tuple(map(NodeId, owner.first)) if owner else ()

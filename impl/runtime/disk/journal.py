@@ -1,29 +1,30 @@
-"""The journal: the last record that a node has persisted, in one file.
+"""The journal, a write-ahead log: the last record that a node has persisted, in one file.
 
-The file begins with a whole record; the entries after it are :mod:`differences
-<paxiom.impl.runtime.encoding.differences>`. Once they take more room than the record, the file is
+The file starts with a full record, followed by :mod:`differences
+<paxiom.impl.runtime.encoding.differences>`. Once they take more space than the record, the file is
 replaced.
 
-An entry is its length, a checksum and its content. A write that a crash has cut short leaves a
-broken entry at the end; nobody was told of it, and it is dropped. If a broken entry has others
-after it, the disk has lost what was safely there, and the node must not start: it may have promised
-that to others. Checksums depend on a random number of the file and on the position, so that nothing
-that a client writes can pass for an entry.
+An entry is a header (length, sequence number, checksum of the content), a checksum of the header,
+and the content. Only a file that ends inside an entry has a *torn write*: that entry was never
+acknowledged, and is dropped. A wrong checksum anywhere, also in the last entry, is corruption of
+what may have been acknowledged, and the node must not start.
 """
 
+import logging
 import struct
-import zlib
 from collections.abc import Hashable
 from functools import partial
 from typing import Any
+from zlib import crc32
 
-from paxiom.impl.runtime.encoding.codec import Codec, MalformedError
+from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.encoding.differences import difference, patch
 from paxiom.impl.runtime.ports import Disk, Done, Random
 
-START = struct.Struct("<16sI")  # the format with its version, and the random number
-FORMAT = b"paxiom journal 1"
-HEAD = struct.Struct("<II")  # length and checksum of an entry
+log = logging.getLogger("paxiom")
+
+FORMAT = b"paxiom journal 2"
+HEADER, CHECKSUM = struct.Struct("<QQI"), struct.Struct("<I")
 TINY = 1 << 8  # bytes: an entry that fits into the reserve of a full disk
 
 
@@ -34,17 +35,21 @@ class DamagedJournalError(Exception):
 class Journal:
     """Keeps a record on ``disk``; ``is_new`` until there is one.
 
-    ``codec`` must know the types of the record, and those in ``Difference``.
+    ``codec`` must know the types of the record, and those in ``Difference``. ``sequence`` counts
+    the records that have been synced, over all files.
+
+    Raises:
+        DamagedJournalError: The file is corrupt.
+        MalformedError: It is intact, but has a value that ``codec`` cannot decode.
     """
 
     small = 1 << 19  # bytes: a file that is not worth replacing
 
     def __init__(self, disk: Disk, codec: Codec, random: Random) -> None:
-        """Read the last record."""
         self.disk, self.codec = disk, codec
         self.record: Any = None
-        self.salt = int(random.uniform(0, 2**32 - 1))
-        self.size = self.limit = 0  # of the file; at its limit it is replaced
+        self.growth = random.uniform(2, 3)  # so that the nodes do not all take a snapshot at once
+        self.size = self.limit = self.sequence = 0  # at its limit, the file is replaced
         content = disk.read()
         self.is_new = not content
         if content:
@@ -52,25 +57,26 @@ class Journal:
 
     @property
     def is_full(self) -> bool:
-        """Return whether the next write replaces the file: the time to make the record short."""
+        """Return whether the next write replaces the file: the time to take a snapshot."""
         return self.size >= self.limit
 
     def write(self, record: Hashable, done: Done) -> None:
         """Replace the record; one write at a time."""
-        if not self.is_full:
-            entry = self.entry(self.size, difference(self.record, record))
+        if self.is_full:
+            file = self.file_with(record)
+            written = partial(self.written, record, len(file), self.limit_after(len(file)), done)
+            self.disk.replace(file, written)
+        else:
+            entry = self.entry(difference(self.record, record))
             written = partial(self.written, record, self.size + len(entry), self.limit, done)
             self.disk.append(entry, written)
-        else:
-            start = START.pack(FORMAT, self.salt)
-            content = start + self.entry(len(start), record)
-            written = partial(
-                self.written, record, len(content), self.limit_after(len(content)), done
-            )
-            self.disk.replace(content, written)
+
+    def file_with(self, record: Hashable) -> bytes:
+        """Return the content of a new file that has only ``record``."""
+        return FORMAT + self.entry(record)
 
     def is_small(self, record: Hashable) -> bool:
-        """Return whether ``record`` hardly takes room, for example if only a vote has changed."""
+        """Return whether ``record`` takes little space, for example if only a vote has changed."""
         return len(self.codec.encode(difference(self.record, record))) < TINY
 
     def written(
@@ -79,57 +85,47 @@ class Journal:
         """Note what is in the file now."""
         if error is None:
             self.record, self.size, self.limit, self.is_new = record, size, limit, False
+            self.sequence += 1
         done(error)
 
-    def entry(self, at: int, value: Hashable) -> bytes:
-        """Return ``value`` as the entry at this position of the file."""
+    def entry(self, value: Hashable) -> bytes:
+        """Return ``value`` as the next entry."""
         content = self.codec.encode(value)
-        return HEAD.pack(len(content), self.checksum(at, content)) + content
+        header = HEADER.pack(len(content), self.sequence + 1, crc32(content))
+        return header + CHECKSUM.pack(crc32(header)) + content
 
     def limit_after(self, size: int) -> int:
-        """Return when to replace a file that begins with ``size`` bytes; not all nodes at once."""
-        return int((2 + self.salt / 2**32) * max(size, self.small))
-
-    def checksum(self, at: int, content: bytes) -> int:
-        """Return the checksum of an entry at this position of this file."""
-        return zlib.crc32(content, (self.salt + at) % 2**32)
+        """Return when to replace a file that starts with ``size`` bytes."""
+        return int(self.growth * max(size, self.small))
 
     # Recovery.
 
     def recover(self, file: bytes) -> None:
-        """Read the entries, and decide what a broken one means."""
-        if not file.startswith(FORMAT) or len(file) < START.size:
+        """Apply the entries, and drop a torn one at the end."""
+        if not file.startswith(FORMAT):
             raise DamagedJournalError("it does not begin as this version of paxiom writes it")
-        _, self.salt = START.unpack_from(file)
-        self.size = START.size
-        while (content := self.find(file, self.size)) is not None:
-            self.record = patch(self.record, self.decode(content))
-            self.size += HEAD.size + len(content)
+        self.size, decode = len(FORMAT), self.codec.decoder(Any)
+        while (content := self.read_entry(file)) is not None:
+            self.record = patch(self.record, decode(content))
             self.limit = self.limit or self.limit_after(self.size)
-        if self.size == len(file):
-            return
-        followed = any(self.find(file, at) is not None for at in range(self.size + 1, len(file)))
-        if followed or not self.limit:  # the first entry is never cut short
-            raise DamagedJournalError(f"the entry at byte {self.size} of {len(file)} is broken")
-        self.limit = 0  # the next write drops the end
+        if not self.limit:  # the first entry is written atomically
+            raise DamagedJournalError("its first entry is incomplete")
+        if torn := len(file) - self.size:
+            log.warning("dropping a torn write of %d bytes at the end of the journal", torn)
+            self.limit = 0  # the next write replaces the file
 
-    def decode(self, content: bytes) -> Any:
-        """Return the value of an entry, which a checksum has found to be whole."""
-        try:
-            return self.codec.decoder(Any)(content)
-        except MalformedError as error:
-            raise DamagedJournalError(
-                f"the entry at byte {self.size} has a value of a type that this version of the "
-                f"service does not know ({error})"
-            ) from None
-
-    def find(self, file: bytes, at: int) -> bytes | None:
-        """Return the content of the entry at this position, unless it is broken."""
-        start = at + HEAD.size
+    def read_entry(self, file: bytes) -> bytes | None:
+        """Advance over the next entry and return its content, or None if the file ends first."""
+        start = self.size + HEADER.size + CHECKSUM.size
         if start > len(file):
             return None
-        length, checksum = HEAD.unpack_from(file, at)
-        if start + length > len(file):
+        header = file[self.size : self.size + HEADER.size]
+        length, sequence, checksum = HEADER.unpack(header)
+        is_intact = file[start - CHECKSUM.size : start] == CHECKSUM.pack(crc32(header))
+        if is_intact and start + length > len(file):
             return None
         content = file[start : start + length]
-        return content if self.checksum(at, content) == checksum else None
+        if not is_intact or crc32(content) != checksum or self.sequence not in (0, sequence - 1):
+            raise DamagedJournalError(f"the entry at byte {self.size} of {len(file)} is broken")
+        self.size, self.sequence = start + length, sequence
+        return content

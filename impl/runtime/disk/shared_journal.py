@@ -73,6 +73,11 @@ class Part:
         return None if self.is_new else self.shared.journal.record[self.group]
 
     @property
+    def sequence(self) -> int:
+        """The sequence number of the last record that was synced."""
+        return self.shared.journal.sequence
+
+    @property
     def is_full(self) -> bool:
         """Return whether it is time to make the record short, which is once for each file."""
         return self.shared.journal.is_full or self.file < self.shared.files

@@ -1,66 +1,89 @@
-"""Values of protocols and services as bytes, for a closed set of types.
+"""Serialization of protocol and service values, for a closed set of types.
 
 The set follows from type hints: the dataclasses, enums and labels that they name, and those that
-the fields of these name in turn. A value of another type is refused, in both directions, and
-nothing that arrives is ever run, as pickle would.
+their fields name in turn. Any other type is rejected in both directions, and decoding never
+executes what it receives, as pickle would.
 
-A value becomes MessagePack. Numbers, text, bytes and None are themselves; everything else is an
-array that begins with its *kind*: ``["Entry", 3, null]``. Kinds are names, and fields with defaults
-may be missing at the end, so that nodes with different versions of a service understand each other,
-and new versions read old files.
+The format is MessagePack. Numbers, strings, bytes and None are native; any other value is an array
+that starts with its *kind*: ``["Entry", 3, null]``. Trailing fields with defaults may be missing,
+so that an upgraded service reads old snapshots.
 """
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from dataclasses import MISSING, Field, fields, is_dataclass
+from dataclasses import Field, dataclass, fields, is_dataclass, replace
 from enum import Enum
 from functools import partial
 from itertools import chain
+from math import isnan
 from types import NoneType, UnionType
-from typing import Any, TypeVar, Union, get_args, get_origin, get_type_hints
+from typing import Any, Literal, TypeVar, Union, get_args, get_origin, get_type_hints
 
 from frozendict import frozendict
-from msgspec import MsgspecError, msgpack
-from rpds import HashTrieMap
+from msgspec import msgpack
 
+from paxiom.impl.maps import Map
 from paxiom.impl.names import Label
+from paxiom.impl.runtime.encoding.changes import ABSENT, changes, field_names
 
 Convert = Callable[[Any], Any]
 Kinds = dict[Any, Convert]  # how to unpack each kind of value; by type, for those without one
 
 TUPLE, SET, BIG = "()", "{}", "int"  # kinds that are not classes
-MAPS = {frozendict: "{:}", HashTrieMap: "map"}
-PLAIN = (str, bytes, float, bool, int, NoneType)
+MAPS = {frozendict: "{:}", Map: "map"}
+PLAIN: frozenset[type] = frozenset({str, bytes, float, bool, int, NoneType})
 SMALL = range(-(2**63), 2**64)  # the integers that MessagePack has
+MAX_DEPTH = 64  # of nesting, so that no recursion over a value reaches Python's limit
+REMEDY = (
+    "use numbers, strings, bytes, None, tuples, frozensets, frozendicts, Maps, and frozen "
+    "dataclasses and enums that type hints name"
+)
 
 
 class UnsupportedTypeError(TypeError):
-    """A type is not in the closed set."""
+    """A type or value cannot be serialized; ``where`` is the field that holds it, if known."""
 
-    def __init__(self, what: str) -> None:
-        super().__init__(
-            f"{what} cannot be sent or stored; use numbers, text, bytes, None, tuples, frozensets, "
-            "frozendicts, and frozen dataclasses and enums that type hints name"
-        )
+    def __init__(self, what: str, remedy: str = REMEDY, where: str = "") -> None:
+        super().__init__(f"{what}{where and f' in {where}'} cannot be sent or stored; {remedy}")
+        self.what, self.remedy, self.where = what, remedy, where
 
 
 class MalformedError(ValueError):
-    """These bytes are no value of the expected type."""
+    """The bytes are not a value of the expected type."""
+
+
+@dataclass(frozen=True, slots=True)
+class Schema:
+    """A class as it is serialized: a dataclass's field names, or an enum's member names."""
+
+    kind: str
+    form: Literal["dataclass", "enum", "label"]
+    names: tuple[str, ...] = ()
 
 
 class Codec:
-    """Encodes and decodes values of all types that ``hints`` name."""
+    """Encodes and decodes the types that ``hints`` and ``unchecked`` name.
 
-    def __init__(self, *hints: Any) -> None:
+    Decoding enforces the field types of the classes in ``hints``. A field of a class in
+    ``unchecked`` may hold any value of the closed set, as it may in Python: a service's state is
+    read back as it was written, even where it contradicts its hints.
+
+    Raises:
+        UnsupportedTypeError: A hint names a mutable or unknown type.
+    """
+
+    def __init__(self, *hints: Any, unchecked: Iterable[Any] = ()) -> None:
         self.packers = _Packers(dict.fromkeys(PLAIN, _same))
         self.packers[tuple] = lambda items: [TUPLE, *self.pack_all(items)]
         self.packers[frozenset] = lambda items: [SET, *self.pack_all(items)]
         for each, kind in MAPS.items():
             self.packers[each] = partial(self.pack_map, kind)
-        self.open: Kinds = {}  # all of them
+        self.open: Kinds = {}  # the whole closed set
         for hint in (*PLAIN, tuple, frozenset, Mapping):
             self.open.update(self.kinds(hint))
-        for hint in hints:  # whose classes join the closed set
-            self.kinds(hint)
+        self.checks_fields = False
+        self.kinds_of_union(unchecked)
+        self.checks_fields = True
+        self.kinds_of_union(hints)
 
     def encode(self, value: Any) -> bytes:
         """Return ``value`` as bytes."""
@@ -71,22 +94,62 @@ class Codec:
             return msgpack.encode(_with_big_numbers(packed))
 
     def decoder(self, hint: Any) -> Callable[[bytes], Any]:
-        """Return a function that decodes values of the type ``hint``, and refuses all others."""
+        """Return a function that decodes values of type ``hint``, or raises MalformedError."""
         return partial(_decode, self.kinds(hint))
 
-    def described(self) -> tuple[tuple[str, tuple[str, ...]], ...]:
-        """Return the kinds of the dataclasses, with the names of their fields."""
-        classes = filter(is_dataclass, self.packers)
-        return tuple((kind_of(cls), tuple(each.name for each in fields(cls))) for cls in classes)
+    def schemas(self) -> tuple[Schema, ...]:
+        """Describe the classes of the closed set."""
+        return tuple(filter(None, map(_schema, self.packers)))
 
     def pack_all(self, values: Iterable[Any]) -> list[Any]:
         """Return ``values`` in terms of MessagePack."""
         packers = self.packers
-        return [packers[type(value)](value) for value in values]
+        return [each if type(each) in PLAIN else packers[type(each)](each) for each in values]
 
     def pack_map(self, kind: str, items: Mapping[Any, Any]) -> list[Any]:
         """Return a map in terms of MessagePack."""
-        return [kind, *self.pack_all(chain(*items.items()))]
+        return [kind, *self.pack_all(chain.from_iterable(items.items()))]
+
+    # Validation.
+
+    def check(self, value: Any, valid: Any = ABSENT, depth: int = 0) -> None:
+        """Raise UnsupportedTypeError unless decoding ``value`` would give it back exactly.
+
+        Parts that it shares with ``valid``, a value that has passed this check, are skipped.
+        """
+        cls = type(value)
+        if value is valid or value is None or cls is int or (cls is str and value.isascii()):
+            return
+        pack = self.packers[cls]
+        if isinstance(value, Enum):
+            pack(value)
+        elif cls in PLAIN or isinstance(value, Label):
+            _check_scalar(value)
+        elif depth >= MAX_DEPTH:
+            raise UnsupportedTypeError(f"a value nested over {MAX_DEPTH} deep", "flatten it")
+        else:
+            self.check_children(value, valid if type(valid) is cls else ABSENT, depth + 1)
+
+    def check_children(self, value: Any, valid: Any, depth: int) -> None:
+        """Check the new children of a container or dataclass."""
+        cls: type = type(value)
+        before, after = changes(valid, value)
+        moved, has_keys = set(map(id, before.values())), cls is frozenset or cls in MAPS
+        for key, child in after.items():
+            try:
+                if has_keys:
+                    self.check(key, ABSENT, depth)
+                if id(child) not in moved:
+                    self.check(child, before.get(key, ABSENT), depth)
+            except UnsupportedTypeError as error:
+                if error.where or not field_names(cls):
+                    raise
+                where = f"{cls.__name__}.{key}"
+                raise UnsupportedTypeError(error.what, error.remedy, where) from None
+        if hasattr(cls, "__post_init__") and field_names(cls):  # decoding will call it again
+            pairs = zip(*(each.values() for each in changes(value, replace(value))), strict=True)
+            if any(self.encode(old) != self.encode(new) for old, new in pairs):
+                raise UnsupportedTypeError(cls.__name__, "its __post_init__ must be idempotent")
 
     # The closed set.
 
@@ -94,21 +157,34 @@ class Codec:
         """Return how to unpack each kind of value that ``hint`` allows."""
         hint = getattr(hint, "__value__", hint)  # type X = ...
         hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
+        hint = NoneType if hint is None else hint  # get_type_hints leaves it in tuple[State, None]
         origin, arguments = get_origin(hint) or hint, get_args(hint)
         if origin in (Any, Hashable, object) or isinstance(origin, TypeVar):
             return self.open
         if origin in (Union, UnionType):
-            tables = [self.kinds(each) for each in arguments]
-            return self.open if self.open in tables else dict(chain(*(t.items() for t in tables)))
+            return self.kinds_of_union(arguments)
+        if origin is Literal:
+            kinds = self.kinds_of_union(dict.fromkeys(map(type, arguments)))
+            return {kind: partial(_one_of, arguments, unpack) for kind, unpack in kinds.items()}
         if origin in (int, float):
-            return {origin: _same, int: _same, BIG: lambda packed: int(packed[1])}
+            return {origin: _same, int: _same, BIG: lambda packed: int(packed[1], 16)}
         if origin in PLAIN:
             return {origin: _same}
-        if origin in (tuple, frozenset, frozendict, Mapping):
+        if origin in (tuple, frozenset, Mapping, *MAPS):
             return self.kinds_of_collection(origin, arguments)
-        if isinstance(origin, type) and (is_dataclass(origin) or issubclass(origin, Enum | Label)):
+        if isinstance(origin, type) and _schema(origin):
             return self.kinds_of_class(origin)
         raise UnsupportedTypeError(hint.__name__ if isinstance(hint, type) else str(hint))
+
+    def kinds_of_union(self, hints: Iterable[Any]) -> Kinds:
+        """Merge the kinds of ``hints``; where two share a kind, any value of that kind is valid."""
+        tables = [self.kinds(each) for each in hints]
+        if any(table is self.open for table in tables):
+            return self.open
+        merged: Kinds = {}
+        for kind, unpack in chain.from_iterable(table.items() for table in tables):
+            merged[kind] = self.open[kind] if kind in merged else unpack
+        return merged
 
     def kinds_of_collection(self, origin: Any, arguments: tuple[Any, ...]) -> Kinds:
         """Return how to unpack a tuple, a set or a map."""
@@ -117,8 +193,10 @@ class Codec:
             return {SET: lambda packed: frozenset(_unpack_all(tables[0], packed[1:]))}
         if origin is not tuple:
             keys, values = tables
-            makes = [each for each in MAPS if origin in (each, Mapping)]
-            return {MAPS[make]: partial(_unpack_map, make, keys, values) for make in makes}
+            return {
+                kind: partial(_unpack_map, cls if origin is Mapping else origin, keys, values)
+                for cls, kind in MAPS.items()
+            }
         if arguments and arguments[1:] != (...,):
             return {TUPLE: lambda packed: tuple(_unpack_each(tables, packed[1:]))}
         return {TUPLE: lambda packed: tuple(_unpack_all(tables[0], packed[1:]))}
@@ -128,7 +206,7 @@ class Codec:
         kind = kind_of(cls)
         if cls not in self.packers:
             if kind in self.open:
-                raise TypeError(f"two types are called {cls.__name__}; rename one of them")
+                raise UnsupportedTypeError(f"two types called {cls.__name__}", "rename one of them")
             self.add_class(kind, cls)
         own = {kind: self.open[kind]}
         return {**own, str: cls} if issubclass(cls, Label) else own  # fields have labels as text
@@ -136,7 +214,7 @@ class Codec:
     def add_class(self, kind: str, cls: Any) -> None:
         """Add ``cls`` to the closed set."""
         if issubclass(cls, Enum):
-            self.packers[cls] = lambda member: [kind, member.name]
+            self.packers[cls] = partial(_pack_member, kind)
             self.open[kind] = lambda packed: cls[packed[1]]
         elif issubclass(cls, Label):
             self.packers[cls] = lambda label: [kind, str(label)]
@@ -144,16 +222,61 @@ class Codec:
         else:
             self.packers[cls] = _same  # for the moment: a field may be of the type cls itself
             self.open[kind] = partial(_unpack, self.open)
-            hints = get_type_hints(cls)
-            own = {field: self.kinds(hints[field.name]) for field in fields(cls) if field.init}
+            hints = _field_hints(cls)
+            own = {field: self.kinds(hints[field.name]) for field in fields(cls)}
+            if not self.checks_fields:
+                own = dict.fromkeys(own, self.open)
             self.packers[cls] = _packer(kind, own, self.packers)
-            defaults = [field.default for field in own if field.default is not MISSING]
-            self.open[kind] = _unpacker(cls, own, self.pack_all(defaults))
+            self.open[kind] = _unpacker(cls, own)
 
 
 def kind_of(cls: type) -> str:
     """Return the name of a class in messages and files; a user's may be called like one of ours."""
     return cls.__name__ if cls.__module__.startswith("paxiom.") else f".{cls.__name__}"
+
+
+def incompatibility(old: Iterable[Schema], new: Iterable[Schema]) -> str | None:
+    """Return why the ``new`` classes would misread values of the ``old`` ones, if they would."""
+    fields_now = {each.kind: each.names for each in new}
+    for each in old:
+        now = fields_now.get(each.kind, each.names)
+        if each.form == "dataclass" and now[: len(each.names)] != each.names:
+            name = each.kind.removeprefix(".")
+            return f"{name}({', '.join(each.names)}) has become {name}({', '.join(now)})"
+    return None
+
+
+def _schema(cls: type) -> Schema | None:
+    if issubclass(cls, Enum):
+        return Schema(kind_of(cls), "enum", tuple(cls.__members__))
+    if issubclass(cls, Label):
+        return Schema(kind_of(cls), "label")
+    return Schema(kind_of(cls), "dataclass", field_names(cls)) if is_dataclass(cls) else None
+
+
+def _field_hints(cls: Any) -> dict[str, Any]:
+    """Return the type hints of a dataclass that is immutable and determined by its fields."""
+    name, options = cls.__name__, cls.__dataclass_params__
+    if not (options.frozen and options.eq and "__dataclass_params__" in vars(cls)):
+        raise UnsupportedTypeError(name, "declare it with @dataclass(frozen=True)")
+    code = cls.__init__.__code__ if options.init else None
+    parameters = code.co_varnames[1 : code.co_argcount + code.co_kwonlyargcount] if code else None
+    if parameters is None or set(parameters) != set(field_names(cls)):
+        raise UnsupportedTypeError(name, "it needs the generated __init__, with exactly its fields")
+    try:
+        return get_type_hints(cls)
+    except NameError as error:
+        raise UnsupportedTypeError(name, f"in its type hints, {error}") from None
+
+
+def _check_scalar(value: Any) -> None:
+    if isinstance(value, float) and isnan(value):
+        raise UnsupportedTypeError("NaN", "it is not equal to itself: use None")
+    if isinstance(value, str) and not value.isascii():
+        try:
+            value.encode()
+        except UnicodeEncodeError:
+            raise UnsupportedTypeError("a string with a lone surrogate", "use bytes") from None
 
 
 class _Packers(dict[type, Convert]):
@@ -163,7 +286,13 @@ class _Packers(dict[type, Convert]):
         raise UnsupportedTypeError(f"a value of type {cls.__name__}")
 
 
-# Handlers of messages spend much of their time here, so each dataclass has functions of its own,
+def _pack_member(kind: str, member: Enum) -> list[str]:
+    if member.name not in type(member).__members__:
+        raise UnsupportedTypeError(f"the combination of flags {member}", "use a frozenset of them")
+    return [kind, member.name]
+
+
+# Message handling spends much of its time here, so each dataclass has functions of its own,
 # compiled as its ``__init__`` is: they are several times as fast as a loop over the fields.
 
 
@@ -171,39 +300,35 @@ def _packer(kind: str, own: dict[Field[Any], Kinds], packers: _Packers) -> Conve
     """Return a function that packs the dataclass called ``kind``, with its ``own`` fields."""
     items = [repr(kind)]
     for field, kinds in own.items():
-        value = f"value.{field.name}"
-        if _is_plain(kinds):
-            items.append(value)
-        elif isinstance(kinds.get(str), type):  # a label
-            items.append(f"None if {value} is None else str({value})")
+        item = f"(item := value.{field.name})"
+        if isinstance(kinds.get(str), type):  # a label
+            items.append(f"None if {item} is None else str(item)")
         else:
-            items.append(f"packers[type({value})]({value})")
-    return _compile(f"return [{', '.join(items)}]", packers=packers)
+            items.append(f"item if type({item}) in plain else packers[type(item)](item)")
+    return _compile(f"return [{', '.join(items)}]", packers=packers, plain=PLAIN)
 
 
-def _unpacker(cls: type, own: dict[Field[Any], Kinds], defaults: list[Any]) -> Convert:
+def _unpacker(cls: type, own: dict[Field[Any], Kinds]) -> Convert:
     """Return a function that makes an instance of the dataclass ``cls``."""
-    names: dict[str, Any] = {"cls": cls, "defaults": defaults}
+
+    def with_defaults(value: list[Any]) -> Any:
+        present = zip(list(own.items())[: len(value) - 1], value[1:], strict=True)
+        return cls(**{field.name: _unpack(kinds, item) for (field, kinds), item in present})
+
+    names: dict[str, Any] = {"cls": cls, "with_defaults": with_defaults}
     items, arguments = ["_"], []
     for number, (field, kinds) in enumerate(own.items()):
-        item, table = f"item{number}", f"kinds{number}"
+        item, table, plain = f"item{number}", f"kinds{number}", f"plain{number}"
         value = f"{table}[{item}[0] if type({item}) is list else type({item})]({item})"
-        if _is_plain(kinds):
-            value = f"{item} if type({item}) in {table} else {value}"
         items.append(item)
-        arguments.append(f"{field.name}={value}" if field.kw_only else value)
-        names[table] = kinds
+        arguments.append(f"{field.name}={item} if type({item}) in {plain} else {value}")
+        names[table], names[plain] = kinds, {each for each in PLAIN if kinds.get(each) is _same}
     return _compile(
-        f"missing = {len(items)} - len(value)",
-        "if missing > 0: value = value + defaults[-missing:]",
+        f"if len(value) != {len(items)}: return with_defaults(value)",
         f"{', '.join(items)}, = value",
         f"return cls({', '.join(arguments)})",
         **names,
     )
-
-
-def _is_plain(kinds: Kinds) -> bool:
-    return all(how is _same or kind == BIG for kind, how in kinds.items())
 
 
 def _compile(*lines: str, **names: Any) -> Convert:
@@ -216,7 +341,7 @@ def _compile(*lines: str, **names: Any) -> Convert:
 def _decode(kinds: Kinds, content: bytes) -> Any:
     try:
         return _unpack(kinds, msgpack.decode(content))
-    except (MsgspecError, LookupError, RecursionError, TypeError, ValueError) as error:
+    except Exception as error:  # noqa: BLE001 - a __post_init__ may raise anything
         raise MalformedError(f"{type(error).__name__}: {error}") from None
 
 
@@ -237,11 +362,18 @@ def _unpack_map(cls: Any, keys: Kinds, values: Kinds, packed: list[Any]) -> Any:
     return cls(dict(pairs))
 
 
+def _one_of(literals: tuple[Any, ...], unpack: Convert, packed: Any) -> Any:
+    value = unpack(packed)
+    if value not in literals:
+        raise ValueError(f"expected one of {literals}")
+    return value
+
+
 def _with_big_numbers(packed: Any) -> Any:
-    """Replace the integers that MessagePack does not have."""
+    """Replace the integers that MessagePack does not have; decimal strings have a length limit."""
     if isinstance(packed, list):
         return [_with_big_numbers(each) for each in packed]
-    return [BIG, str(packed)] if isinstance(packed, int) and packed not in SMALL else packed
+    return [BIG, hex(packed)] if isinstance(packed, int) and packed not in SMALL else packed
 
 
 def _same(value: Any) -> Any:

@@ -7,6 +7,12 @@ from dataclasses import dataclass, fields, is_dataclass, replace
 from itertools import count
 from typing import Any
 
+from paxiom.impl.requests import Request
+from paxiom.impl.service import Table
+
+# Stored whole: among a service's values, equal ones such as 1 and True are not interchangeable.
+OPAQUE = Request | Table
+
 
 @dataclass(frozen=True, slots=True)
 class Fields:
@@ -44,7 +50,7 @@ Difference = Fields | Tail | Items | Exchange
 
 def difference(old: Any, new: Any) -> Any:
     """Return what makes ``new`` out of ``old``."""
-    if type(old) is not type(new):
+    if type(old) is not type(new) or isinstance(new, OPAQUE):
         return new
     if isinstance(new, tuple) and len(old) == len(new):
         items = enumerate(zip(old, new, strict=True))

@@ -1,35 +1,48 @@
 """Frames on a TCP connection: the length, a checksum and the content of each."""
 
 import asyncio
+import logging
 import socket
 import struct
 import zlib
+from collections import deque
 from collections.abc import Callable
 from typing import Any
 
 from paxiom.impl.runtime.encoding.codec import MalformedError
 from paxiom.impl.runtime.network.addresses import Certificates
 
+log = logging.getLogger("paxiom")
+
 HEAD = struct.Struct("<II")
-STRANGER = 1 << 12  # bytes in the largest frame of someone unknown
+STRANGER = 1 << 12  # bytes in the largest frame before the handshake
 SILENCE = 5_000  # milliseconds without an acknowledgement that end a connection
 UNSENT = 1 << 24  # bytes that may wait for a slow receiver
+LARGE = 1 << 16  # bytes in a buffer from which its growth is reported
+
+
+def ignore(*_: object) -> None:
+    """Do nothing."""
 
 
 class Connection(asyncio.Protocol):
-    """Hands the content of each frame to ``receive``; says to ``closed`` why the connection ended.
+    """Passes the content of each frame to ``receive``, and the reason for its end to ``closed``.
 
-    A frame with more than ``most`` bytes ends it, as does one that ``receive`` finds malformed.
+    A frame of more than ``most`` bytes ends it, as does an exception in ``receive``. ``grown`` is
+    called when its buffers are large, and ``written`` when frames have left.
     """
 
     def __init__(self) -> None:
         self.most = STRANGER
         self.receive: Callable[[bytes], object] = ignore
         self.closed: Callable[[str], object] = ignore
+        self.grown: Callable[[], object] = ignore
+        self.written: Callable[[], object] = ignore
         self.transport: Any = None  # that of uvloop is no asyncio.Transport
         self.arrived = bytearray()
-        self.leaving: list[bytes] = []
-        self.is_paused = self.is_closed = False
+        self.leaving: deque[bytes | Callable[[], bytes]] = deque()
+        self.unsent = 0  # bytes in leaving
+        self.is_paused = self.is_congested = self.is_closed = False
         self.reason = "the connection was closed"
 
     # Called by the event loop.
@@ -44,28 +57,39 @@ class Connection(asyncio.Protocol):
         """Collect what arrives."""
         self.arrived += data
         self.take_frames()
+        if len(self.arrived) > LARGE:
+            self.grown()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Say why it ended."""
+        """Report why it ended."""
+        self.is_closed = True
+        self.arrived.clear()
+        self.leaving.clear()
         self.closed(str(exc) if exc else self.reason)
 
     def pause_writing(self) -> None:
-        """Accept nothing more from one that does not read the answers."""
-        self.pause()
+        """Stop writing, and encoding, until the receiver catches up."""
+        self.is_congested = True
 
     def resume_writing(self) -> None:
-        """Go on."""
-        self.resume()
+        """Write again."""
+        self.is_congested = False
+        asyncio.get_running_loop().call_soon(self.flush)
 
     # Frames.
 
     def take_frames(self) -> None:
-        """Hand over the frames that are complete."""
+        """Pass on the frames that are complete."""
         try:
-            while not self.is_paused and (content := self.next_frame()) is not None:
+            while not (self.is_paused or self.is_closed):
+                if (content := self.next_frame()) is None:
+                    break
                 self.receive(content)
         except MalformedError as error:
             self.close(f"what arrived is no message of paxiom: {error}")
+        except Exception as error:  # nothing that arrives may end the node
+            log.warning("closing a connection after %s", type(error).__name__, exc_info=True)
+            self.close(f"{type(error).__name__} while handling a message")
 
     def next_frame(self) -> bytes | None:
         """Return the content of the next frame, or None if it is not complete."""
@@ -83,41 +107,58 @@ class Connection(asyncio.Protocol):
             raise MalformedError("its checksum is wrong")
         return content
 
-    def send(self, content: bytes) -> None:
-        """Send a frame, together with all others of this turn of the event loop."""
+    def send(self, content: bytes | Callable[[], bytes]) -> None:
+        """Queue a frame. A function is called for the content only when that can be written."""
+        if self.is_closed:
+            return
         if not self.leaving:
             asyncio.get_running_loop().call_soon(self.flush)
-        self.leaving += HEAD.pack(len(content), zlib.crc32(content)), content
+        self.leaving.append(content)
+        self.unsent += len(content) if isinstance(content, bytes) else 0
 
     def flush(self) -> None:
-        """Let the frames leave."""
-        if self.leaving and not self.transport.is_closing():
-            self.transport.write(b"".join(self.leaving))
-        self.leaving.clear()
+        """Write the queued frames, small ones together, as long as the receiver keeps up."""
+        while self.leaving and not (self.is_congested or self.transport.is_closing()):
+            frames = bytearray()
+            while self.leaving and len(frames) < LARGE:
+                content = self.leaving.popleft()
+                if isinstance(content, bytes):
+                    self.unsent -= len(content)
+                else:
+                    content = content()
+                frames += HEAD.pack(len(content), zlib.crc32(content)) + content
+            self.transport.write(frames)
+        if self.is_congested:
+            self.grown()
+        self.written()
 
     @property
-    def is_behind(self) -> bool:
-        """Return whether the other side receives more slowly than this one sends."""
-        waiting: int = self.transport.get_write_buffer_size()
-        return waiting > UNSENT
+    def buffered(self) -> int:
+        """The bytes that this connection holds in memory."""
+        waiting: int = 0 if self.is_closed else self.transport.get_write_buffer_size()
+        return len(self.arrived) + self.unsent + waiting
 
     def pause(self) -> None:
-        """Leave further frames where they are; in the end, the sender has to wait."""
-        self.is_paused = True
-        self.transport.pause_reading()
+        """Stop reading, so that TCP makes the sender wait."""
+        if not (self.is_paused or self.is_closed):
+            self.is_paused = True
+            self.transport.pause_reading()
 
     def resume(self) -> None:
-        """Accept frames again."""
-        self.is_paused = False
-        self.transport.resume_reading()
-        asyncio.get_running_loop().call_soon(self.take_frames)
+        """Read again."""
+        if self.is_paused and not self.is_closed:
+            self.is_paused = False
+            self.transport.resume_reading()
+            asyncio.get_running_loop().call_soon(self.take_frames)
 
     def close(self, reason: str = "") -> None:
-        """End the connection, once all has left."""
-        self.reason, self.is_paused, self.is_closed = reason or self.reason, True, True
-        if self.transport:  # else it has not begun, or TLS has not agreed yet
-            self.flush()
-            self.transport.close()
+        """End the connection now, after writing what the socket takes without waiting."""
+        if not self.is_closed:
+            self.reason, self.is_closed = reason or self.reason, True
+            if self.transport:  # else it has not begun, or the TLS handshake is not complete
+                self.flush()
+                self.transport.abort()
+            self.arrived.clear()
 
 
 async def dial(address: tuple[str, int], certificates: Certificates | None) -> Connection:
@@ -125,11 +166,14 @@ async def dial(address: tuple[str, int], certificates: Certificates | None) -> C
     tls = certificates.calling if certificates else None
     loop = asyncio.get_running_loop()
     transport, new = await loop.create_connection(Connection, *address, ssl=tls)
-    if hasattr(socket, "TCP_USER_TIMEOUT"):  # else a cut network is noticed after many minutes
-        own = transport.get_extra_info("socket")
-        own.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, SILENCE)
+    tune(transport.get_extra_info("socket"))
     return new
 
 
-def ignore(_: object) -> None:
-    """Do nothing."""
+def tune(connected: socket.socket) -> None:
+    """Send small frames at once, and notice a dead peer or a cut network."""
+    connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    if hasattr(socket, "TCP_USER_TIMEOUT"):  # Linux
+        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, SILENCE)
+        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 60)

@@ -1,15 +1,17 @@
-"""Connections to the other nodes. Each node opens one to each other, and only sends on it."""
+"""Connections to the other nodes. Each node opens one to each peer, and only sends on it."""
 
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Mapping
+from contextlib import suppress
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.messages import Refusal
 from paxiom.impl.runtime.network.addresses import Certificates, certified_name, parse
-from paxiom.impl.runtime.network.frames import Connection, dial
+from paxiom.impl.runtime.network.frames import UNSENT, Connection, dial
+from paxiom.impl.runtime.network.listener import HANDSHAKE
 from paxiom.impl.runtime.ports import Random
 
 log = logging.getLogger("paxiom")
@@ -22,53 +24,52 @@ decode_refusal = Codec(Refusal).decoder(Refusal)
 class Links:
     """The :class:`~paxiom.impl.runtime.ports.Network` of a node.
 
-    ``connect`` makes a connection to a node at an address.
+    ``connect`` makes a link to a node; the first message to a node in ``addresses`` opens one.
     """
 
-    def __init__(self, connect: Callable[[NodeId, str], "Link"], codec: Codec) -> None:
-        self.connect, self.codec = connect, codec
+    def __init__(
+        self,
+        connect: Callable[[NodeId, str], "Link"],
+        addresses: Mapping[NodeId, str],
+        codec: Codec,
+    ) -> None:
+        self.connect, self.addresses, self.codec = connect, addresses, codec
         self.links: dict[NodeId, Link] = {}
-        self.kept: dict[NodeId, asyncio.Task[None]] = {}
+        self.tasks: set[asyncio.Task[None]] = set()
         self.is_open = False
         self.last: tuple[Hashable, bytes] = None, b""
 
     def send(self, to: NodeId, message: Hashable) -> None:
         """Send ``message``, unless there is no connection."""
-        if message != self.last[0]:  # the others usually get the same
-            self.last = message, self.codec.encode(message)
-        if link := self.links.get(to):
+        if link := self.link(to):
+            if message != self.last[0]:  # the others usually get the same
+                self.last = message, self.codec.encode(message)
             link.send(self.last[1])
 
-    def reach(self, node: NodeId, address: str) -> None:
-        """Keep a connection to ``node`` at ``address``, and at no other."""
-        known = self.links.get(node)
-        if known and known.address == parse(address):
-            return
-        if old := self.kept.pop(node, None):
-            old.cancel()
-        self.links[node] = self.connect(node, address)
-        if self.is_open:
-            self.keep(node)
-
-    def open(self) -> None:
-        """Begin to connect."""
-        self.is_open = True
-        for node in self.links:
-            self.keep(node)
-
-    def keep(self, node: NodeId) -> None:
-        """Connect to a node, again and again."""
-        self.kept[node] = asyncio.get_running_loop().create_task(self.links[node].keep())
+    def link(self, node: NodeId) -> "Link | None":
+        """Return the link to ``node`` at its current address, if that is known."""
+        link, address = self.links.get(node), self.addresses.get(node)
+        if self.is_open and address and not (link and link.address == address):
+            if link:
+                link.task.cancel()
+            link = self.links[node] = self.connect(node, address)
+            link.task = asyncio.get_running_loop().create_task(link.keep())
+            self.tasks.add(link.task)
+            link.task.add_done_callback(self.tasks.discard)
+        return link
 
     async def close(self) -> None:
         """End all connections."""
-        for task in self.kept.values():
+        self.is_open = False
+        for task in self.tasks:
             task.cancel()
-        await asyncio.gather(*self.kept.values(), return_exceptions=True)
+        await asyncio.gather(*self.tasks, return_exceptions=True)
 
 
 class Link:
-    """A connection to ``node`` that is made anew whenever it ends."""
+    """A connection to ``node`` that is reopened, with backoff, whenever it ends."""
+
+    task: asyncio.Task[None]
 
     def __init__(
         self,
@@ -78,20 +79,21 @@ class Link:
         random: Random,
         certificates: Certificates | None,
     ) -> None:
-        self.node, self.address, self.hello, self.random = node, parse(address), hello, random
+        self.node, self.address, self.hello, self.random = node, address, hello, random
         self.certificates = certificates
         self.connection: Connection | None = None
+        self.is_back = asyncio.Event()  # the node has connected to this one: end the backoff
         self.lost = 0  # messages
 
     def send(self, content: bytes) -> None:
-        """Send a message, or lose it: the protocol allows for that."""
-        if self.connection and not self.connection.is_behind:
+        """Send a message, or drop it: the protocol tolerates that."""
+        if self.connection and self.connection.buffered <= UNSENT:
             self.connection.send(content)
         else:
             self.lost += 1
 
     async def keep(self) -> None:
-        """Connect, again and again."""
+        """Reconnect forever."""
         pause, last = SOON, ""
         while True:
             start = time.monotonic()
@@ -100,14 +102,18 @@ class Link:
             if pause == LATE and reason != last:
                 log.warning("%s cannot be reached: %s", self.node, reason)
                 last = reason
-            await asyncio.sleep(self.random.uniform(pause / 2, pause))
+            with suppress(TimeoutError):
+                async with asyncio.timeout(self.random.uniform(pause / 2, pause)):
+                    await self.is_back.wait()
+            self.is_back.clear()
 
     async def connect(self) -> str:
-        """Connect once, and return why there is no connection any more."""
+        """Connect once, and return why the connection has ended."""
         try:
-            new = await dial(self.address, self.certificates)
+            async with asyncio.timeout(HANDSHAKE):
+                new = await dial(parse(self.address), self.certificates)
         except OSError as error:
-            return error.strerror or str(error)
+            return error.strerror or str(error) or "timed out"
         if self.certificates and (name := certified_name(new.transport)) != self.node:
             new.close()
             return f"the certificate there is for {name}"
@@ -117,7 +123,7 @@ class Link:
         new.send(self.hello)
         self.connection = new
         try:
-            return await closed
+            return new.reason if new.is_closed else await closed
         finally:
             self.connection = None
             new.close()

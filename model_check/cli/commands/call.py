@@ -4,17 +4,22 @@ import ast
 import asyncio
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass, fields, make_dataclass
+from dataclasses import dataclass, fields, is_dataclass, make_dataclass
+from enum import Enum
 from pathlib import Path
 from typing import Annotated, Any
 
 from cyclopts import Parameter
+from frozendict import frozendict
 from rich.text import Text
 
-from paxiom.impl.runtime.client import AsyncClient, Connecting, OperationError, UnknownOutcome
+from paxiom.impl.names import Label, NodeId
+from paxiom.impl.requests import Client
+from paxiom.impl.runtime.client import AsyncClient, OperationError
+from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.folder import RefusedError
-from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
+from paxiom.impl.runtime.encoding.codec import Codec, Schema, UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.output import say, show
@@ -34,10 +39,10 @@ class Reach:
     timeout: float = 10.0
     """How many seconds to wait for an answer."""
 
-    def client(self, codec: Codec) -> Connecting:
+    def client(self, codec: Codec) -> AsyncClient:
         """Return a client."""
         known = Certificates(self.certificates) if self.certificates else None
-        return Connecting(AsyncClient(codec, [self.at], known, self.timeout))
+        return AsyncClient(codec, [self.at], known, self.timeout)
 
     @contextmanager
     def explained(self) -> Iterator[None]:
@@ -65,7 +70,7 @@ def call(
     Exit codes: 0 carried out, 1 the service raised an exception, 2 the command is wrong or no node
     can be reached, 3 there was no answer in time, so it may have been carried out or not.
 
-    :param stale: Let one node answer, which may not know the latest state; nothing is changed.
+    :param stale: Let one node answer a read from its own state, which may be old.
     """
     try:
         with reach.explained():
@@ -83,23 +88,38 @@ def call(
 async def _call(operation: str, reach: Reach, *, stale: bool) -> Any:
     """Call the service, whose types are known by their description alone."""
     async with reach.client(codec_of_clients()) as client:
-        welcome = (await client.line(reach.at)).welcome
-    operations = [_made(*each) for each in welcome.operations]
-    answers = [_made(*each) for each in welcome.answers]
-    codec = codec_of_clients(*dict.fromkeys((*operations, *answers)))
-    async with reach.client(codec) as client:
-        known = {each.__name__: each for each in operations}
+        welcome = await client.welcome()
+    classes = {each.kind: _made(each) for each in welcome.schemas}
+    known = {classes[kind].__name__: classes[kind] for kind in welcome.operations}
+    async with reach.client(codec_of_clients(*classes.values())) as client:
         return await client.call(parse_operation(operation, known), stale=stale)
 
 
-def _made(kind: str, names: tuple[str, ...]) -> type:
-    """Make a dataclass that looks like that of the service."""
-    made = make_dataclass(kind.removeprefix("."), [(each, Any) for each in names], frozen=True)
-    made.__module__ = __name__ if kind == made.__name__ else ""  # see kind_of
+class _Enum(Enum):
+    """An enum whose members print as they are written."""
+
+    def __repr__(self) -> str:
+        return str(self)
+
+
+def _made(schema: Schema) -> type:
+    """Make a class that is serialized like that of the service."""
+    name = schema.kind.removeprefix(".")
+    if schema.kind in ("NodeId", "Client"):  # the runtime's own messages have them too
+        return NodeId if name == "NodeId" else Client
+    made: type
+    if schema.form == "dataclass":
+        made = make_dataclass(name, [(each, Any) for each in schema.names], frozen=True)
+    elif schema.form == "enum":
+        base: Any = _Enum
+        made = base(name, list(schema.names))
+    else:
+        made = type(name, (Label,), {})
+    made.__module__ = __name__ if schema.kind == name else ""  # see kind_of
     return made
 
 
-def parse_operation(text: str, known: Mapping[str, type]) -> Any:
+def parse_operation(text: str, known: Mapping[str, Any]) -> Any:
     """Return the value that ``text`` describes; it may have instances of the ``known`` classes."""
 
     def value(node: ast.expr) -> Any:
@@ -107,14 +127,26 @@ def parse_operation(text: str, known: Mapping[str, type]) -> Any:
             case ast.Call(ast.Name(name)) if name in known:
                 named = {each.arg or "": value(each.value) for each in node.keywords}
                 return known[name](*map(value, node.args), **named)
+            case ast.Attribute(ast.Name(name), member) if name in known:
+                return known[name][member]
             case ast.Tuple(items):
                 return tuple(map(value, items))
+            case ast.Set(items):
+                return frozenset(map(value, items))
+            case ast.Dict(keys, values) if all(keys):
+                return frozendict(
+                    zip(map(value, filter(None, keys)), map(value, values), strict=True)
+                )
             case _:
                 return ast.literal_eval(node)
 
     try:
         return value(ast.parse(text, mode="eval").body)
-    except (SyntaxError, TypeError, ValueError, RecursionError):
-        calls = [f"{n}({', '.join(f.name for f in fields(cls))})" for n, cls in known.items()]
+    except (SyntaxError, KeyError, TypeError, ValueError, RecursionError):
+        calls = [
+            f"{name}({', '.join(each.name for each in fields(cls))})"
+            for name, cls in known.items()
+            if is_dataclass(cls)
+        ]
         hint = f"; there are {', '.join(calls)}" if calls else ""
         raise UserError(f"{text!r} is no operation of this service{hint}") from None

@@ -52,9 +52,9 @@ def chaos(
     Three processes are killed, paused and cut off; their disks are slow, full or lose power, their
     clocks wrong. Each answer must be one that the service alone could have given.
 
-    Exit codes: 0 PASSED, 1 the history is not linearizable, or a node has stopped, 2 the command
-    is wrong, 3 the run says too little: no leader was lost, no calls overlapped, or there are too
-    many calls to judge.
+    Exit codes: 0 PASSED, 1 the history is not linearizable, a node has stopped, or a simulated
+    cluster does not recover, 2 the command is wrong, 3 the run says too little: no leader was lost,
+    no calls overlapped, or there are too many calls to judge.
 
     :param seconds: How long things go wrong.
     :param seed: Decides what goes wrong, and what clients call.
@@ -68,11 +68,11 @@ def chaos(
     title, made = find_service(service)
     left_out = find_without(without, protocol) if without else None
     running = cluster(made, title, node_ids(3), protocol, left_out)
+    logging.disable(logging.WARNING)
     if simulate:
         return _simulate(running, range(seed, seed + simulate), run)
     words = [service, "--protocol", protocol, *(("--without", without) if without else ())]
     calls = calls_of(made, Random(seed))  # noqa: S311 - the same calls for the same seed
-    logging.disable(logging.WARNING)
     with TemporaryDirectory(prefix="paxiom-") as folder:
         chaos = Chaos(running, words, Path(folder), seed, say)
         outcome = asyncio.run(chaos.run(seconds, calls))
@@ -93,23 +93,28 @@ def chaos(
 
 def _simulate(running: Cluster, seeds: range, how: RunOptions) -> int:
     """Run a schedule for each seed, until one goes wrong; show that."""
-    found = []
+    calls = faults = telling = undecided = 0
     for seed in track(seeds, console=Console(stderr=True), transient=True):
-        found.append(schedules.run(running, seed))
-        if found[-1].judgement.unexplained:
+        ran = schedules.run(running, seed)
+        if ran.judgement.unexplained:
             say(f"seed {seed} goes wrong; looking for a shorter run")
             return _show_run(shortened_trace(running, seed), how)
-        for node, error in found[-1].simulation.failures:
-            say(f"seed {seed} goes wrong: {node} has stopped, {type(error).__name__}: {error}")
+        for node, error in ran.simulation.failures:
+            say(f"seed {seed} goes wrong: {node} has failed, {type(error).__name__}: {error}")
             return exit_code(Verdict.VIOLATED.value)
+        if ran.is_stuck:
+            say(f"seed {seed} goes wrong: calls are not answered although all faults have ended")
+            return exit_code(Verdict.VIOLATED.value)
+        calls, faults = calls + len(ran.simulation.recorder.calls), faults + len(ran.faults)
+        telling, undecided = telling + ran.is_telling, undecided + bool(ran.judgement.undecided)
     save_run(how, None, page_of)
-    telling = sum(each.is_telling for each in found)
-    verdict = Verdict.PASSED if telling else Verdict.INCOMPLETE
+    verdict = Verdict.PASSED if telling and not undecided else Verdict.INCOMPLETE
     facts = [
-        f"{verdict.value}  {count(len(found), 'simulated run')}",
-        count(sum(len(each.simulation.recorder.calls) for each in found), "call"),
-        count(sum(len(each.faults) for each in found), "fault"),
+        f"{verdict.value}  {count(len(seeds), 'simulated run')}",
+        count(calls, "call"),
+        count(faults, "fault"),
         f"{telling:,} with a leader lost and calls that overlap",
+        *([f"{undecided:,} with too many calls to check"] if undecided else []),
     ]
     show(lambda width: hang("", Text(", ".join(facts), "bold"), width))
     return exit_code(verdict.value)

@@ -33,7 +33,8 @@ def member(
     """Change the nodes of a running service.
 
     "add n4=HOST:PORT" adds a node, "remove n1" removes one, and "replace n1 n4=HOST:PORT" does both
-    in one step. The new node must run already, with --join. It counts when it has the data.
+    in one step. The new node must run already, with --join. It counts when it has the data. "add"
+    also sets the address of a node that has moved. With TLS, this needs the certificate of a node.
 
     Exit codes: 0 done, 2 refused, or no node can be reached.
     """
@@ -53,39 +54,43 @@ async def _change(reach: Reach, old: frozenset[NodeId], new: Members) -> None:
     for _, address in new:
         parse(address)
     async with reach.client(codec_of_clients()) as client:
-        groups = await client.of_all_groups()
-        known = {node for each in groups for node in await each.status()}
+        groups = range((await client.welcome()).groups)
+        known = {node for group in groups for node, _ in (await client.welcome(group)).nodes}
         if strange := old - known:
             raise RefusedError(f"there is no node {', '.join(strange)}")
         for group in groups:
-            await _change_group(group, old, new)
+            await _change_group(client, group, old, new)
 
 
-async def _change_group(client: AsyncClient, old: frozenset[NodeId], new: Members) -> None:
-    """Let new nodes learn what the others know; then change who votes."""
+async def _change_group(
+    client: AsyncClient, group: int, old: frozenset[NodeId], new: Members
+) -> None:
+    """Let the new nodes catch up as learners; then change the voters."""
     added = frozenset(node for node, _ in new)
     for node, address in new:
-        if not await _has_applied(client, node, address, 0):
+        if not await _has_applied(client, group, node, address, 0):
             raise RefusedError(f"{node} does not run at {address}: start it first, with --join")
     if added:
-        await client.change(Change(learners=added, addresses=new))
-        others = (await client.status()).values()
-        index = max(each.applied for each in others if each)
+        await client.change(Change(learners=added, addresses=new), group)
+        others = (await client.status(group)).values()
+        index = max((each.applied for each in others if each), default=1)
         for node, address in new:
-            if not await _has_applied(client, node, address, index):
+            if not await _has_applied(client, group, node, address, index):
                 raise RefusedError(
                     f"{node} has not received all data yet: see what it says, and give the "
                     "command again. A node without its data needs a new name"
                 )
-    await client.change(Change(add=added, remove=old))
+    await client.change(Change(add=added, remove=old), group)
 
 
-async def _has_applied(client: AsyncClient, node: NodeId, address: str, index: int) -> bool:
+async def _has_applied(
+    client: AsyncClient, group: int, node: NodeId, address: str, index: int
+) -> bool:
     """Wait until a new node has applied the log up to ``index``; return whether it has in time."""
     with suppress(TimeoutError):
         async with asyncio.timeout(client.timeout):
             while True:
-                found = await client.status_at(address)
+                found = await client.status_at(address, group)
                 if found and found.node == node and found.applied >= index:
                     return True
                 await asyncio.sleep(OFTEN)

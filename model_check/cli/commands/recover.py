@@ -4,8 +4,9 @@ import asyncio
 from dataclasses import replace
 from pathlib import Path
 
-from paxiom.impl.recovery import go_on_alone
+from paxiom.impl.recovery import force_new_cluster
 from paxiom.impl.runtime.disk.folder import RefusedError, began_with
+from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.model_check.cli.commands.run import OneNode, ServiceName
 from paxiom.model_check.cli.exit_codes import SUCCESS
 from paxiom.model_check.cli.output import say
@@ -39,8 +40,8 @@ def recover(
         first = began_with(data) or tuple(place.peers)
         old = how.cluster(title, made, first)
         new = replace(how, witness="").cluster(title, made, (place.node,))
-        end = asyncio.run(go_on_alone(old, new, place))
-    except RefusedError as error:
+        end = asyncio.run(force_new_cluster(old, new, place, say))
+    except (RefusedError, UnsupportedTypeError) as error:
         raise UserError(str(error)) from None
     address = place.peers[place.node]
     say(f"{place.node} goes on alone, with {end} entries of the log")

@@ -13,14 +13,15 @@ from typing import Annotated
 
 from cyclopts import Parameter
 
+from paxiom.impl.embedding import founders
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.runtime.cluster import Cluster, codec_of_clients
+from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.digests import DivergedError
 from paxiom.impl.runtime.disk.folder import RefusedError, began_with
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, Place, new_event_loop
-from paxiom.model_check.cli.commands.call import Reach
+from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.cli.output import say
 from paxiom.model_check.cli.replication import Replication
@@ -97,6 +98,7 @@ def run(
     nodes: Annotated[int, within(1, 15)] = 3,
     port: Annotated[int, within(1, 65_000)] = 7001,
     data: Path | None = None,
+    upgrade: bool = False,
     how: Replication = Replication(),
     one: OneNode = OneNode(),
 ) -> int:
@@ -110,6 +112,7 @@ def run(
     :param nodes: How many nodes to run on this machine.
     :param port: The port of the first node; the others have those that follow.
     :param data: The folder for the data; default: one named after the service.
+    :param upgrade: Accept data that another version of SERVICE has written: see docs/members.md.
     """
     if one.name is None and one != OneNode():
         raise UserError("only one node by itself has options such as --listen: add --name")
@@ -117,63 +120,59 @@ def run(
     folder = data or Path(f"{title.rpartition(':')[2]}-data")
     try:
         place = one.place(one.name, data or folder / one.name) if one.name else None
-        names = tuple(place.peers) if place else node_ids(nodes)
-        if place and one.join:
-            names = first_nodes(place.data, Reach(at=one.join, certificates=one.certificates))
-        running = how.cluster(title, made, names)
-        running.codec  # noqa: B018 - finds out whether all can be sent and stored
+        names = node_ids(nodes)
         if place:
-            return _run_one(running, place)
+            names, place = asyncio.run(founders(place, one.join))
+        elif (first := began_with(folder / names[0])) and set(first) != set(names):
+            raise UserError(
+                f"{folder} has the data of another cluster, with nodes {', '.join(first)}. Name "
+                "another folder with --data"
+            )
+        running = how.cluster(title, made, names)
+        running.code  # noqa: B018 - rejects an invalid service before any process starts
+        if place:
+            return _run_one(running, place, upgrade=upgrade)
     except (RefusedError, UnsupportedTypeError) as error:
         raise UserError(str(error)) from None
     addresses = {node: f"{HOST}:{port + number}" for number, node in enumerate(names)}
-    return _run_all(Processes([service, *how.words], addresses, folder))
-
-
-def first_nodes(data: Path, reach: Reach) -> tuple[NodeId, ...]:
-    """Return the nodes that a cluster began with: the folder knows them, or else a node."""
-    if known := began_with(data):
-        return known
-
-    async def ask() -> tuple[NodeId, ...]:
-        async with reach.client(codec_of_clients()) as client:
-            return (await client.line(reach.at)).welcome.first
-
-    with reach.explained():
-        return asyncio.run(ask())
+    words = [service, *how.words, *(["--upgrade"] if upgrade else [])]
+    return _run_all(Processes(words, addresses, folder))
 
 
 def _run_all(processes: Processes) -> int:
-    """Run all nodes, and start again those that are killed, until one ends or Ctrl-C is pressed."""
+    """Run all nodes and restart those that are killed, until one fails or Ctrl-C is pressed."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         for node, address in processes.addresses.items():
-            say(f"{node} at {address}")
             processes.start(node)
+            say(f"{node} at {address}, process {processes.running[node].pid}")
         say(f"data in {processes.data}; Ctrl-C ends all")
         while True:
-            for node, process in processes.running.items():
-                ended = process.poll()
-                if ended is not None and ended >= 0:
-                    return ended
-                if ended is not None:
-                    say(f"{node} was killed; it starts again")
-                    processes.start(node)
             time.sleep(0.5)
+            for node, process in processes.running.items():
+                code = process.poll()
+                if code is not None and code > 0:
+                    say(f"{node} has failed; stopping all nodes")
+                    return code
+                if code is not None:
+                    processes.start(node)
+                    say(
+                        f"{node} was killed; it starts again, process {processes.running[node].pid}"
+                    )
     except KeyboardInterrupt:
         return SUCCESS
     finally:
         processes.stop()
 
 
-def _run_one(running: Cluster, place: Place) -> int:
+def _run_one(running: Cluster, place: Place, *, upgrade: bool) -> int:
     """Run a node until a signal ends it."""
     if not FIXED_ORDER.items() <= os.environ.items():
         os.execve(sys.executable, command(*sys.argv[1:]), {**os.environ, **FIXED_ORDER})  # noqa: S606 - it is paxiom
     logging.basicConfig(level=logging.INFO, format="%(message)s")
 
     async def serve() -> None:
-        node, loop = Node(running, place), asyncio.get_running_loop()
+        node, loop = Node(running, place, upgrade=upgrade), asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGINT, node.stop)
         loop.add_signal_handler(signal.SIGTERM, node.leave)
         orphaned = loop.create_task(parent_is_gone())
@@ -188,7 +187,7 @@ def _run_one(running: Cluster, place: Place) -> int:
     except OSError as error:
         say(f"error: {place.node} has to stop, for its disk has failed: {error.strerror}")
         return VIOLATED
-    except DivergedError as error:
+    except (DivergedError, RolledBackError) as error:
         say(f"error: {place.node} has to stop: {error}")
         return VIOLATED
     return SUCCESS

@@ -31,27 +31,29 @@ def status(*, as_json: AsJson = False, reach: Reach = Reach()) -> int:
     On a terminal, the table is kept up to date until Ctrl-C is pressed. With --json, there is an
     object for each group.
 
-    Exit codes: 0 all nodes answer and agree who leads, 1 they do not, 2 no node can be reached.
+    Exit codes: 0 all nodes answer, agree who leads and have their data, 1 they do not, 2 no node
+    can be reached.
     """
     with reach.explained():
         found = asyncio.run(_ask(reach, watch=Console().is_terminal and not as_json))
     plain = to_builtins(found, enc_hook=str)
     show_result(plain, lambda _: lines(found), as_json=as_json)
     leaders = [{each and each.leader for each in group.values()} for group in found]
-    return SUCCESS if all(len(each) == 1 and None not in each for each in leaders) else VIOLATED
+    agree = all(len(each) == 1 and None not in each for each in leaders)
+    return SUCCESS if agree and not any(map(problems, found)) else VIOLATED
 
 
 async def _ask(reach: Reach, *, watch: bool) -> Found:
     """Ask all nodes: once, or again and again until Ctrl-C is pressed."""
     async with reach.client(codec_of_clients()) as client:
-        groups = await client.of_all_groups()
-        found = [await each.status() for each in groups]
+        groups = range((await client.welcome()).groups)
+        found = [await client.status(group) for group in groups]
         if watch:
             with suppress(asyncio.CancelledError), Live(transient=True) as live:
                 while True:
                     live.update(Group(*lines(found)))
                     await asyncio.sleep(PERIOD)
-                    found = [await each.status() for each in groups]
+                    found = [await client.status(group) for group in groups]
         return found
 
 
@@ -61,8 +63,23 @@ def lines(found: Found) -> Iterator[Text]:
     for number, group in enumerate(found):
         for row in rows_of(group):
             rows.append((str(number), *row) if len(found) > 1 else row)
-            good.append(row[1] != SILENT)
-    return table(("group", *HEADS) if len(found) > 1 else HEADS, rows, good)
+            good.append(row[1] != SILENT and row[0] not in problems(group))
+    yield from table(("group", *HEADS) if len(found) > 1 else HEADS, rows, good)
+    for line in dict.fromkeys(each for group in found for each in problems(group).values()):
+        yield Text(line, "red")
+
+
+def problems(group: Mapping[NodeId, Status | None]) -> dict[str, str]:
+    """Describe each member that has lost data or diverged."""
+    found: dict[str, str] = {}
+    for node, status in group.items():
+        if status and status.divergence:
+            found[node] = f"{node}: {status.divergence}"
+        for other in group.keys() & set(status.rolled_back if status else ()):
+            found[other] = (
+                f"{other} has lost data that it had synced: replace it with paxiom member"
+            )
+    return found
 
 
 def rows_of(group: Mapping[NodeId, Status | None]) -> Iterator[tuple[str, ...]]:

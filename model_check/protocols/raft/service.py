@@ -32,7 +32,7 @@ def replicated(
     """
     plain = raft(**{"log": len(operations), "noop": False, **bounds})
     calls = [(Client(f"c{number}"), each) for number, each in enumerate(operations, 1)]
-    opened = [Request(client, 1, Open()) for client, _ in calls]
+    opened = [Request(Client("c"), 1, Open())] * len(calls)
     copies = After(Sessions(service=service, lifetime=0), tuple(opened))
     return replace(
         plain,

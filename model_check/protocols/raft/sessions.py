@@ -94,9 +94,8 @@ def raft_sessions(
     if snapshots:
         plain = extended(plain, SnapshotRaft)
     names = [Client(f"c{number}") for number in range(1, clients + 1)]
-    service = After(
-        Sessions(service=spec.Queue(), lifetime=0), tuple(Request(n, 1, Open()) for n in names)
-    )
+    opened = (Request(Client("c"), 1, Open()),) * clients
+    service = After(Sessions(service=spec.Queue(), lifetime=0), opened)
     called = [(client, number) for client in names for number in range(1, calls + 1)]
     commands = (
         *(Request(*call, value) for call, value in zip(called, values(len(called)), strict=True)),

@@ -1,106 +1,102 @@
-"""Clients in a simulated world. They do what :mod:`paxiom.impl.runtime.client` does."""
+"""The transport of a simulated client, whose logic is the real client's ``ClientCore``."""
 
-from collections.abc import Callable
+from collections.abc import Hashable
+from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, NoReturn
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.requests import Client as Name
 from paxiom.impl.requests import Request
-from paxiom.impl.runtime.messages import Elsewhere
-from paxiom.impl.service import Answer, Forgotten, Open
-from paxiom.model_check.testing.simulation.world import World
+from paxiom.impl.runtime.client_core import ClientCore
+from paxiom.impl.runtime.messages import Welcome
+from paxiom.impl.runtime.server import Server
+from paxiom.model_check.testing.simulation.world import Process
 
-ATTEMPT = 0.5  # seconds until another node is tried
-PAUSE = 0.02  # seconds before a node is asked again
-PATIENCE = 5.0  # seconds until a client gives up
+if TYPE_CHECKING:
+    from paxiom.model_check.testing.simulation.cluster import Machine, Simulation
 
-Tell = Callable[[Any], object]
+
+def reraise(error: Exception) -> NoReturn:
+    """End the simulation: no fault excuses an exception in a client."""
+    raise error
 
 
 class Client:
-    """A client with at most one call under way.
+    """A ``core`` for one ``group``, and its transport. A node's address is its name."""
 
-    It sends its request to one node after the other, under the same number, until there is an
-    answer, or its patience ends.
-    """
-
-    def __init__(
-        self,
-        name: str,
-        nodes: tuple[NodeId, ...],
-        world: World,
-        send: Callable[["Client", NodeId, Request], object],
-    ) -> None:
-        self.name, self.nodes, self.world, self.send = name, nodes, world, send
-        self.node = nodes[0]  # the leader, as far as is known
-        self.session: Name | None = None
-        self.number = 0
-        self.request: Request | None = None  # without an answer so far
-        self.tell: Tell
-        self.attempts = 0
+    def __init__(self, simulation: "Simulation", name: str, group: int) -> None:
+        self.simulation, self.name, self.group = simulation, name, group
+        self.connections: dict[str, Connection] = {}
+        clock, random = Process(simulation.world, 0, 1, reraise), simulation.world.random
+        nodes = simulation.cluster.log.nodes
+        self.core = ClientCore(nodes, clock, self, lambda: f"{random.getrandbits(48):012x}")
 
     @property
     def is_free(self) -> bool:
         """Return whether no call is under way."""
-        return self.request is None
+        return not self.core.calls
 
-    def call(self, operation: Any, tell: Tell) -> None:
-        """Carry out ``operation`` once, and tell the answer, if there is one."""
-        self.number += 1
-        if self.session:
-            self.ask(Request(self.session, self.number, operation), tell)
-        else:
-            stranger = Name(f"{self.name}-{self.number}")
-            self.ask(Request(stranger, 1, Open()), partial(self.open, operation, tell))
+    def connect(self, address: str) -> None:
+        """Open a connection."""
+        new = self.connections[address] = Connection(
+            self, self.simulation.machines[NodeId(address)]
+        )
+        self.simulation.carry(self.name, address, None, new.accept, is_reliable=True)
 
-    def open(self, operation: Any, tell: Tell, session: Name) -> None:
-        """Make the first call in a new session."""
-        self.session, self.number = session, 0
-        self.call(operation, tell)
+    def send(self, address: str, message: Hashable) -> None:
+        """Send a request."""
+        assert isinstance(message, Request)
+        connection = self.connections[address]
+        handle = partial(connection.request, message)
+        arrive = partial(connection.machine.do, handle, self.group)
+        self.simulation.carry(self.name, address, message, arrive)
 
-    def ask(self, request: Request, tell: Tell) -> None:
-        """Send a request until there is an answer."""
-        self.request, self.tell = request, tell
-        self.world.call_at(self.world.now + PATIENCE, partial(self.give_up, request))
-        self.attempt(request)
+    def close(self, address: str) -> None:
+        """End a connection."""
+        self.connections[address].close()
 
-    def attempt(self, request: Request) -> None:
-        """Send a request, unless it was answered."""
-        if request is self.request:
-            self.attempts += 1
-            self.send(self, self.node, request)
-            later = self.world.now + ATTEMPT
-            self.world.call_at(later, partial(self.try_another, request, self.attempts))
 
-    def try_another(self, request: Request, attempt: int) -> None:
-        """Ask the next node, if this attempt was in vain."""
-        if request is self.request and attempt == self.attempts:
-            self.node = self.after(self.node)
-            self.attempt(request)
+@dataclass(eq=False)
+class Connection:
+    """A connection that, unlike TCP, also loses and reorders messages after its handshake."""
 
-    def give_up(self, request: Request) -> None:
-        """Stop waiting; the request may still be carried out."""
-        if request is self.request:
-            self.request = None
+    client: Client
+    machine: "Machine"
+    is_open: bool = True
 
-    def receive(self, source: NodeId, answer: Answer | Elsewhere) -> None:
-        """Handle what a node says, unless it is about an earlier request."""
-        request = self.request
-        if request is None or (answer.client, answer.number) != (request.client, request.number):
-            return
-        match answer:
-            case Elsewhere(_, _, leader):
-                if source == self.node:
-                    self.node = leader or self.after(source)
-                    self.attempts += 1
-                    self.world.call_at(self.world.now + PAUSE, partial(self.attempt, request))
-            case Answer(_, _, Forgotten()):
-                self.request = self.session = None
-            case Answer(_, _, value):
-                self.request = None
-                self.tell(value)
+    def accept(self) -> None:
+        """Reach the machine, which refuses the connection if its node is down."""
+        self.machine.connections.append(self)
+        self.machine.do(self.welcome, self.client.group)
+        if not self.machine.process:
+            self.close()
 
-    def after(self, node: NodeId) -> NodeId:
-        """Return the next node to try."""
-        return self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
+    def welcome(self, server: Server) -> None:
+        """Complete the handshake."""
+        members = tuple((node, str(node)) for node, _ in server.driver.members)
+        self.tell(Welcome(self.client.simulation.cluster.name, members))
+
+    def request(self, request: Request, server: Server) -> None:
+        """Pass a request to the server with its size, as the real ``Desk`` does."""
+        if self.is_open:
+            operation = self.client.simulation.cluster.codec.encode(request.operation)
+            server.request(request, self, len(operation) + len(request.client))
+
+    def tell(self, message: Hashable) -> None:
+        """Send a message to the client."""
+        ends, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
+        is_reliable = isinstance(message, Welcome)
+        self.client.simulation.carry(*ends, message, arrive, is_reliable=is_reliable)
+
+    def receive(self, message: Hashable) -> None:
+        """Pass a message to the client's core."""
+        if self.is_open:
+            self.client.core.receive(self.machine.name, message)
+
+    def close(self) -> None:
+        """Drop the messages in flight, and notify both ends."""
+        if self.is_open:
+            self.is_open, client, node = False, self.client, self.machine.name
+            self.machine.do(lambda server: server.disconnect(self), client.group)
+            reset = partial(client.core.disconnected, node, "connection reset")
+            client.simulation.carry(node, client.name, None, reset, is_reliable=True)

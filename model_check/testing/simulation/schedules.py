@@ -10,14 +10,21 @@ from typing import Any
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.server import Server
-from paxiom.impl.service import Service
+from paxiom.impl.service import Service, only_reads
 from paxiom.impl.services.kv import Get, KeyValueStore
-from paxiom.model_check.testing.simulation.cluster import EVERYWHERE, FAULTS, STEP, Simulation
+from paxiom.model_check.testing.simulation.cluster import (
+    EVERYWHERE,
+    FAULTS,
+    STEP,
+    TIMEOUT,
+    Simulation,
+)
 from paxiom.model_check.testing.workloads import KEYS, calls_of
-from paxiom.spec.properties.histories import Judgement, overlap
+from paxiom.spec.properties.histories import Judgement, Recorded, overlap
 
-CLIENTS, CALLS, STRIKES = 5, 200, 5
+CLIENTS, CALLS, STRIKES = 5, 200, 7
 SECONDS, REST = 20.0, 5.0  # with faults, and from the last one until all is well
+FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after that
 TOGETHER = 0.005  # seconds within which all clients call
 SOON = 0.01  # seconds until a busy client is asked again
 
@@ -50,14 +57,15 @@ Schedule = tuple[Call | Strike, ...]
 def schedule(service: Service, seed: int) -> Schedule:
     """Draw a schedule; all machines lose their power at least once."""
     random = Random(f"schedule {seed}")  # noqa: S311 - the same for the same seed
-    operations = islice(calls_of(service, random), CALLS)
+    operations = calls_of(service, random)
     interval = SECONDS * CLIENTS / CALLS
     calls = [
         Call(number // CLIENTS * interval + random.uniform(0, TOGETHER), number % CLIENTS, each)
-        for number, each in enumerate(operations)
+        for number, each in enumerate(islice(operations, CALLS))
     ]
-    if isinstance(service, KeyValueStore):  # what was written must be there at the end
-        calls += [Call(SECONDS + REST, at % CLIENTS, Get(key)) for at, key in enumerate(KEYS)]
+    is_store = isinstance(service, KeyValueStore)  # what was written must be there at the end
+    final = map(Get, KEYS) if is_store else islice(operations, CLIENTS)
+    calls += [Call(SECONDS + REST, at % CLIENTS, each) for at, each in enumerate(final)]
     faults = ["outage", *random.sample(sorted(FAULTS.keys() - {"outage"}), STRIKES - 1)]
     strikes = [
         Strike(
@@ -73,16 +81,31 @@ def schedule(service: Service, seed: int) -> Schedule:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """A simulation that has ended, the faults that struck, and the judgement on what was called."""
+    """A simulation that has ended, the faults that struck, and the judgement on what was called.
+
+    ``final`` has the calls that were made after all faults had ended.
+    """
 
     simulation: Simulation
     faults: list[tuple[float, str, NodeId]]
     judgement: Judgement
+    final: list[Recorded]
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether a final read, or every final call, is unanswered.
+
+        A single write may be: its outcome is unknown if it is retried in an expired session.
+        """
+        unanswered = [each for each in self.final if each.result is None]
+        return 0 < len(unanswered) == len(self.final) or any(
+            only_reads(each.operation) for each in unanswered
+        )
 
     @property
     def is_wrong(self) -> bool:
-        """Whether an answer cannot be explained, or a node has failed by itself."""
-        return bool(self.judgement.unexplained or self.simulation.failures)
+        """Whether the history is not linearizable, a node has failed, or the cluster is stuck."""
+        return bool(self.judgement.unexplained or self.simulation.failures or self.is_stuck)
 
     @property
     def is_telling(self) -> bool:
@@ -104,19 +127,25 @@ def run(
     simulation = kind(cluster, seed, clients=CLIENTS, server=server)
     world, machines = simulation.world, list(simulation.machines.values())
     faults: list[tuple[float, str, NodeId]] = []
+    final: list[int] = []  # numbers of calls
 
     def call(it: Call) -> None:
         if simulation.is_free(it.client):
-            simulation.call(it.client, it.operation)
+            is_final = it.at >= SECONDS + REST
+            if is_final:
+                final.append(len(simulation.recorder.events))
+            simulation.call(it.client, it.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
         else:
             world.call_at(world.now + SOON, partial(call, it))
 
     def strike(it: Strike) -> None:
         machine = simulation.leader if it.node is None else machines[it.node % len(machines)]
+        if not simulation.inject(it.fault, machine):
+            return
         faults.append((world.now, it.fault, machine.name))
         for each in machines if it.fault in EVERYWHERE else [machine]:
-            FAULTS[it.fault](each)
-            world.call_at(world.now + it.seconds * world.random.uniform(0.8, 1), each.heal)
+            if each is machine or simulation.inject(it.fault, each):
+                world.call_at(world.now + it.seconds * world.random.uniform(0.8, 1), each.heal)
 
     given = schedule(cluster.service, seed) if given is None else given
     for each in given:
@@ -129,7 +158,8 @@ def run(
     while len(simulation.recorder.calls) < sum(isinstance(each, Call) for each in given):
         world.run(STEP)
     simulation.heal()
-    return Run(simulation, faults, simulation.recorder.judge())
+    recorder = simulation.recorder
+    return Run(simulation, faults, recorder.judge(), [recorder.calls[each] for each in final])
 
 
 def shortened(given: Schedule, is_enough: Callable[[Schedule], bool]) -> Schedule:

@@ -15,7 +15,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
 from paxiom.impl import clusters
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.runtime.cluster import Cluster, types_of
+from paxiom.impl.runtime.cluster import Cluster, hints_of
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Service
 from paxiom.model_check.testing.simulation.cluster import FAULTS, Simulation
@@ -35,7 +35,7 @@ def simulated(
     ``operations`` are drawn by default from the type hint of ``apply``.
     """
     running = cluster or clusters.cluster(service, type(service).__name__, node_ids(NODES))
-    drawn = st.from_type(types_of(service)[0]) if operations is None else operations
+    drawn = st.from_type(hints_of(service)[0]) if operations is None else operations
     nodes = st.sampled_from(running.log.nodes)
 
     class SimulatedCluster(RuleBasedStateMachine):
@@ -54,7 +54,7 @@ def simulated(
         def strike(self, fault: str, node: NodeId | None) -> None:
             """Let something go wrong at ``node``, or where the leader is."""
             machines = self.simulation.machines
-            FAULTS[fault](machines[node] if node else self.simulation.leader)
+            self.simulation.inject(fault, machines[node] if node else self.simulation.leader)
 
         @rule(node=nodes)
         def repair(self, node: NodeId) -> None:

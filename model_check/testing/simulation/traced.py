@@ -1,6 +1,5 @@
 """Simulated runs as traces."""
 
-from random import Random
 from typing import Any
 
 from paxiom.impl.protocol import Effect
@@ -8,7 +7,6 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.server import Server
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.semantics.environment import Event, Fail, Local, Recover
-from paxiom.model_check.testing.short_logs import ShortJournal
 from paxiom.model_check.testing.simulation.cluster import Machine, Simulation
 from paxiom.model_check.testing.simulation.schedules import Schedule, run, schedule, shortened
 from paxiom.model_check.testing.tracing import CRASH, Moment, seen, trace_of, watch
@@ -38,11 +36,6 @@ class TracedMachine(Machine):
         if runs:
             self.note(Fail(CRASH.label))
 
-    def end(self, error: Exception) -> None:
-        """Note that the node had to stop."""
-        super().end(error)
-        self.note(Fail(CRASH.label))
-
     def note(self, event: Event, effects: tuple[Effect, ...] = ()) -> None:
         """Add what has happened."""
         if self.process:
@@ -50,8 +43,8 @@ class TracedMachine(Machine):
                 Status.UP, self.servers[0].driver.state, self.servers[0].driver.journal.record
             )
         else:
-            journal = ShortJournal(self.disk, self.simulation.cluster.codec, Random(0))  # noqa: S311
-            local = Local(CRASH.status, None, journal.record)
+            content = self.disk.content if self.intact is None else self.intact
+            local = Local(CRASH.status, None, self.read(content).record)
         events = len(self.simulation.recorder.events)
         self.simulation.moments.append(Moment(self.name, event, local, effects, events))
 

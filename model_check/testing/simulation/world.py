@@ -1,4 +1,4 @@
-"""Simulated time, and machines with clocks and disks that fail."""
+"""Simulated time, and the clocks, links and disks of machines."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -21,7 +21,7 @@ class World:
     """Time, which passes only between actions; ``random`` decides everything that could differ."""
 
     def __init__(self, random: Random) -> None:
-        self.random, self.now = random, 0.0
+        self.random, self.now, self.epoch = random, 0.0, EPOCH
         self.actions: list[tuple[float, int, Action]] = []
         self.numbers = count()
 
@@ -60,7 +60,7 @@ class Process:
 
     def date(self) -> float:
         """Return the seconds since 1970."""
-        return EPOCH + self.now() + self.error
+        return self.world.epoch + self.now() + self.error
 
     def set_rate(self, rate: float) -> None:
         """Let the clock run at another rate from now on."""
@@ -93,10 +93,28 @@ class Process:
             self.do(action)
 
 
+@dataclass
+class SlowLink:
+    """A FIFO link in one direction: ``bandwidth`` in bytes per second, ``latency`` in seconds."""
+
+    bandwidth: float
+    latency: float
+    busy_until: float = 0
+    sent: int = 0  # bytes
+
+    def transmit(self, now: float, size: int) -> float:
+        """Queue ``size`` bytes, and return when they arrive."""
+        self.sent += size
+        self.busy_until = max(now, self.busy_until) + size / self.bandwidth
+        return self.busy_until + self.latency
+
+
 class Disk:
     """The :class:`~paxiom.impl.runtime.ports.Disk` of a machine; ``process`` uses it.
 
     ``content`` is what a power cut leaves, but for a part of the write that is under way.
+    ``versions`` has the content after each write. ``replaced`` is called once a new file, which
+    begins with a snapshot, is synced.
     """
 
     process: Process
@@ -106,6 +124,8 @@ class Disk:
         self.content, self.coming = b"", b""  # the latter once the write under way is done
         self.is_slow = self.is_full = self.is_broken = False
         self.has_reserve = True
+        self.versions: list[bytes] = []
+        self.replaced: Action | None = None
 
     def read(self) -> bytes:
         """Return the content."""
@@ -118,9 +138,19 @@ class Disk:
 
     def append(self, content: bytes, done: Done) -> None:
         """Append ``content``."""
-        self.replace(self.content + content, done)
+        self.write(self.content + content, done)
 
     def replace(self, content: bytes, done: Done) -> None:
+        """Replace the file."""
+
+        def synced(error: OSError | None) -> None:
+            done(error)
+            if self.replaced and not error:
+                self.world.call_at(self.world.now, self.replaced)
+
+        self.write(content, synced)
+
+    def write(self, content: bytes, done: Done) -> None:
         """Write ``content`` and sync, or fail."""
         error = None
         if self.is_broken:
@@ -137,6 +167,7 @@ class Disk:
         """End a write, unless a power cut has ended it."""
         if content is self.coming:
             self.content = content
+            self.versions.append(content)
         process.do(done)
 
     def cut_power(self) -> None:

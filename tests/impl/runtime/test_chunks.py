@@ -24,7 +24,7 @@ def test_a_node_that_was_away_gets_a_large_snapshot(monkeypatch: pytest.MonkeyPa
     store.fire(N1, Timer.ELECTION)
     store.request(N1, Request(Client("me"), 1, Open()))
     for number in range(1, ENTRIES):
-        store.request(N1, Request(Client("c1"), number, Put(f"key {number}", "value")))
+        store.request(N1, Request(Client("me1"), number, Put(f"key {number}", "value")))
     store.fire(N1, SNAPSHOT)
 
     store.is_lost = None

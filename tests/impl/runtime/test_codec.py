@@ -1,19 +1,19 @@
 """Bytes for a closed set of types: whatever goes in comes back, and nothing else comes in."""
 
 from collections.abc import Hashable, Mapping
-from dataclasses import dataclass
+from dataclasses import InitVar, dataclass, field
 from enum import Enum
-from typing import Any
+from typing import Any, Literal
 
 import pytest
 from frozendict import frozendict
 from hypothesis import given
 from hypothesis import strategies as st
 from msgspec import msgpack
-from rpds import HashTrieMap
 
 from paxiom.impl import multi_paxos, raft, vr
 from paxiom.impl.ballots import Ballot
+from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.raft import AppendEntries, Entry, Leader, Peer, Server, Stable
 from paxiom.impl.requests import Client, Request
@@ -58,7 +58,7 @@ contents: st.SearchStrategy[Any] = st.recursive(
         st.lists(inner).map(tuple)
         | st.frozensets(inner)
         | st.dictionaries(inner, inner).map(frozendict)
-        | st.dictionaries(st.text(), inner).map(HashTrieMap)  # whose keys are of one type
+        | st.dictionaries(inner, inner).map(Map)
     ),
     max_leaves=5,
 )
@@ -137,12 +137,58 @@ def test_hints_of_mutable_types_are_refused() -> None:
 def test_two_types_of_one_name_are_refused() -> None:
     other: type = dataclass(frozen=True)(type("Leaf", (), {}))
     other.__module__ = Leaf.__module__
-    with pytest.raises(TypeError, match="two types are called Leaf"):
+    with pytest.raises(TypeError, match="two types called Leaf"):
         Codec(Leaf, other)
 
 
 def test_the_maps_of_one_type_do_not_restrict_others() -> None:
     """Where anything is allowed, so is a map with keys of another type than a hint names."""
     codec = Codec(Mapping[str, str], tuple[int, int], Request)
-    value = (HashTrieMap({Client("c1"): 1}), "a", 3.5)
+    value = (Map({Client("c1"): 1}), "a", 3.5)
     assert codec.decoder(Any)(codec.encode(value)) == value
+
+
+def test_literals_allow_only_their_values() -> None:
+    hint = Literal["up", 1, Colour.RED]
+    codec = Codec(hint)
+    assert [codec.decoder(hint)(codec.encode(each)) for each in ("up", 1)] == ["up", 1]
+    assert codec.decoder(hint)(codec.encode(Colour.RED)) is Colour.RED
+    for other in ("down", 2, True):
+        with pytest.raises(MalformedError):
+            codec.decoder(hint)(codec.encode(other))
+
+
+@dataclass
+class Mutable:
+    """Not frozen."""
+
+    count: int
+
+
+@dataclass(frozen=True, eq=False)
+class ByIdentity:
+    """A decoded copy would not equal it."""
+
+
+@dataclass(frozen=True)
+class Derived:
+    """Its constructor does not take its field."""
+
+    total: int = field(init=False, default=0)
+
+
+@dataclass(frozen=True)
+class Seeded:
+    """Its constructor takes more than its fields."""
+
+    seed: InitVar[int]
+
+
+class Undecorated(Leaf):
+    """Its attributes can be assigned."""
+
+
+@pytest.mark.parametrize("cls", [Mutable, ByIdentity, Derived, Seeded, Undecorated])
+def test_classes_that_are_not_plain_values_are_rejected(cls: type) -> None:
+    with pytest.raises(UnsupportedTypeError, match=f"^{cls.__name__} cannot be sent or stored"):
+        Codec(unchecked=[Map[str, tuple[cls, ...]]])  # type: ignore[valid-type]

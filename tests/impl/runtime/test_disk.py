@@ -1,5 +1,6 @@
 """The journal's file on a real disk, also when that is full or broken."""
 
+import fcntl
 import os
 from collections.abc import Callable, Iterator
 from errno import EIO, ENOSPC
@@ -82,3 +83,15 @@ def test_a_failed_sync_is_told(wait: Waiting, monkeypatch: pytest.MonkeyPatch) -
     error = wait(wait.disk.append, b"a")
     assert error
     assert error.errno == EIO
+
+
+def test_a_full_sync_is_used_where_the_system_has_one(
+    wait: Waiting, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Only the call is checked; it has not been run on macOS."""
+    commands: list[int] = []
+    monkeypatch.setattr(fcntl, "F_FULLFSYNC", 51, raising=False)
+    monkeypatch.setattr(fcntl, "fcntl", lambda _, command: commands.append(command))
+    wait(wait.disk.append, b"a")
+    wait(wait.disk.replace, b"b")
+    assert commands == [51] * 3, "the append, the new file, and its directory"

@@ -163,7 +163,7 @@ def test_clients_find_the_groups(tmp_path: Path) -> None:
                 assert await stranger.call(Get(f"k{at}")) == str(at)
             while await stranger.call(Get("k1"), stale=True) != "1":  # noqa: ASYNC110 - a node
                 await asyncio.sleep(0.01)
-            assert stranger.others.keys() == {1, 2}
+            assert stranger.channels.keys() == {0, 1, 2}
             await stranger.close()
 
     asyncio.run(write())

@@ -3,6 +3,7 @@
 from collections.abc import Hashable
 from dataclasses import dataclass, field, replace
 from errno import ENOSPC
+from itertools import product
 from random import Random
 from typing import Any
 
@@ -12,6 +13,7 @@ from hypothesis import strategies as st
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Entry, Server, Stable
+from paxiom.impl.requests import Client, Request
 from paxiom.impl.runtime.disk.journal import DamagedJournalError, Journal
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.encoding.differences import Difference, difference, patch
@@ -79,20 +81,38 @@ def test_any_end_may_be_cut_off(written: list[Stable], limit: int, cut: int) -> 
         assert journal(disk).record == written[0]
 
 
-def test_a_broken_entry_is_dropped_only_at_the_end() -> None:
+def test_a_bit_flip_anywhere_is_corruption_and_no_torn_write() -> None:
     disk = Memory()
     own = journal(disk)
     assert own.is_new
-    for term in range(4):
+    for term in range(3):
         own.write(Stable(term), ignore)
     whole = disk.content
-    for at in range(disk.sizes[-1]):
-        disk.content = whole[:at] + bytes([whole[at] ^ 0x10]) + whole[at + 1 :]
-        if at >= disk.sizes[-2]:
-            assert journal(disk).record == Stable(2)
-        else:
-            with pytest.raises(DamagedJournalError):
-                journal(disk)
+    for at, bit in product(range(len(whole)), range(8)):
+        disk.content = whole[:at] + bytes([whole[at] ^ 1 << bit]) + whole[at + 1 :]
+        with pytest.raises(DamagedJournalError):
+            journal(disk)
+
+
+def test_a_zeroed_or_missing_entry_is_corruption() -> None:
+    disk = Memory()
+    own = journal(disk)
+    for term in range(3):
+        own.write(Stable(term), ignore)
+    whole, (first, second, end) = disk.content, disk.sizes
+    for disk.content in (whole[:second] + bytes(end - second), whole[:first] + whole[second:]):
+        with pytest.raises(DamagedJournalError):
+            journal(disk)
+
+
+def test_a_torn_write_is_logged(caplog: pytest.LogCaptureFixture) -> None:
+    disk = Memory()
+    own = journal(disk)
+    own.write(Stable(1), ignore)
+    own.write(Stable(2), ignore)
+    disk.content = disk.content[: disk.sizes[0] + 5]
+    assert (journal(disk).record, journal(disk).sequence) == (Stable(1), 1)
+    assert "dropping a torn write of 5 bytes" in caplog.text
 
 
 def test_clients_cannot_write_entries() -> None:
@@ -100,7 +120,7 @@ def test_clients_cannot_write_entries() -> None:
     disk = Memory()
     own = journal(disk)
     own.write(Stable(1), ignore)
-    trick = own.entry(own.size, Stable(9))
+    trick = own.entry(Stable(9))
     own.write(Stable(1, None, (Entry(1, trick + trick),)), ignore)
     disk.content = disk.content[:-1]
     assert journal(disk).record == Stable(1)
@@ -141,3 +161,9 @@ def test_an_entry_at_the_end_of_a_log_is_a_small_difference() -> None:
     old = Stable(1, None, log)
     new = replace(old, log=(*log, Entry(2)))
     assert len(codec.encode(difference(old, new))) < 50
+
+
+def test_equal_values_of_a_service_are_not_taken_for_each_other() -> None:
+    old = Entry(1, Request(Client("c"), 1, (1, frozenset({1}))))
+    new = Entry(2, Request(Client("c"), 1, (True, frozenset({1.0}), 3)))
+    assert repr(patch(old, difference(old, new))) == repr(new)

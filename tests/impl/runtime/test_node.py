@@ -12,12 +12,12 @@ from random import Random, random
 from typing import Any
 
 import pytest
-import trustme
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.requests import Request
 from paxiom.impl.runtime import digests
-from paxiom.impl.runtime.client import OperationError, UnknownOutcome, connect
+from paxiom.impl.runtime.client import OperationError, connect
+from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.digests import DivergedError
 from paxiom.impl.runtime.disk import disk
@@ -30,7 +30,7 @@ from paxiom.impl.runtime.network.links import Link
 from paxiom.impl.runtime.node import Node, Place
 from paxiom.impl.service import CLOCK
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from support.running import N1, free_addresses, impatient, place, running
+from support.running import N1, free_addresses, impatient, issue_certificates, place, running
 
 N2 = NodeId("n2")
 
@@ -202,9 +202,10 @@ def test_strangers_are_refused_with_a_reason(tmp_path: Path) -> None:
     reasons = {
         Hello(VERSION + 1): f"n1 speaks version {VERSION}",
         Hello(VERSION, n2, "lock on raft, nodes n1, n2"): "n1 belongs to another cluster: test on",
-        Hello(VERSION, n3, name): "n1 knows no other node n3",
+        Hello(VERSION, n3, name, address="127.0.0.1:1"): "n1 knows no other node n3",
         Hello(VERSION, N1, name): "n1 knows no other node n1",
-        Hello(VERSION, n2, name, "new"): "n2 comes without the data that it had",
+        Hello(VERSION, n2, name, "old", code="0"): "n1 runs another version of test",
+        Hello(VERSION, n2, name, "new", code=cluster.code): "n2 comes without the data that it had",
     }
 
     async def refusal(address: str, hello: Hello) -> str:
@@ -275,7 +276,7 @@ def test_prometheus_finds_the_metrics(tmp_path: Path) -> None:
 
 
 def test_a_node_ends_when_its_disk_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    def fail(_: int) -> None:
+    def fail(_: int, **_how: bool) -> None:
         raise OSError(EIO, "broken")
 
     async def talk(address: str) -> None:
@@ -378,9 +379,6 @@ def test_a_damaged_journal_is_left_alone(tmp_path: Path) -> None:
         data, cluster
     )
     assert file.read_bytes() == broken
-    folder = Folder(data, str(cluster), N1, (N1,))
-    folder.has_met(NodeId("n2"), "mark")
-    folder.close()
     file.unlink()
     assert "is damaged: it is gone" in refused(data, cluster)
 
@@ -400,14 +398,7 @@ def test_a_port_in_use(tmp_path: Path) -> None:
 @pytest.fixture
 def certificates(tmp_path: Path) -> Path:
     """Issue certificates to n1 and n2 from a new authority, each in a directory of that name."""
-    authority = trustme.CA()
-    for node in ("n1", "n2"):
-        directory = tmp_path / node
-        directory.mkdir()
-        issued = authority.issue_cert(node, common_name=node)
-        authority.cert_pem.write_to_path(directory / "ca.pem")
-        issued.cert_chain_pems[0].write_to_path(directory / "cert.pem")
-        issued.private_key_pem.write_to_path(directory / "key.pem")
+    issue_certificates(tmp_path, "n1", "n2")
     return tmp_path
 
 

@@ -7,21 +7,22 @@ from typing import Any
 import pytest
 
 from paxiom.impl.clusters import cluster
-from paxiom.impl.names import node_ids
-from paxiom.impl.raft import AppendEntries, Vote
+from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.raft import Appended, AppendEntries, Vote
 from paxiom.impl.raft.pre_vote import PreVote
 from paxiom.impl.raft.reads import AskIndex, MustSee
-from paxiom.impl.requests import Client, Request
-from paxiom.impl.runtime.digests import PERIOD, Digest, Digests, DivergedError
+from paxiom.impl.requests import Change, Client, Request
 from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.runtime.messages import Elsewhere
-from paxiom.impl.runtime.server import FEW, Server
-from paxiom.impl.service import Answer, Open, Service
+from paxiom.impl.runtime.messages import Elsewhere, Ping, Probe, ProbeReply, RolledBack, Stamp
+from paxiom.impl.runtime.peers import RolledBackError
+from paxiom.impl.runtime.server import BATCH_BYTES, FEW, Server
+from paxiom.impl.service import Answer, Failure, Open, Service
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from support.still_world import StillWorld
 
 N1, N2, N3 = node_ids(3)
 STRANGER = Client("stranger")
+STAMP = Stamp(boot=1, recovered=0, synced=0)
 
 
 @dataclass
@@ -54,6 +55,15 @@ class OneServer:
             self.world.sync()
             self.world.advance(0)
 
+    def receive(self, source: NodeId, message: Any, stamp: Stamp = STAMP) -> None:
+        """Deliver a message of a peer."""
+        self.server.receive(source, (stamp, message))
+
+    def sent(self, to: NodeId) -> list[Any]:
+        """Return what was sent to a peer since the last time, except pings."""
+        told = self.world.tell()
+        return [each for node, (_, each) in told if node == to and not isinstance(each, Ping)]
+
     def ask(self, client: Client, number: int, operation: Any) -> Any:
         """Make a request, and return the answer."""
         self.server.request(Request(client, number, operation), "line")
@@ -71,7 +81,7 @@ def leader(nodes: int = 1, one: OneServer | None = None) -> OneServer:
     one.advance(2)
     for kind in (PreVote, Vote):
         for node in node_ids(nodes)[1:]:
-            one.server.receive(node, kind(one.server.driver.state.server.term, granted=True))
+            one.receive(node, kind(one.server.driver.state.server.term, granted=True))
         one.advance()
     assert one.server.leader == N1
     return one
@@ -99,14 +109,14 @@ def test_a_follower_answers_reads_when_the_leader_has_said_what_they_must_see() 
     """One answer is enough, if that to an earlier question is lost."""
     one = OneServer(3)
     one.advance()
-    one.server.receive(N2, AppendEntries(9, 0, 0, (), 0))
+    one.receive(N2, AppendEntries(9, 0, 0, (), 0))
     one.advance()
     for number in (1, 2):
         one.server.request(Request(STRANGER, number, Get("x")), number)
         one.advance()
-    assert {(N2, AskIndex(9, 1)), (N2, AskIndex(9, 2))} <= set(one.world.tell())
+    assert {AskIndex(9, 1), AskIndex(9, 2)} <= set(one.sent(N2))
     assert one.answers == []
-    one.server.receive(N2, MustSee(9, 2, index=0))
+    one.receive(N2, MustSee(9, 2, index=0))
     one.advance()
     assert [connection for connection, _ in one.answers] == [1, 2]
 
@@ -152,7 +162,7 @@ def test_who_waits_at_a_deposed_leader_is_sent_to_the_new_one() -> None:
     one.server.request(Request(STRANGER, 7, Open()), "line")
     one.advance()
     assert not one.answers, "no other node has the entry"
-    one.server.receive(N2, AppendEntries(9, 0, 0, (), 0))
+    one.receive(N2, AppendEntries(9, 0, 0, (), 0))
     one.advance()
     assert one.answers == [("line", Elsewhere(STRANGER, 7, N2))]
 
@@ -192,38 +202,131 @@ def test_a_slow_service_holds_back_requests() -> None:
     assert one.server.is_full
 
 
-# --- copies that answer differently -------------------------------------------------------------
+def test_a_stale_call_that_would_write_is_rejected() -> None:
+    assert isinstance(leader().server.peek(Put("x", "1")), Failure)
 
 
-def answered(digests: Digests, answers: list[bytes]) -> list[Digest]:
-    """Return the digests after one answer for each entry."""
-    found: list[Digest] = []
-    for index, answer in enumerate(answers, 1):
-        found += filter(None, [digests.next_entry(index)])
-        digests.add(answer)
-    return found
+def test_large_requests_fill_the_server() -> None:
+    one = leader(3)
+    one.advance(0.5)
+    for number in range(16):
+        assert not one.server.is_full
+        one.server.request(Request(STRANGER, number, Open()), "line", 1 << 20)
+    assert one.server.is_full
+    one.server.disconnect("line")
+    assert not one.server.is_full
 
 
-def test_a_copy_that_answers_differently_stops() -> None:
-    answers = [b"%d" % number for number in range(2 * PERIOD + 1)]
-    wrong = [*answers[:PERIOD], b"?", *answers[PERIOD + 1 :]]
-    own = Digests(N1, (N1, N2, N3))
-    good, bad = answered(Digests(N2, ()), answers), answered(own, wrong)
-    assert [digest.index for digest in good] == [PERIOD, 2 * PERIOD]
-    assert good[0] == bad[0]
-    for digest in bad:
-        own.compare(N1, digest)
-    for digest in good:
-        own.compare(N2, digest)  # two of three differ, and nobody knows which is right
-    own.compare(N3, good[0])
-    with pytest.raises(DivergedError, match=f"entries {PERIOD + 1} to {2 * PERIOD} of the log"):
-        own.compare(N3, good[1])
+def test_a_flood_of_one_request_is_proposed_once() -> None:
+    one = leader(3)
+    for _ in range(10):
+        one.server.request(Request(STRANGER, 1, Open()), "line")
+        one.advance()
+    assert one.server.driver.state.server.last_index == 2, "the no-op, and the request"
 
 
-def test_a_period_that_was_not_seen_whole_has_no_digest() -> None:
-    digests = Digests(N1, (N1,))
-    digests.next_entry(1)
-    digests.restart()
-    digests.add(b"")
-    assert digests.next_entry(PERIOD + 1) is None
-    assert digests.next_entry(2 * PERIOD + 1) == Digest(2 * PERIOD, 0)
+# --- flow control ---------------------------------------------------------------------------------
+
+
+def leader_with_unacknowledged_entry() -> tuple[OneServer, AppendEntries]:
+    """Return a leader, and the message with its no-op that it has sent to n2."""
+    one = leader(3)
+    (append,) = (each for each in one.sent(N2) if isinstance(each, AppendEntries))
+    assert append.entries
+    return one, append
+
+
+def test_entries_are_resent_only_when_a_probe_shows_their_loss() -> None:
+    one, append = leader_with_unacknowledged_entry()
+    one.advance(0.5)
+    (probe,) = set(one.sent(N2))
+    assert isinstance(probe, Probe)
+    one.receive(N2, ProbeReply(probe.number))
+    one.advance()
+    assert one.sent(N2) == [append]
+
+
+def test_acknowledged_entries_are_not_resent() -> None:
+    one, append = leader_with_unacknowledged_entry()
+    one.advance(0.5)
+    (probe,) = set(one.sent(N2))
+    one.receive(N2, Appended(append.term, success=True, index=1))
+    one.receive(N2, ProbeReply(probe.number))
+    one.advance(0.2)
+    assert {each.entries for each in one.sent(N2)} == {()}
+
+
+def test_a_follower_replies_to_a_probe_after_its_write() -> None:
+    one, (_, append) = OneServer(3), leader_with_unacknowledged_entry()
+    one.advance()
+    one.receive(N2, append)
+    one.receive(N2, Probe(7))
+    one.world.advance(0)
+    assert one.sent(N2) == []
+    one.advance()
+    assert one.sent(N2) == [Appended(append.term, success=True, index=1), ProbeReply(7)]
+
+
+def test_a_message_carries_a_bounded_number_of_bytes() -> None:
+    one, append = leader_with_unacknowledged_entry()
+    for number in range(6):
+        one.server.request(Request(STRANGER, number, Open()), "line", BATCH_BYTES // 2)
+    one.advance()
+    one.receive(N2, Appended(append.term, success=True, index=1))
+    one.advance()
+    assert [len(each.entries) for each in one.sent(N2)] == [1]
+    assert one.server.driver.state.server.last_index == 4, "the no-op, and three pairs"
+
+
+# --- peers that have lost data --------------------------------------------------------------------
+
+
+def test_a_peer_that_restarts_with_fewer_records_is_ignored_and_accused() -> None:
+    one = OneServer(3)
+    one.advance()
+    one.receive(N2, Ping(()), Stamp(boot=1, recovered=0, synced=5))
+    one.receive(N2, AppendEntries(9, 0, 0, (), 0), Stamp(boot=2, recovered=4, synced=99))
+    one.advance()
+    assert (one.server.leader, one.sent(N2)) == (None, [RolledBack(2)])
+    assert one.server.peers.rolled_back == {N2}
+
+    one.receive(N2, AppendEntries(9, 0, 0, (), 0), Stamp(boot=3, recovered=5, synced=5))
+    one.advance()
+    assert (one.server.leader, one.server.peers.rolled_back) == (N2, set())
+
+
+def test_only_the_accused_start_of_a_node_stops() -> None:
+    one = OneServer(3)
+    one.receive(N2, RolledBack(one.server.peers.boot + 1))
+    one.advance()
+    one.receive(N2, RolledBack(one.server.peers.boot))
+    with pytest.raises(RolledBackError):
+        one.advance()
+
+
+# --- membership -----------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("change", "is_safe"),
+    [
+        (Change(remove=frozenset({N3})), True),
+        (Change(learners=frozenset({NodeId("n4")})), True),
+        (Change(remove=frozenset({N2})), False),
+        (Change(remove=frozenset({N1})), False),
+        (Change(add=frozenset({NodeId("n4")})), False),
+        (Change(add=frozenset({NodeId("n4")}), remove=frozenset({N2})), False),
+    ],
+)
+def test_a_change_needs_a_live_majority_of_the_new_voters(change: Change, *, is_safe: bool) -> None:
+    """n3 has died just before the request, and n4 has never run."""
+    one, append = leader_with_unacknowledged_entry()
+    objection = None
+    for _ in range(30):
+        one.receive(N2, Appended(append.term, success=True, index=1))
+        one.advance(0.1)
+        objection = one.server.change(change).objection
+        if not (objection and objection.passes):
+            break
+    assert (objection is None) is is_safe
+    assert is_safe or (objection and "would lose its quorum" in objection.reason)

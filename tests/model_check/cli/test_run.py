@@ -1,22 +1,28 @@
 """Running a service: paxiom run, call and status."""
 
+import asyncio
 import json
+import os
 import re
+import signal
 from contextlib import ExitStack
-from dataclasses import fields
+from dataclasses import dataclass, fields
+from enum import Enum
 from pathlib import Path
 from typing import Any
 
 import pytest
+from frozendict import frozendict
 
-from paxiom.impl.names import node_ids
+from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.cli.commands.status import lines
 from support.command import Ran, Run, refused, spawn
 from support.processes import cluster, patiently, port_of_three
-from support.running import free_addresses
+from support.running import free_addresses, impatient, place
+from support.running import running as running_nodes
 
 COUNTER = """
 from dataclasses import dataclass
@@ -162,7 +168,7 @@ def test_a_service_in_groups(tmp_path: Path) -> None:
 def test_a_node_that_is_behind_or_silent_is_seen() -> None:
     n1, n2, n3 = node_ids(3)
     facts: dict[str, Any] = dict.fromkeys((each.name for each in fields(Status)), 0)
-    facts |= {"leader": n1, "last_sync": 0.0021, "up": 61.2}
+    facts |= {"leader": n1, "last_sync": 0.0021, "up": 61.2, "rolled_back": ()}
     found = {
         n1: Status(**{**facts, "node": n1, "applied": 9}),
         n2: Status(**{**facts, "node": n2, "applied": 7}),
@@ -174,3 +180,63 @@ def test_a_node_that_is_behind_or_silent_is_seen() -> None:
         ["n2", "follows", "n1", "0", "7", "2", "0", "2.1", "ms", "0", "61", "s"],
         ["n3", "does", "not", "answer"],
     ]
+
+
+def test_status_names_lost_data_and_divergence() -> None:
+    n1, n2, n3 = node_ids(3)
+    facts: dict[str, Any] = dict.fromkeys((each.name for each in fields(Status)), 0)
+    facts |= {"node": n1, "rolled_back": (n3, "removed"), "divergence": "it has diverged from n2"}
+    *_, diverged, lost = map(str, lines([{n1: Status(**facts), n2: None, n3: None}]))
+    assert diverged == "n1: it has diverged from n2"
+    assert lost.startswith("n3 has lost data")
+
+
+@pytest.mark.thorough
+def test_a_node_that_is_terminated_restarts_and_the_others_serve(tmp_path: Path) -> None:
+    port = port_of_three()
+    with (
+        cluster(tmp_path, "kv", "--port", str(port)) as running,
+        connect(KeyValueStore, f"127.0.0.1:{port + 1}", timeout=60) as store,
+    ):
+        assert running.stderr
+        pid = int(running.stderr.readline().rpartition("process ")[2])
+        store.call(Put("x", "1"))
+        os.kill(pid, signal.SIGTERM)
+        assert any(line.startswith("n1 was killed; it starts again") for line in running.stderr)
+        assert store.call(Get("x")) == "1"
+
+
+class Colour(Enum):
+    """An enum in operations and answers."""
+
+    RED = 1
+
+
+@dataclass(frozen=True)
+class Paint:
+    """A class in operations and answers."""
+
+    colour: Colour
+    cells: frozenset[int]
+    notes: frozendict[str, NodeId]
+
+
+class Canvas:
+    """Answers with the operation."""
+
+    initial = 0
+
+    def apply(self, state: int, operation: Paint) -> tuple[int, Paint]:
+        return state, operation
+
+
+@pytest.mark.thorough
+def test_call_reads_and_prints_enums_sets_and_maps(tmp_path: Path) -> None:
+    async def run() -> Ran:
+        (address,) = free_addresses(1)
+        async with running_nodes(impatient(service=Canvas()), place(tmp_path / "n1", address)):
+            text = "Paint(Colour.RED, {7}, {'by': 'n1'})"
+            return await asyncio.to_thread(spawn, "call", text, "--at", address, cwd=tmp_path)
+
+    out = " ".join(asyncio.run(run()).out.split())
+    assert out.startswith("Paint(colour=Colour.RED, cells=frozenset({7}), notes=frozendict")

@@ -4,6 +4,7 @@ import asyncio
 from dataclasses import replace
 from pathlib import Path
 from random import Random
+from typing import Any
 
 import pytest
 
@@ -37,12 +38,17 @@ def test_answers_can_be_explained(tmp_path: Path) -> None:
 
 
 def nodes_can_be_taken_through_their_steps_again(running: Chaos) -> None:
-    """They end with what is on their disks."""
+    """They end in the state of the snapshot that a clean stop leaves on their disks."""
     moments = flight(running.cluster, running.processes.data, [])
     for node in running.addresses:
         content = (running.processes.data / node / "journal").read_bytes()
         journal = Journal(StillWorld(content=content), running.cluster.codec, Random(1))  # noqa: S311 - not needed
-        assert [each.local.disk for each in moments if each.node == node][-1] == journal.record
+        state: Any = [each.local.state for each in moments if each.node == node][-1]
+        assert journal.record.log.snapshot.machine == state.machine
+        assert (journal.record.term, len(journal.record.log)) == (
+            state.server.term,
+            len(state.server.log),
+        )
 
 
 def a_wrong_answer_becomes_a_trace(running: Chaos) -> None:

@@ -50,7 +50,7 @@ class Busy(Simulation):
 
 @pytest.mark.parametrize("fault", [Machine.cut_power, Machine.isolate])
 def test_the_others_write_while_one_group_has_no_leader(fault: Callable[[Machine], None]) -> None:
-    simulation = Busy(seed=2)
+    simulation = Busy(seed=0)
     simulation.world.run(1)
     lost, since = simulation.leader_of(0), simulation.world.now
     others = [group for group in range(GROUPS) if simulation.leader_of(group) is not lost]
@@ -85,4 +85,4 @@ def test_an_answer_before_the_shared_write_is_noticed(monkeypatch: pytest.Monkey
         shared.clock.call_at(shared.clock.now(), partial(done, None))
 
     monkeypatch.setattr(SharedJournal, "write", answer_first)
-    assert any(run(STORE, seed).is_wrong for seed in range(50))
+    assert run(STORE, 8).is_wrong

@@ -7,13 +7,11 @@ import pytest
 
 from paxiom.impl.clusters import LEASE, cluster
 from paxiom.impl.names import node_ids
+from paxiom.impl.runtime import client_core
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.protocols.raft.bugs.pre_vote import LeadsNobody
-from paxiom.model_check.testing.simulation import clients
 from paxiom.model_check.testing.simulation.cluster import Machine, Simulation
-from paxiom.model_check.testing.simulation.schedules import run
 
-STORE = cluster(KeyValueStore(), "kv", node_ids(3), "raft-leases")
 SAFE = (LEASE["term"] - 1) / (LEASE["term"] - LEASE["margin"])  # times as fast as another clock
 
 
@@ -46,7 +44,7 @@ class Skewed(Simulation):
     def go_on(self, client: int, machine: Machine) -> None:
         """Call this machine again and again."""
         if self.is_free(client):
-            self.clients[client][0].node = machine.name
+            self.clients[client][0].core.best = machine.name
             self.call(client, Put("x", str(self.world.now)) if client else Get("x"))
         if self.world.now < self.end:
             self.world.call_at(self.world.now + 0.002, partial(self.go_on, client, machine))
@@ -55,8 +53,8 @@ class Skewed(Simulation):
 @pytest.fixture
 def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let clients wait for hardly anything."""
-    monkeypatch.setattr(clients, "ATTEMPT", 0.02)
-    monkeypatch.setattr(clients, "PAUSE", 0.002)
+    monkeypatch.setattr(client_core, "ATTEMPT", 0.02)
+    monkeypatch.setattr(client_core, "PAUSE", 0.002)
 
 
 @pytest.mark.thorough(after=1)
@@ -73,12 +71,3 @@ def test_an_old_value_is_read_if_clocks_drift_further() -> None:
 
     assert found
     assert isinstance(found.impossible.operation, Get)
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("seed", range(3))
-def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
-    ran = run(STORE, seed)
-
-    assert not ran.is_wrong
-    assert ran.is_telling

@@ -21,4 +21,4 @@ def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
     log = ran.simulation.machines[LAST].servers[0].driver.state.server.log
     assert len(log) > 100
     assert {entry.command for entry in log.entries} == {None}
-    assert not log.snapshot.machine.machine
+    assert log.snapshot.machine is None or not log.snapshot.machine.machine

@@ -13,7 +13,7 @@ from hypothesis import Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import run_state_machine_as_test
 
-from paxiom.impl.clusters import AnyProtocol, cluster
+from paxiom.impl.clusters import PROTOCOLS, AnyProtocol, cluster
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Persist
 from paxiom.impl.raft.core import Stable
@@ -31,9 +31,11 @@ from paxiom.model_check.protocols.raft.bugs.pre_vote import LeadsNobody
 from paxiom.model_check.protocols.raft.bugs.sessions import AppliesAgain
 from paxiom.model_check.testing.recorder import NotLinearizableError
 from paxiom.model_check.testing.simulation.cluster import Machine, Simulation
-from paxiom.model_check.testing.simulation.schedules import run
+from paxiom.model_check.testing.simulation.schedules import REST, SECONDS, Call, run
 from paxiom.model_check.testing.simulation.stateful import simulated
+from paxiom.model_check.testing.workloads import KEYS
 from paxiom.spec.properties.histories import Judgement
+from support.command import Run
 
 
 def kv(nodes: int = 3, protocol: AnyProtocol | None = None, **options: Any) -> Cluster:
@@ -44,12 +46,12 @@ def kv(nodes: int = 3, protocol: AnyProtocol | None = None, **options: Any) -> C
 class ReadsItsOwnState(Server):
     """A node that leads, or thinks so, answers reads by itself."""
 
-    def request(self, request: Request, connection: Any) -> None:
+    def request(self, request: Request, connection: Any, size: int = 0) -> None:
         if isinstance(request.operation, Get) and self.leader == self.node:
             value = self.peek(request.operation)
             self.tell(connection, Answer(request.client, request.number, value))
         else:
-            super().request(request, connection)
+            super().request(request, connection, size)
 
 
 # --- schedules ----------------------------------------------------------------------------------
@@ -57,16 +59,43 @@ class ReadsItsOwnState(Server):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "seed", [*range(10), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(10, 50))]
+    ("protocol", "seed"),
+    [(name, seed) for name in PROTOCOLS for seed in range(8 if name == "raft" else 3)],
 )
-def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
-    """Each schedule has 200 calls and 5 faults, and loses a leader."""
-    ran = run(kv(), seed)
+def test_every_call_is_answered_as_if_there_were_one_store(protocol: str, seed: int) -> None:
+    """Each schedule has 200 calls and 7 faults, and ends with a read of every key."""
+    ran = run(cluster(KeyValueStore(), "kv", node_ids(3), protocol), seed)
 
     assert ran.judgement == Judgement()
     assert ran.simulation.failures == []
-    assert ran.is_telling
-    assert len(ran.faults) == 5
+    assert {call.operation for call in ran.final if call.result} == set(map(Get, KEYS))
+    if protocol != "vr":  # which is spared a crash while another node is down
+        assert ran.is_telling
+        assert len(ran.faults) == 7
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_many_schedules(protocol: str, paxiom: Run) -> None:
+    runs = "1000" if protocol == "raft" else "200"
+
+    assert paxiom("chaos", "kv", "--simulate", runs, "--protocol", protocol).code == 0
+
+
+class IgnoresReads(Server):
+    """No read is ever answered, so none is wrong."""
+
+    def request(self, request: Request, connection: Any, size: int = 0) -> None:
+        if not isinstance(request.operation, Get):
+            super().request(request, connection, size)
+
+
+def test_a_run_fails_if_a_final_read_is_not_answered() -> None:
+    calls = Call(SECONDS + REST, 0, Put("x", "a")), Call(SECONDS + REST, 1, Get("x"))
+    ran = run(kv(nodes=1), 0, calls, IgnoresReads)
+
+    assert ran.judgement == Judgement()
+    assert ran.is_wrong
 
 
 RUN_ONCE = """
@@ -131,6 +160,19 @@ def test_a_missing_rule_is_noticed(rule: str) -> None:
 
 
 # --- by hand and by Hypothesis ------------------------------------------------------------------
+
+
+def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
+    """Its Recovery messages must not reset the backups' timers: it waits for a new primary."""
+    simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
+    simulation.elect()
+    old = simulation.leader
+    old.cut_power()
+    old.start()
+    simulation.world.run(5)
+
+    assert simulation.leader is not old
+    assert old.keeps_log
 
 
 def test_a_stale_read_is_shown() -> None:
@@ -198,11 +240,11 @@ class TestStore(simulated(KeyValueStore(), operations).TestCase):  # type: ignor
 class ReadsNothing(Server):
     """Every read finds no value."""
 
-    def request(self, request: Request, connection: Any) -> None:
+    def request(self, request: Request, connection: Any, size: int = 0) -> None:
         if isinstance(request.operation, Get):
             self.tell(connection, Answer(request.client, request.number, None))
         else:
-            super().request(request, connection)
+            super().request(request, connection, size)
 
 
 @pytest.mark.thorough

@@ -1,0 +1,55 @@
+"""What is new in a value, found by identity, so that unchanged parts are never visited."""
+
+from collections.abc import Mapping
+from dataclasses import fields, is_dataclass
+from functools import cache
+from itertools import compress, count
+from operator import is_not
+from typing import Any, Final
+
+from paxiom.impl.maps import Map
+
+ABSENT: Final = object()
+
+Children = Mapping[Any, Any]
+
+
+@cache
+def field_names(cls: type) -> tuple[str, ...]:
+    """Return the field names of a dataclass, and none for any other class."""
+    return tuple(each.name for each in fields(cls)) if is_dataclass(cls) else ()
+
+
+def children(value: Any) -> Children:
+    """Return the parts of ``value`` by index, field name or key; set members are keys of None."""
+    match value:
+        case tuple():
+            return dict(enumerate(value))
+        case frozenset():
+            return dict.fromkeys(value)
+        case Mapping():
+            return value
+        case _:
+            cls: type = type(value)
+            return {name: getattr(value, name) for name in field_names(cls)}
+
+
+def changes(old: Any, new: Any) -> tuple[Children, Children]:
+    """Return the children of ``old`` and of ``new`` that the other lacks in the same position."""
+    if old is ABSENT:
+        return {}, children(new)
+    if type(old) is not type(new):
+        return children(old), children(new)
+    if isinstance(new, tuple):
+        differing = [*compress(count(), map(is_not, old, new))]
+        return (
+            {at: old[at] for at in (*differing, *range(len(new), len(old)))},
+            {at: new[at] for at in (*differing, *range(len(old), len(new)))},
+        )
+    before, after = old.unshared(new) if type(new) is Map else (children(old), children(new))
+    return _without(before, after), _without(after, before)
+
+
+def _without(these: Children, those: Children) -> Children:
+    keys = set(map(id, those))  # equal keys may differ in type
+    return {k: v for k, v in these.items() if id(k) not in keys or those[k] is not v}

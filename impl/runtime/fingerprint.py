@@ -1,0 +1,136 @@
+"""The fingerprint of a service: it changes when the service may behave differently.
+
+It covers the service's initial state, its instance attributes, and the syntax trees of the modules
+that define it and of those that they import from the same project. Comments, docstrings and layout
+do not count. Installed libraries, environment variables and data files are not covered.
+"""
+
+import ast
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import cache
+from hashlib import sha256
+from importlib.machinery import PathFinder
+from importlib.util import resolve_name
+from pathlib import Path
+from site import getsitepackages, getusersitepackages
+from sysconfig import get_path
+from typing import Any
+
+from paxiom.impl.runtime.digests import digest
+from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
+from paxiom.impl.service import Service
+
+LIBRARIES = [
+    Path(each).resolve() for each in (get_path("stdlib"), *getsitepackages(), getusersitepackages())
+]
+
+
+def fingerprint(service: Service, codec: Codec) -> str:
+    """Return a hexadecimal fingerprint; ``codec`` knows the types of the service.
+
+    Raises:
+        RefusedError: The source of the service cannot be read.
+    """
+    cls = type(service)
+    parts = [_syntax_hash(file) for file in _source_files(cls)]
+    slots = (name for base in cls.__mro__ for name in getattr(base, "__slots__", ()))
+    for name in {"initial", *getattr(service, "__dict__", ()), *slots}:
+        value = _frozen(getattr(service, name, None))
+        with suppress(UnsupportedTypeError):  # such as a logger
+            codec.check(value)
+            parts.append(f"{name}={digest(value)}")
+    return sha256("\n".join(sorted(parts)).encode()).hexdigest()[:16]
+
+
+def _frozen(value: Any) -> Any:
+    """Convert the mutable containers in which a service may keep its configuration."""
+    match value:
+        case dict() if type(value) is dict:
+            return frozenset(map(_frozen, value.items()))
+        case list() | tuple():
+            return tuple(map(_frozen, value))
+        case set():
+            return frozenset(value)
+        case _:
+            return value
+
+
+def _source_files(cls: type) -> set[Path]:
+    """Return the files of ``cls`` and its bases, and those that they import from the project."""
+    if _file_of(cls.__module__) is None:
+        raise RefusedError(
+            f"the source of {cls.__name__} cannot be read, so a change of it would go unnoticed; "
+            "define the service in a .py file"
+        )
+    package = cls.__module__.partition(".")[0]
+    pending, files = [base.__module__ for base in cls.__mro__], set[Path]()
+    while pending:
+        name = pending.pop()
+        file, top = _file_of(name), name.partition(".")[0]
+        if file is None or file in files:
+            continue
+        is_library = top != package and any(map(file.is_relative_to, LIBRARIES))
+        if name == cls.__module__ or not (is_library or top == "paxiom"):
+            files.add(file)
+            parent = name if file.stem == "__init__" else name.rpartition(".")[0]
+            pending += _imports(_parse(file), parent)
+    return files
+
+
+def _file_of(name: str) -> Path | None:
+    """Return the source file of a module, without importing it."""
+    if name in sys.modules:
+        file = Path(getattr(sys.modules[name], "__file__", None) or "")
+    else:  # imported inside a function
+        parent, _, last = name.rpartition(".")
+        package = _file_of(parent) if parent else None
+        if parent and not (package and package.stem == "__init__"):
+            return None
+        spec = PathFinder.find_spec(last, [str(package.parent)] if package else None)
+        file = Path((spec and spec.origin) or "")
+    return file.resolve() if file.suffix == ".py" and file.is_file() else None
+
+
+def _parse(file: Path) -> ast.Module:
+    return _parsed(file.read_bytes())
+
+
+@cache
+def _parsed(source: bytes) -> ast.Module:
+    return ast.parse(source)
+
+
+def _imports(tree: ast.Module, package: str) -> Iterator[str]:
+    """Yield the names of the modules that a module may import."""
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import):
+            yield from (alias.name for alias in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            with suppress(ImportError):
+                base = resolve_name("." * node.level + (node.module or ""), package)
+                yield from (base, *(f"{base}.{alias.name}" for alias in node.names))
+
+
+def _syntax_hash(file: Path) -> str:
+    return sha256(" ".join(_tokens(_parse(file))).encode()).hexdigest()
+
+
+def _tokens(node: Any) -> Iterable[str]:
+    """Flatten a syntax tree. Empty fields are omitted, because new Python versions add them."""
+    match node:
+        case ast.Expr(ast.Constant(str())):  # a docstring
+            pass
+        case ast.AST():
+            yield f"({type(node).__name__}"
+            for name, value in ast.iter_fields(node):
+                if value is not None and value != []:
+                    yield from (name, *_tokens(value))
+            yield ")"
+        case list():
+            for each in node:
+                yield from _tokens(each)
+        case _:
+            yield ascii(node)

@@ -1,0 +1,150 @@
+"""Accepting connections, within a budget of file descriptors.
+
+asyncio's own servers accept without limit, before any handshake. Here a connection is *pending*
+until its protocol admits it. A pending connection has a deadline, and the oldest is closed to make
+room for a new one, so strangers can neither exhaust the descriptors nor hold all the slots.
+"""
+
+import asyncio
+import resource
+import socket
+from collections.abc import Callable
+from contextlib import suppress
+from errno import EADDRNOTAVAIL, EAFNOSUPPORT
+from functools import partial
+from ssl import SSLContext
+
+from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.network.addresses import parse
+from paxiom.impl.runtime.network.frames import STRANGER, Connection, tune
+
+MAX_PENDING, MAX_CLIENTS = 256, 1_000
+HANDSHAKE = 10.0  # seconds for TLS and the Hello
+PAUSE = 0.1  # seconds after accept has failed
+
+Admit = Callable[[], object]
+
+
+def share_of_descriptors(divisor: int, at_most: int) -> int:
+    """Return a fraction of the process's limit on open files, up to ``at_most``."""
+    limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    return at_most if limit == resource.RLIM_INFINITY else min(at_most, limit // divisor)
+
+
+class Listener:
+    """The listening sockets of a node, and its pending connections."""
+
+    def __init__(self) -> None:
+        self.loop = asyncio.get_running_loop()
+        self.sockets: list[socket.socket] = []
+        self.pending: dict[asyncio.Task[None], bool] = {}  # oldest first; whether being closed
+        self.retries: dict[socket.socket, asyncio.TimerHandle] = {}
+
+    def listen(
+        self, address: str, protocol: Callable[[Admit], Connection], tls: SSLContext | None = None
+    ) -> None:
+        """Accept at ``address``. ``protocol`` gets the function that ends the pending state."""
+        servers, problem = [], OSError()
+        try:
+            found = socket.getaddrinfo(*parse(address), type=socket.SOCK_STREAM)
+            for family, at in dict.fromkeys((each[0], each[4]) for each in found):
+                try:
+                    servers.append(socket.create_server(at, family=family, backlog=1024))
+                    self.sockets.append(servers[-1])
+                except OSError as error:
+                    if error.errno not in (EADDRNOTAVAIL, EAFNOSUPPORT):  # localhost without IPv6
+                        raise
+                    problem = error
+            if not servers:
+                raise problem
+        except OSError as error:
+            reason = (error.strerror or "").partition(" (while")[0]
+            raise RefusedError(f"cannot listen on {address}: {reason}") from None
+        for server in servers:
+            server.setblocking(False)  # noqa: FBT003 - it takes no keyword
+            self.loop.add_reader(server, self.accept, server, protocol, tls)
+
+    def accept(
+        self, server: socket.socket, protocol: Callable[[Admit], Connection], tls: SSLContext | None
+    ) -> None:
+        """Accept one connection, so that an evicted one is closed before many more come."""
+        try:
+            accepted, _ = server.accept()
+        except (BlockingIOError, ConnectionError):
+            return
+        except OSError:  # the host application has used up the descriptors
+            self.loop.remove_reader(server)
+            again = partial(self.loop.add_reader, server, self.accept, server, protocol, tls)
+            self.retries[server] = self.loop.call_later(PAUSE, again)
+            return
+        if len(self.pending) >= share_of_descriptors(8, MAX_PENDING):
+            oldest = next(
+                (task for task, is_closing in self.pending.items() if not is_closing), None
+            )
+            if oldest:
+                self.pending[oldest] = oldest.cancel()
+        admitted = asyncio.Event()
+        connection = protocol(admitted.set)
+        task = self.loop.create_task(self.handshake(accepted, connection, admitted, tls))
+        task.add_done_callback(partial(self.settle, accepted, connection, admitted))
+        self.pending[task] = False
+
+    async def handshake(
+        self,
+        accepted: socket.socket,
+        connection: Connection,
+        admitted: asyncio.Event,
+        tls: SSLContext | None,
+    ) -> None:
+        """Wait until the connection is admitted, has failed, or is out of time."""
+        with suppress(OSError):
+            async with asyncio.timeout(HANDSHAKE):
+                tune(accepted)
+                await self.loop.connect_accepted_socket(lambda: connection, accepted, ssl=tls)
+                await admitted.wait()
+
+    def settle(
+        self,
+        accepted: socket.socket,
+        connection: Connection,
+        admitted: asyncio.Event,
+        task: asyncio.Task[None],
+    ) -> None:
+        """Close a connection that is no longer pending, unless it was admitted."""
+        del self.pending[task]
+        if not admitted.is_set():
+            connection.close()
+            if connection.transport is None:
+                accepted.close()
+
+    async def close(self) -> None:
+        """Stop listening, and close the pending connections."""
+        for retry in self.retries.values():
+            retry.cancel()
+        for server in self.sockets:
+            self.loop.remove_reader(server)
+            server.close()
+        for task in self.pending:
+            task.cancel()
+        await asyncio.gather(*self.pending, return_exceptions=True)
+
+
+class Scrape(Connection):
+    """Answers one HTTP request for ``/metrics`` with ``page()``; it is pending until it closes."""
+
+    def __init__(self, page: Callable[[], str], admit: Admit) -> None:
+        super().__init__()
+        self.page, self.closed = page, lambda _: admit()
+
+    def take_frames(self) -> None:
+        """Respond once the request is complete."""
+        if b"\r\n\r\n" in self.arrived:
+            found = self.arrived.startswith(b"GET /metrics ")
+            status, body = ("200 OK", self.page()) if found else ("404 Not Found", "GET /metrics\n")
+            self.transport.write(
+                f"HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4\r\n"
+                f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n{body}".encode()
+            )
+            self.transport.close()
+        elif len(self.arrived) > STRANGER:
+            self.close()

@@ -1,0 +1,62 @@
+"""What a node knows of its peers outside the protocol: which are alive, and which have lost data.
+
+Consensus assumes that a synced record is never lost. A node restored from a backup, or whose
+write-ahead log was truncated, breaks that assumption and cannot tell by itself. So each message
+carries the sequence number of the sender's log, and a peer that sees it go backwards across a
+restart ignores the node and tells it to stop. This evidence is kept in memory only.
+"""
+
+import logging
+from collections.abc import Callable, Hashable
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.runtime.messages import RolledBack, Stamp
+from paxiom.impl.runtime.ports import Clock, Network, Random
+
+log = logging.getLogger("paxiom")
+
+
+class RolledBackError(Exception):
+    """A peer has seen this node sync records that its write-ahead log no longer has."""
+
+
+class Peers:
+    """A :class:`~paxiom.impl.runtime.ports.Network` that sends (stamp, message) on ``network``.
+
+    ``synced`` returns the sequence number of this node's write-ahead log.
+    """
+
+    def __init__(
+        self, network: Network, clock: Clock, random: Random, synced: Callable[[], int]
+    ) -> None:
+        self.network, self.clock, self.synced = network, clock, synced
+        self.boot, self.recovered = int(random.uniform(0, 2**53)), synced()
+        self.latest: dict[NodeId, Stamp] = {}
+        self.heard: dict[NodeId, float] = {}  # when each peer's last message arrived
+        self.rolled_back: set[NodeId] = set()
+
+    def send(self, to: NodeId, message: Hashable) -> None:
+        """Send ``message`` with this node's stamp."""
+        self.network.send(to, (Stamp(self.boot, self.recovered, self.synced()), message))
+
+    def admit(self, source: NodeId, stamp: Stamp) -> bool:
+        """Return whether a message comes from a node that has all that it ever synced."""
+        latest = self.latest.get(source, stamp)
+        if stamp.boot != latest.boot and stamp.recovered < latest.synced:
+            # A delayed message of an earlier start looks the same. Its successor ignores the
+            # accusation, and its next message withdraws it.
+            if source not in self.rolled_back:
+                log.warning("ignoring %s, which has lost data that it had synced", source)
+            self.rolled_back.add(source)
+            self.send(source, RolledBack(stamp.boot))
+            return False
+        if stamp.synced >= latest.synced:
+            self.latest[source] = stamp
+        self.rolled_back.discard(source)
+        self.heard[source] = self.clock.now()
+        return True
+
+    def accused(self, source: NodeId, accusation: RolledBack) -> None:
+        """Raise RolledBackError if the accusation is about this start of the node."""
+        if accusation.boot == self.boot:
+            raise RolledBackError(f"{source} has seen it sync data that it no longer has")

@@ -1,0 +1,98 @@
+"""Opening a journal, and upgrading the code of a service.
+
+A log entry must only ever be applied by the code under which it was proposed. So a node that stops
+cleanly replaces its log by a snapshot, new code is accepted only on a journal without operations,
+and nodes with different fingerprints do not connect. A replica that was behind then catches up
+from a snapshot, because no upgraded node has the old entries.
+"""
+
+from collections.abc import Hashable, Sequence
+from dataclasses import replace
+from typing import Any
+
+from paxiom.impl.protocol import SNAPSHOT, Persist, Protocol
+from paxiom.impl.requests import Request
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.disk.folder import Folder, RefusedError
+from paxiom.impl.runtime.disk.journal import DamagedJournalError, Journal
+from paxiom.impl.runtime.driver import Driver
+from paxiom.impl.runtime.encoding.changes import children
+from paxiom.impl.runtime.encoding.codec import MalformedError, incompatibility
+from paxiom.impl.runtime.ports import Disk, Random
+from paxiom.impl.service import CLOCK, Close, Open, Table, operations_in
+
+STOP_CLEANLY = (
+    "Run the old code, stop the clients, wait until paxiom status shows no node behind, and stop "
+    "the nodes with SIGINT or SIGTERM"
+)
+
+
+def open_journal(
+    cluster: Cluster, folder: Folder, disk: Disk, random: Random, *, upgrade: bool = False
+) -> Journal:
+    """Read a node's journal, or raise RefusedError if ``cluster`` cannot safely run on it."""
+    owner, path = folder.owner, folder.path
+    is_changed = owner.code not in ("", cluster.code)
+    if is_changed and not upgrade:
+        raise RefusedError(
+            f"the code of {cluster.name} has changed since it wrote {path}, and could replay the "
+            f"log differently. {STOP_CLEANLY}; then start the new code with --upgrade"
+        )
+    if is_changed and not has_snapshots(cluster):
+        raise RefusedError(f"{cluster.protocol} has no snapshots, so it cannot be upgraded")
+    if problem := incompatibility(owner.schemas, cluster.codec_of_service.schemas()):
+        raise RefusedError(f"{problem}: an upgrade may only append fields, with defaults")
+    try:
+        journal = Journal(disk, cluster.codec, random)
+        if journal.is_new and owner.code:
+            raise DamagedJournalError("it is gone")  # noqa: TRY301 - one message for all damage
+    except DamagedJournalError as error:
+        raise RefusedError(
+            f"{path / 'journal'} is damaged: {error}. Do not repair it: {owner.node} may have "
+            "promised what is lost. Replace the node with paxiom member"
+        ) from None
+    except MalformedError as error:
+        raise RefusedError(
+            f"this code of {cluster.name} cannot decode {path} ({error}): keep the classes and "
+            f"enum members that the old code has stored, and give new fields defaults. "
+            f"{STOP_CLEANLY}"
+        ) from None
+    if is_changed and has_operations(journal.record):
+        raise RefusedError(
+            f"{path} has operations that are not in its snapshot, which the new code could apply "
+            f"differently. {STOP_CLEANLY}; or replace this node with paxiom member"
+        )
+    return journal
+
+
+def has_snapshots(cluster: Cluster) -> bool:
+    """Return whether the protocol can compact its log."""
+    return type(cluster.log).compact is not Protocol.compact
+
+
+def has_operations(record: Any) -> bool:
+    """Return whether a record has an operation of the service outside its snapshot."""
+    match record:
+        case Table():
+            return False
+        case Request():
+            return any(
+                each.client != CLOCK and not isinstance(each.operation, Open | Close)
+                for each in operations_in(record)
+            )
+        case _:
+            parts = record if isinstance(record, frozenset) else children(record).values()
+            return any(map(has_operations, parts))
+
+
+def final_record(drivers: Sequence[Driver[Any]]) -> Hashable:
+    """Return the record of a stopping node, with every applied entry replaced by a snapshot."""
+    records = []
+    for driver in drivers:
+        protocol: Any = driver.protocol
+        if hasattr(protocol.log, "keep"):
+            protocol = replace(protocol, log=replace(protocol.log, keep=0))
+        effects = protocol.fire(driver.state, SNAPSHOT).effects
+        persisted = [each.record for each in effects if isinstance(each, Persist)]
+        records.append(persisted[-1] if persisted else driver.record)
+    return tuple(records) if len(records) > 1 else records[0]

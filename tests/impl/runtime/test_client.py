@@ -1,0 +1,188 @@
+"""The client's core under a scripted network; the blocking client in threads and after a fork."""
+
+import asyncio
+import os
+import warnings
+from collections.abc import Hashable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, make_dataclass
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom.impl.names import node_ids
+from paxiom.impl.requests import Client
+from paxiom.impl.runtime.client import AsyncClient, connect
+from paxiom.impl.runtime.client_core import ClientCore, UnknownOutcome
+from paxiom.impl.runtime.cluster import LIFETIME, codec_of_clients
+from paxiom.impl.runtime.messages import Elsewhere, Welcome
+from paxiom.impl.service import Answer, Forgotten, Open
+from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from support.processes import cluster
+from support.running import free_addresses, impatient, places, running
+from support.still_world import StillWorld
+
+N1, N2 = node_ids(2)
+WELCOME = Welcome("kv", ((N1, "a"), (N2, "b")))
+
+
+@dataclass
+class Scripted:
+    """A core whose connections open after ``delay`` seconds; the test answers for the nodes."""
+
+    delay: float = 0
+    world: StillWorld = field(default_factory=StillWorld)
+    sent: list[tuple[str, Any]] = field(default_factory=list)
+    outcomes: list[Any] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        self.core = ClientCore(["a"], self.world, self, map(str, count()).__next__)
+
+    def connect(self, address: str) -> None:
+        self.world.call_at(
+            self.world.time + self.delay, lambda: self.core.receive(address, WELCOME)
+        )
+
+    def send(self, address: str, message: Hashable) -> None:
+        self.sent.append((address, message))
+
+    def close(self, address: str) -> None:
+        self.core.disconnected(address, "closed")
+
+    def call(self, operation: Any, timeout: float = 30) -> None:
+        self.core.call(operation, timeout, lambda *outcome: self.outcomes.append(outcome))
+        self.world.advance(self.delay)
+
+    def answer(self, value: Any, at: int = -1) -> None:
+        address, request = self.sent[at]
+        self.core.receive(address, Answer(request.client, request.number, value))
+
+
+def in_a_session(operation: Any) -> Scripted:
+    """Return a client that has sent ``operation`` once."""
+    client = Scripted()
+    client.call(operation)
+    client.answer(Client("s1"))
+    return client
+
+
+def test_a_round_trip_may_take_longer_than_an_attempt() -> None:
+    client = Scripted(delay=4)
+    client.call(Put("x", "1"))
+    client.world.advance(4)
+    client.answer(Client("s1"), at=0)
+    first = len(client.sent) - 1
+    client.world.advance(15)
+    client.answer(None, at=first)
+    assert client.outcomes == [(None, None)]
+
+
+def test_the_timeout_covers_opening_the_session_too() -> None:
+    client = Scripted()
+    client.call(Put("x", "1"), timeout=3)
+    client.world.advance(2)
+    client.answer(Client("s1"))
+    client.world.advance(0.9)
+    assert client.outcomes == []
+    client.world.advance(0.2)
+    assert isinstance(client.outcomes[0][1], UnknownOutcome)
+
+
+def test_a_redirect_repeats_the_same_request() -> None:
+    client = in_a_session(Put("x", "1"))
+    _, request = client.sent[-1]
+    client.core.receive("a", Elsewhere(request.client, request.number, N2))
+    client.world.advance(0)
+    assert client.sent[-1] == ("b", request)
+
+
+@pytest.mark.parametrize(
+    ("operation", "is_resent", "is_repeated"),
+    [(Put("x", "1"), False, True), (Put("x", "1"), True, False), (Get("x"), True, True)],
+)
+def test_after_expiry_a_call_is_repeated_only_if_that_is_harmless(
+    operation: Any, *, is_resent: bool, is_repeated: bool
+) -> None:
+    client = in_a_session(operation)
+    client.world.advance(1.5 if is_resent else 0)
+    client.answer(Forgotten())
+    assert (client.sent[-1][1].operation == Open()) is is_repeated
+    assert [type(error) for _, error in client.outcomes] == (
+        [] if is_repeated else [UnknownOutcome]
+    )
+
+
+def test_a_session_that_is_about_to_expire_is_not_used() -> None:
+    client = in_a_session(Put("x", "1"))
+    client.answer(None)
+    client.world.advance(LIFETIME - 1)
+    client.call(Put("x", "2"))
+    assert client.sent[-1][1].operation == Open()
+
+
+def test_a_client_whose_fields_differ_from_the_service_is_rejected(tmp_path: Path) -> None:
+    swapped = make_dataclass("Put", [("value", str), ("key", str)], frozen=True)
+    swapped.__module__ = Put.__module__
+    (where,) = places(tmp_path, 1)
+
+    async def run() -> None:
+        old = AsyncClient(codec_of_clients(swapped), [where.listen], None, 60)
+        async with running(impatient(), where), old:
+            with pytest.raises(ConnectionError, match=r"Put\(value, key\) has become Put\(key"):
+                await old.welcome()
+
+    asyncio.run(run())
+
+
+# --- the blocking client --------------------------------------------------------------------------
+
+
+@pytest.fixture(scope="module")
+def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    (at,) = free_addresses(1)
+    with cluster(tmp_path_factory.mktemp("node"), "kv", "--name", "n1", "--listen", at):
+        yield at
+
+
+@pytest.mark.thorough
+def test_threads_share_a_client(address: str) -> None:
+    keys = [f"thread {number}" for number in range(60)]
+    with connect(KeyValueStore, address, timeout=60) as store, ThreadPoolExecutor(6) as pool:
+        list(pool.map(lambda key: store.call(Put(key, key)), keys))
+        assert list(pool.map(lambda key: store.call(Get(key)), keys)) == keys
+
+
+def in_a_child(*actions: Any) -> None:
+    with warnings.catch_warnings(action="ignore"):  # pytest has threads
+        child = os.fork()
+    if not child:
+        try:
+            for action in actions:
+                action()
+            os._exit(0)
+        finally:
+            os._exit(1)
+    assert os.waitpid(child, 0)[1] == 0
+
+
+@pytest.mark.thorough
+def test_a_forked_child_shares_no_session_and_closes_none_of_its_parents(address: str) -> None:
+    with connect(KeyValueStore, address, timeout=60) as store:
+        store.call(Put("before", "1"))
+        in_a_child(lambda: store.call(Put("child", "1")), store.close)
+        in_a_child(lambda: store.call(Put("sibling", "1")))
+        store.call(Put("parent", "1"))
+        assert [store.call(Get(key)) for key in ("child", "sibling", "parent")] == ["1"] * 3
+
+
+@pytest.mark.thorough
+def test_an_async_client_survives_a_fork(address: str) -> None:
+    store = connect(KeyValueStore, address, timeout=60)
+    with asyncio.Runner() as runner:
+        runner.run(store.call(Put("async", "0")))
+        in_a_child(lambda: asyncio.run(store.call(Put("async child", "1"))))
+        runner.run(store.call(Put("async", "1")))
+        assert [runner.run(store.call(Get(key))) for key in ("async", "async child")] == ["1"] * 2
+        runner.run(store.close())

@@ -1,0 +1,259 @@
+"""Upgrades, old copies and forced new clusters lose nothing silently, on real files and sockets."""
+
+import asyncio
+import json
+import shutil
+import sys
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom.impl.names import node_ids
+from paxiom.impl.recovery import force_new_cluster
+from paxiom.impl.runtime.client import connect
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.network.addresses import parse
+from paxiom.impl.runtime.node import Node, Place
+from paxiom.impl.runtime.peers import RolledBackError
+from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from paxiom.model_check.targets.models import import_file
+from support.running import impatient, places, running, state_of, until
+
+N1, N2, N3 = NODES = node_ids(3)
+
+BANK = '''
+from dataclasses import dataclass
+
+@dataclass(frozen=True)
+class Account:
+    cents: int = 0
+    deposits: int = 0
+
+class Bank:
+    """Takes any deposit."""
+    initial = Account()
+
+    def apply(self, state: Account, cents: int) -> tuple[Account, int]:
+        from bank_limits import LIMIT
+        if cents <= LIMIT:
+            state = Account(state.cents + cents, state.deposits + 1)
+        return state, state.cents
+'''
+
+
+class Versions:
+    """Writes versions of a service into a directory, and imports them."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+
+    def __call__(
+        self,
+        old: str = "",
+        new: str = "",
+        limit: int = 10**6,
+        nodes: int = 1,
+        protocol: str = "raft",
+    ) -> Cluster:
+        sys.modules.pop("bank_limits", None)
+        (self.directory / "bank_limits.py").write_text(f"LIMIT = {limit}")
+        (self.directory / "bank.py").write_text(BANK.replace(old, new))
+        made = impatient(node_ids(nodes), import_file(self.directory / "bank.py").Bank(), protocol)
+        assert made.code
+        return made
+
+
+@pytest.fixture
+def version(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Versions:
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+    return Versions(tmp_path)
+
+
+def deposit(cluster: Cluster, where: list[Place], cents: int, *, upgrade: bool = False) -> Any:
+    """Start the nodes, deposit, wait until all have applied that, and stop them cleanly."""
+
+    async def run() -> Any:
+        async with (
+            running(cluster, *where, upgrade=upgrade) as nodes,
+            connect(cluster.service, *(each.listen for each in where), timeout=60) as bank,
+        ):
+            balance = await bank.call(cents)
+            await until(lambda: len({state_of(each) for each in nodes}) == 1)
+            return balance
+
+    return asyncio.run(run())
+
+
+def files(directory: Path) -> dict[str, bytes]:
+    return {each.name: each.read_bytes() for each in directory.iterdir()}
+
+
+# --- upgrades -------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    "change",
+    [{"old": "<=", "new": "<"}, {"limit": 1_000}, {"old": "= Account()", "new": "= Account(5)"}],
+    ids=["apply", "imported module", "initial state"],
+)
+def test_changed_code_is_refused(version: Versions, tmp_path: Path, change: Any) -> None:
+    where = places(tmp_path, 1)
+    deposit(version(), where, 5_000)
+    before = files(where[0].data)
+    with pytest.raises(RefusedError, match="start the new code with --upgrade"):
+        deposit(version(**change), where, 1)
+    assert files(where[0].data) == before
+
+
+def test_comments_and_docstrings_are_no_change_but_configuration_is(version: Versions) -> None:
+    first = version()
+    assert version('"""Takes any deposit."""', '"""Other words."""  # remark\n').code == first.code
+    vars(first.service)["limits"] = {"day": [1, 2]}
+    assert replace(first).code != first.code
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize("protocol", ["raft", "multi-paxos"])
+def test_an_upgrade_replays_nothing_even_for_a_node_that_was_behind(
+    version: Versions, tmp_path: Path, protocol: str
+) -> None:
+    where, old = places(tmp_path), version(nodes=3, protocol=protocol)
+    deposit(old, where, 1)
+    deposit(old, where[:2], 5_000)
+    new = version("deposits: int = 0", "deposits: int = 0\n    note: str = ''", 1_000, 3, protocol)
+    assert deposit(new, where, 2_000, upgrade=True) == 5_001
+    assert deposit(new, where[1:], 9) == 5_010
+
+
+def test_an_upgrade_is_refused_after_a_crash(version: Versions, tmp_path: Path) -> None:
+    (where,), old = places(tmp_path, 1), version()
+
+    async def crash() -> None:
+        async with running(old, where), connect(old.service, where.listen) as bank:
+            await bank.call(5_000)
+            shutil.copytree(where.data, tmp_path / "crashed")
+
+    asyncio.run(crash())
+    crashed = [replace(where, data=tmp_path / "crashed")]
+    with pytest.raises(RefusedError, match="has operations that are not in its snapshot"):
+        deposit(version(limit=1_000), crashed, 1, upgrade=True)
+    assert deposit(version(), crashed, 1) == 5_001
+    assert deposit(version(limit=1_000), crashed, 1, upgrade=True) == 5_002
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "reason"),
+    [
+        ("cents: int = 0\n    deposits", "deposits: int = 0\n    cents", "only append fields"),
+        ("Account", "Ledger", "cannot decode"),
+    ],
+)
+def test_an_upgrade_that_would_misread_the_snapshot_is_refused(
+    version: Versions, tmp_path: Path, old: str, new: str, reason: str
+) -> None:
+    where = places(tmp_path, 1)
+    deposit(version(), where, 5_000)
+    with pytest.raises(RefusedError, match=reason):
+        deposit(version(old, new), where, 1, upgrade=True)
+    assert deposit(version(), where, 1) == 5_001
+
+
+def test_a_directory_of_an_older_format_is_left_untouched(
+    version: Versions, tmp_path: Path
+) -> None:
+    (where,) = places(tmp_path, 1)
+    where.data.mkdir()
+    (where.data / "owner.json").write_text(json.dumps({"cluster": "c", "node": "n1", "mark": "m"}))
+    before = files(where.data)
+    with pytest.raises(RefusedError, match="has format 1"):
+        deposit(version(), [where], 1)
+    assert files(where.data) == before
+
+
+# --- old copies -----------------------------------------------------------------------------------
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize("protocol", ["raft", "multi-paxos"])
+def test_a_node_restored_from_an_old_copy_stops_and_shows_in_the_status(
+    tmp_path: Path, protocol: str
+) -> None:
+    (first, second, _), cluster = places(tmp_path), impatient(NODES, protocol=protocol)
+
+    async def run() -> None:
+        async with running(cluster, first) as (peer,):
+            async with (
+                running(cluster, second),
+                connect(KeyValueStore, first.listen, timeout=60) as store,
+            ):
+                await store.call(Put("x", "old"))
+                shutil.copytree(second.data, tmp_path / "backup")
+                await store.call(Put("x", "new"))
+            shutil.copytree(tmp_path / "backup", second.data, dirs_exist_ok=True)
+            with pytest.raises(RolledBackError, match="n1 has seen it sync data"):
+                await asyncio.wait_for(Node(cluster, second).run(), 60)
+            assert peer.status().rolled_back == (N2,)
+        with pytest.raises(RefusedError, match="n2 has lost data"):
+            Node(cluster, second)
+
+    asyncio.run(run())
+
+
+# --- forcing a new cluster ------------------------------------------------------------------------
+
+
+async def force(place: Place) -> list[str]:
+    """Force a new cluster, with no address but the node's own, and return who was asked."""
+    asked: list[str] = []
+    alone = replace(place, peers={place.node: place.listen})
+    await force_new_cluster(impatient(NODES), impatient([place.node]), alone, asked.append)
+    return asked
+
+
+@pytest.mark.thorough
+def test_a_new_cluster_is_forced_only_without_a_live_majority(tmp_path: Path) -> None:
+    (first, second, third), cluster = places(tmp_path), impatient(NODES)
+
+    async def run() -> None:
+        async with running(cluster, first):
+            async with (
+                running(cluster, third),
+                connect(KeyValueStore, first.listen, timeout=60) as store,
+            ):
+                await store.call(Put("x", "1"))
+            async with running(cluster, second):
+                with pytest.raises(RefusedError, match="n1 and n2 answer"):
+                    await force(third)
+            with pytest.raises(RefusedError):  # n1 is a majority with n3 itself
+                await force(third)
+        async with await asyncio.start_server(
+            lambda _, writer: writer.close(), *parse(first.listen)
+        ):
+            with pytest.raises(RefusedError, match="n1 may be running"):
+                await force(third)
+        assert await force(third) == [
+            f"n1 at {first.listen} is down",
+            f"n2 at {second.listen} is down",
+        ]
+        async with running(impatient([N3]), third), connect(KeyValueStore, third.listen) as store:
+            assert await store.call(Get("x")) == "1"
+            with pytest.raises(RefusedError, match="n3 answer"):
+                await force(first)
+
+    asyncio.run(run())
+
+
+def test_a_new_cluster_is_refused_if_an_address_is_unknown(tmp_path: Path) -> None:
+    first, *_ = places(tmp_path)
+
+    async def run() -> None:
+        async with running(impatient(NODES), replace(first, peers={N1: first.listen})):
+            pass
+        with pytest.raises(RefusedError, match="the address of n2 is unknown"):
+            await force(first)
+
+    asyncio.run(run())

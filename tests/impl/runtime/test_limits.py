@@ -1,0 +1,328 @@
+"""Authorization, and the limits that keep clients and strangers from ending a node."""
+
+import asyncio
+import resource
+import stat
+from contextlib import ExitStack
+from dataclasses import replace
+from functools import reduce
+from math import nan
+from pathlib import Path
+from socket import create_connection
+from typing import Any
+
+import psutil
+import pytest
+
+from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.requests import Change, Client, Request
+from paxiom.impl.runtime.client import OperationError, connect
+from paxiom.impl.runtime.cluster import codec_of_clients
+from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.messages import MAX_ANSWER, MAX_OPERATION, VERSION, Hello, Peek, Refusal
+from paxiom.impl.runtime.network import listener, reception
+from paxiom.impl.runtime.network.addresses import Certificates, parse
+from paxiom.impl.runtime.network.frames import HEAD, Connection, dial
+from paxiom.impl.runtime.node import Place
+from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from paxiom.model_check.targets.models import import_file
+from support.processes import cluster as cluster_process
+from support.processes import port_of_three
+from support.running import (
+    N1,
+    free_addresses,
+    impatient,
+    issue_certificates,
+    places,
+    running,
+    state_of,
+    until,
+)
+
+encode = codec_of_clients(Get).encode
+
+
+async def raw_client(address: str) -> Connection:
+    """Connect as a client that obeys no limits."""
+    connection = await dial(parse(address), None)
+    connection.send(encode(Hello()))
+    return connection
+
+
+# --- authorization --------------------------------------------------------------------------------
+
+
+def test_a_client_certificate_allows_client_operations_only(tmp_path: Path) -> None:
+    issue_certificates(tls := tmp_path / "tls", "n1", "alice")
+    (where,), cluster, alice = places(tmp_path, 1), impatient(), NodeId("alice")
+    add_alice = Change(learners=frozenset({alice}), addresses=((alice, "127.0.0.1:1"),))
+
+    async def refusal(name: NodeId) -> str:
+        line, answers = await dial(parse(where.listen), Certificates(tls / "alice")), list[bytes]()
+        line.receive = answers.append
+        line.send(encode(Hello(VERSION, name, str(cluster), "m", "127.0.0.1:1", 0, cluster.code)))
+        await until(lambda: line.is_closed)
+        reason: str = cluster.codec.decoder(Refusal)(answers[0]).reason
+        return reason
+
+    async def run() -> None:
+        async with running(cluster, replace(where, certificates=Certificates(tls / "n1"))) as (
+            node,
+        ):
+            async with connect(KeyValueStore, where.listen, certificates=tls / "alice") as client:
+                await client.call(Put("x", "1"))
+                with pytest.raises(RefusedError, match="needs the certificate of a node"):
+                    await client.change(add_alice)
+            assert "knows no other node alice" in await refusal(alice)
+            assert "the certificate is for alice, not for n1" in await refusal(N1)
+            async with connect(KeyValueStore, where.listen, certificates=tls / "n1") as admin:
+                await admin.change(add_alice)
+            assert alice in node.addresses
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("is_volume", [False, True])
+def test_data_is_private(tmp_path: Path, *, is_volume: bool) -> None:
+    (where,) = places(tmp_path, 1)
+    if is_volume:
+        (where.data / "lost+found").mkdir(parents=True)
+        where.data.chmod(0o755)
+
+    async def run() -> None:
+        async with running(impatient(), where):
+            pass
+
+    asyncio.run(run())
+    modes = {each.name: stat.S_IMODE(each.stat().st_mode) for each in where.data.iterdir()}
+    modes.pop("lost+found", None)
+    assert modes == dict.fromkeys(["journal", "owner.json", "reserve"], 0o600)
+    assert stat.S_IMODE(where.data.stat().st_mode) == 0o700
+
+
+@pytest.mark.thorough
+def test_a_node_that_missed_a_change_learns_of_the_new_member_and_its_move(tmp_path: Path) -> None:
+    (first, second, third), cluster = places(tmp_path), impatient(node_ids(3))
+    n4, (old, new) = NodeId("n4"), free_addresses(2)
+
+    def fourth(at: str) -> Place:
+        members = tuple(first.peers.items())
+        return Place(node=n4, peers={n4: at}, listen=at, data=tmp_path / n4, members=members)
+
+    async def run() -> None:
+        async with (
+            running(cluster, first, second),
+            connect(KeyValueStore, first.listen, timeout=60) as store,
+        ):
+            async with running(cluster, fourth(old)):
+                await store.change(Change(learners=frozenset({n4}), addresses=((n4, old),)))
+            async with running(cluster, fourth(new), third) as (moved, late):
+                await store.call(Put("x", "1"))
+                await until(lambda: state_of(moved) == {"x": "1"} and late.addresses.get(n4) == new)
+
+    asyncio.run(run())
+
+
+# --- requests -------------------------------------------------------------------------------------
+
+
+class Echo:
+    """Stores each operation; a number asks for an answer of that many bytes."""
+
+    initial = ()
+
+    def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
+        return (*state, operation), bytes(operation) if isinstance(operation, int) else None
+
+
+def nested(depth: int) -> Any:
+    return reduce(lambda inner, _: (inner,), range(depth), tuple[Any, ...]())
+
+
+def test_bad_requests_fail_at_once_and_change_nothing(tmp_path: Path) -> None:
+    (where,) = places(tmp_path, 1)
+    bad = [bytes(MAX_OPERATION), MAX_ANSWER, 2**62, nested(100), nested(5_000), nan, "\ud800", [1]]
+
+    async def run() -> None:
+        async with (
+            running(impatient(service=Echo()), where) as (node,),
+            connect(Echo, where.listen, timeout=60) as client,
+        ):
+            for operation in bad:
+                with pytest.raises(OperationError):
+                    await client.call(operation)
+            assert state_of(node) == ()
+            for address in ("nowhere", "a:99999"):
+                with pytest.raises(RefusedError, match="is no address"):
+                    await client.change(Change(addresses=((N1, address),)))
+            await client.call(bytes(MAX_OPERATION - 5))
+            assert len(await client.call(MAX_ANSWER - 5)) == MAX_ANSWER - 5
+
+    asyncio.run(run())
+
+
+def test_closing_a_client_closes_its_sessions(tmp_path: Path) -> None:
+    (where,) = places(tmp_path, 1)
+
+    async def run() -> None:
+        async with running(impatient(), where) as (node,):
+            driver = node.servers[0].driver
+            async with connect(KeyValueStore, where.listen) as store:
+                await asyncio.gather(*(store.call(Put("x", "1")) for _ in range(300)))
+                assert driver.state.machine.sessions
+            await until(lambda: not driver.state.machine.sessions)
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("is_stale", [False, True])
+def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_stale: bool) -> None:
+    (where,) = places(tmp_path, 1)
+
+    async def run() -> None:
+        async with (
+            running(impatient(), where) as (node,),
+            connect(KeyValueStore, where.listen) as store,
+        ):
+            await store.call(Put("x", "v" * 1_000_000))
+            session = Client(store.channel().core.idle[0].client)
+            greedy = await raw_client(where.listen)
+            greedy.pause()
+            for number in range(2, 1_000):
+                greedy.send(
+                    encode(
+                        Peek(number, Get("x")) if is_stale else Request(session, number, Get("x"))
+                    )
+                )
+            await until(lambda: any(each.is_congested for each in node.reception.clients))
+            assert await store.call(Get("y")) is None
+            assert sum(each.buffered for each in node.reception.clients) < 3_000_000
+            assert sum(len(each.leaving) for each in node.reception.clients) <= reception.WINDOW
+            greedy.close()
+
+    asyncio.run(run())
+
+
+def test_unfinished_requests_share_a_budget(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reception, "MAX_BUFFERED", 2_000_000)
+    (where,) = places(tmp_path, 1)
+
+    async def run() -> None:
+        async with running(impatient(), where):
+            slow = [await raw_client(where.listen) for _ in range(5)]
+            for each in slow:
+                each.flush()
+                each.transport.write(HEAD.pack(1_000_000, 0) + bytes(900_000))
+            await until(lambda: sum(each.is_closed for each in slow) >= 3)
+            for each in slow:
+                each.close()
+
+    asyncio.run(run())
+
+
+# --- connections ----------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("port", ["plain", "tls", "metrics"])
+def test_idle_strangers_hold_a_bounded_number_of_descriptors(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, port: str
+) -> None:
+    monkeypatch.setattr(resource, "getrlimit", lambda _: (64, 64))
+    issue_certificates(tmp_path / "tls", "n1")
+    tls = tmp_path / "tls" / "n1" if port == "tls" else None
+    listen, metrics = free_addresses(2)
+    where = Place(node=N1, peers={N1: listen}, listen=listen, data=tmp_path / N1, metrics=metrics)
+    where = replace(where, certificates=Certificates(tls) if tls else None)
+    descriptors = psutil.Process().num_fds
+
+    async def run() -> None:
+        async with running(impatient(), where) as (node,):
+            before = descriptors()
+            with ExitStack() as opened:
+                for _ in range(100):
+                    opened.enter_context(
+                        create_connection(parse(metrics if port == "metrics" else listen))
+                    )
+                for _ in range(200):
+                    await asyncio.sleep(0)
+                    assert descriptors() <= before + 100 + 64 // 4
+                assert len(node.listener.pending) == 64 // 8
+                async with connect(KeyValueStore, listen, certificates=tls, timeout=60) as store:
+                    await store.call(Put("x", "1"))
+
+    asyncio.run(run())
+
+
+def test_a_connection_without_a_hello_is_closed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(listener, "HANDSHAKE", 0.01)
+    (where,) = places(tmp_path, 1)
+
+    async def run() -> None:
+        async with running(impatient(), where):
+            silent = await dial(parse(where.listen), None)
+            await until(lambda: silent.is_closed)
+
+    asyncio.run(run())
+
+
+def test_clients_beyond_the_limit_are_told_so(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reception, "MAX_CLIENTS", 1)
+    (where,) = places(tmp_path, 1)
+
+    async def run() -> None:
+        async with running(impatient(), where), connect(KeyValueStore, where.listen) as first:
+            await first.call(Put("x", "1"))
+            async with connect(KeyValueStore, where.listen) as second:
+                with pytest.raises(ConnectionError, match="limit of 1 clients"):
+                    await second.welcome()
+
+    asyncio.run(run())
+
+
+# --- snapshots ------------------------------------------------------------------------------------
+
+AT_THE_LIMIT = """
+from dataclasses import dataclass
+
+from paxiom import Map
+
+
+@dataclass(frozen=True)
+class Row:
+    number: int
+    text: str
+
+
+class Full:
+    initial = Map({f"k{number}": Row(number, "v" * 290) for number in range(50_000)})
+
+    def apply(self, state: Map[str, Row], padding: bytes) -> tuple[Map[str, Row], None]:
+        return state, None
+"""
+
+
+@pytest.mark.slow  # it depends on the machine being idle
+def test_snapshots_within_the_limit_cause_no_election(tmp_path: Path) -> None:
+    """The state has 200,000 values and 16 MB; with 200 MB of log, each node takes several."""
+    (tmp_path / "full.py").write_text(AT_THE_LIMIT)
+    service, port = import_file(tmp_path / "full.py").Full, port_of_three()
+
+    async def run() -> None:
+        async with connect(service, f"127.0.0.1:{port}", timeout=60) as client:
+            await client.call(b"")
+            before = await client.status()
+            for _ in range(800):
+                await client.call(bytes(250_000))
+            after = await client.status()
+        terms = [{each and each.term for each in found.values()} - {0} for found in (before, after)]
+        assert terms[0] == terms[1]
+
+    with cluster_process(tmp_path, "full.py:Full", "--port", str(port)):
+        asyncio.run(run())
+    assert 15e6 < (tmp_path / "Full-data" / "n1" / "journal").stat().st_size < 17e6
