@@ -54,7 +54,7 @@ def digest_change(old: Any, new: Any, seed: int = 0) -> int:
     if old is new:
         return 0
     cls: type = type(new)
-    is_same_kind = cls is type(old)
+    is_same_kind = cls is type(old) and not issubclass(cls, Enum)  # a member counts by its name
     if not is_same_kind or not (field_names(cls) or issubclass(cls, CONTAINERS)):
         return digest(new, seed) - digest(old, seed)
     before, after = changes(old, new)

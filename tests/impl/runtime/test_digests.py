@@ -3,6 +3,8 @@
 import os
 import subprocess
 import sys
+from dataclasses import make_dataclass
+from enum import Enum
 from typing import Any
 
 import pytest
@@ -45,6 +47,12 @@ def test_digests_follow_equality_and_can_be_updated(shared: Any, one: Any, other
     old, new = (shared, one), (shared, other)
     assert (digest(old) == digest(new)) is (old == new)
     assert (digest(old) + digest_change(old, new)) % MODULUS == digest(new)
+
+
+@pytest.mark.parametrize("mixin", [tuple, make_dataclass("Size", ["size"], frozen=False)])
+def test_an_enum_with_parts_has_one_digest_however_it_is_reached(mixin: type) -> None:
+    small, large = Enum("Box", {"SMALL": (1,), "LARGE": (2,)}, type=mixin)  # type: ignore[misc]
+    assert (digest(small) + digest_change(small, large)) % MODULUS == digest(large)
 
 
 @pytest.mark.parametrize(
