@@ -259,6 +259,8 @@ def _field_hints(cls: Any) -> dict[str, Any]:
     name, options = cls.__name__, cls.__dataclass_params__
     if not (options.frozen and options.eq and "__dataclass_params__" in vars(cls)):
         raise UnsupportedTypeError(name, "declare it with @dataclass(frozen=True)")
+    if not cls.__eq__.__code__.co_filename.startswith("<"):  # Maps and digests go by the fields
+        raise UnsupportedTypeError(name, "it needs the generated __eq__: normalize its fields")
     code = cls.__init__.__code__ if options.init else None
     parameters = code.co_varnames[1 : code.co_argcount + code.co_kwonlyargcount] if code else None
     if parameters is None or set(parameters) != set(field_names(cls)):

@@ -188,7 +188,20 @@ class Undecorated(Leaf):
     """Its attributes can be assigned."""
 
 
-@pytest.mark.parametrize("cls", [Mutable, ByIdentity, Derived, Seeded, Undecorated])
+@dataclass(frozen=True)
+class Caseless:
+    """Two keys of a Map would become one when it is decoded."""
+
+    name: str
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Caseless) and self.name.lower() == other.name.lower()
+
+    def __hash__(self) -> int:
+        return hash(self.name.lower())
+
+
+@pytest.mark.parametrize("cls", [Mutable, ByIdentity, Derived, Seeded, Undecorated, Caseless])
 def test_classes_that_are_not_plain_values_are_rejected(cls: type) -> None:
     with pytest.raises(UnsupportedTypeError, match=f"^{cls.__name__} cannot be sent or stored"):
         Codec(unchecked=[Map[str, tuple[cls, ...]]])  # type: ignore[valid-type]
