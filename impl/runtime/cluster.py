@@ -99,7 +99,8 @@ class Cluster:
     @cached_property
     def code(self) -> str:
         """The fingerprint of the service."""
-        return fingerprint(self.service, self.codec_of_service)
+        self.codec_of_service  # noqa: B018 - rejects an invalid service
+        return fingerprint(self.service)
 
 
 @dataclass(frozen=True, slots=True)

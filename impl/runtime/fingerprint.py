@@ -7,12 +7,16 @@ do not count. Installed libraries, environment variables and data files are not 
 
 import ast
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from dataclasses import fields, is_dataclass
+from datetime import date, time, timedelta
+from enum import Enum
 from functools import cache
 from hashlib import sha256
 from importlib.machinery import PathFinder
 from importlib.util import resolve_name
+from numbers import Number
 from pathlib import Path
 from site import getsitepackages, getusersitepackages
 from sysconfig import get_path
@@ -20,7 +24,6 @@ from typing import Any
 
 from paxiom.impl.runtime.digests import digest
 from paxiom.impl.runtime.disk.folder import RefusedError
-from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
 from paxiom.impl.service import Service
 
 LIBRARIES = [
@@ -28,8 +31,8 @@ LIBRARIES = [
 ]
 
 
-def fingerprint(service: Service, codec: Codec) -> str:
-    """Return a hexadecimal fingerprint; ``codec`` knows the types of the service.
+def fingerprint(service: Service) -> str:
+    """Return a hexadecimal fingerprint.
 
     Raises:
         RefusedError: The source of the service cannot be read.
@@ -38,24 +41,30 @@ def fingerprint(service: Service, codec: Codec) -> str:
     parts = [_syntax_hash(file) for file in _source_files(cls)]
     slots = (name for base in cls.__mro__ for name in getattr(base, "__slots__", ()))
     for name in {"initial", *getattr(service, "__dict__", ()), *slots}:
-        value = _frozen(getattr(service, name, None))
-        with suppress(UnsupportedTypeError):  # such as a logger
-            codec.check(value)
-            parts.append(f"{name}={digest(value)}")
+        with suppress(RecursionError, UnicodeError):  # it contains itself, or a lone surrogate
+            if (value := _frozen(getattr(service, name, None))) is not None:
+                parts.append(f"{name}={digest(value)}")
     return sha256("\n".join(sorted(parts)).encode()).hexdigest()[:16]
 
 
 def _frozen(value: Any) -> Any:
-    """Convert the mutable containers in which a service may keep its configuration."""
+    """Convert configuration to what has a digest. Any other object, such as a logger, is None."""
     match value:
-        case dict() if type(value) is dict:
-            return frozenset(map(_frozen, value.items()))
+        case Enum() | int() | float() | str() | bytes():
+            return value
+        case Number() | date() | time() | timedelta():
+            return str(value)
         case list() | tuple():
             return tuple(map(_frozen, value))
-        case set():
-            return frozenset(value)
+        case set() | frozenset():
+            return frozenset(map(_frozen, value))
+        case Mapping():
+            return frozenset(map(_frozen, value.items()))
+        case _ if is_dataclass(type(value)):
+            compared = {each.name for each in fields(value) if each.compare}
+            return type(value).__name__, *(_frozen(getattr(value, n)) for n in sorted(compared))
         case _:
-            return value
+            return None
 
 
 def _source_files(cls: type) -> set[Path]:

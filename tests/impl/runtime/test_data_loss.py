@@ -4,7 +4,11 @@ import asyncio
 import json
 import shutil
 import sys
-from dataclasses import replace
+from dataclasses import make_dataclass, replace
+from datetime import timedelta
+from decimal import Decimal
+from enum import Enum
+from logging import getLogger
 from pathlib import Path
 from typing import Any
 
@@ -114,6 +118,24 @@ def test_comments_and_docstrings_are_no_change_but_configuration_is(version: Ver
     assert version('"""Takes any deposit."""', '"""Other words."""  # remark\n').code == first.code
     vars(first.service)["limits"] = {"day": [1, 2]}
     assert replace(first).code != first.code
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        make_dataclass("Limits", ["cents"]),
+        Enum("Plan", "FREE PAID"),
+        Decimal,
+        timedelta,
+        lambda n: {"log": getLogger(f"bank{n}"), "limit": n},
+    ],
+)
+def test_configuration_counts_though_no_type_hint_names_it(version: Versions, setting: Any) -> None:
+    made, codes = version(), []
+    for value in (1, 1, 2):
+        vars(made.service)["setting"] = setting(value)
+        codes.append(replace(made).code)
+    assert codes[0] == codes[1] != codes[2]
 
 
 @pytest.mark.thorough(after=1)
