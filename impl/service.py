@@ -72,6 +72,13 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
         return state, Failure("ValueError", f"{operation} says that it only reads, but it writes")
     except KeyboardInterrupt:
         raise
+    except SystemExit as error:  # from a signal handler of the host, unless it happens again
+        try:
+            with suppress(Exception):
+                service.apply(state, operation)
+        except SystemExit:
+            return state, Failure.of(error)
+        raise
     except BaseException as error:  # noqa: BLE001 - or the entry would crash every replay
         return state, Failure.of(error)
 

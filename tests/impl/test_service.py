@@ -173,3 +173,18 @@ def test_what_only_reads_must_not_write() -> None:
     assert attempt(Sum(), 7, Peek(0)) == (7, 7)
     state, answer = attempt(Sum(), 7, Peek(1))
     assert (state, answer.reason) == (7, "Peek(amount=1) says that it only reads, but it writes")
+
+
+def test_an_exit_from_a_signal_handler_is_no_answer() -> None:
+    signals = [SystemExit(0)]
+
+    class Interrupted:
+        initial = 0
+
+        def apply(self, state: int, operation: int) -> tuple[int, None]:
+            if signals:
+                raise signals.pop()
+            return state + operation, None
+
+    with pytest.raises(SystemExit):  # the other replicas have applied the operation
+        attempt(Interrupted(), 0, 1)
