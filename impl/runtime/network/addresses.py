@@ -55,7 +55,13 @@ class Certificates:
 
 
 def certified_name(transport: Any) -> str | None:
-    """Return the common name in the certificate of the other side, or None without TLS."""
-    certificate = transport.get_extra_info("peercert") or {}
-    subject = dict(pair for each in certificate.get("subject", ()) for pair in each)
-    return subject.get("commonName")
+    """Return the common name in the certificate of the other side, or None without TLS.
+
+    Only ``ca.pem`` itself names nodes: a client whose certificate may sign could claim any name.
+    """
+    if not (certificate := transport.get_extra_info("peercert")):
+        return None
+    name = dict(pair for each in certificate["subject"] for pair in each).get("commonName")
+    authorities = transport.get_extra_info("sslcontext").get_ca_certs()
+    is_direct = any(each["subject"] == certificate["issuer"] for each in authorities)
+    return name if is_direct else f"{name} according to an issuer that is not in ca.pem"

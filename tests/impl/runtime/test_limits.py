@@ -13,6 +13,7 @@ from typing import Any
 
 import psutil
 import pytest
+import trustme
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.requests import Change, Client, Request
@@ -78,6 +79,27 @@ def test_a_client_certificate_allows_client_operations_only(tmp_path: Path) -> N
             async with connect(KeyValueStore, where.listen, certificates=tls / "n1") as admin:
                 await admin.change(add_alice)
             assert alice in node.addresses
+
+    asyncio.run(run())
+
+
+def test_a_client_that_may_sign_cannot_issue_itself_a_nodes_certificate(tmp_path: Path) -> None:
+    (where,), root = places(tmp_path, 1), trustme.CA()
+    alice = root.create_child_ca()  # as from `openssl req -x509 -CA`, whose default is CA:TRUE
+    for name, signer in (("n1", root), ("forged", alice)):
+        (own := tmp_path / f"tls-{name}").mkdir()
+        issued = signer.issue_cert("n1", common_name="n1")
+        root.cert_pem.write_to_path(own / "ca.pem")
+        (own / "cert.pem").write_bytes(b"".join(each.bytes() for each in issued.cert_chain_pems))
+        issued.private_key_pem.write_to_path(own / "key.pem")
+
+    async def run() -> None:
+        async with (
+            running(impatient(), replace(where, certificates=Certificates(tmp_path / "tls-n1"))),
+            connect(KeyValueStore, where.listen, certificates=tmp_path / "tls-forged") as client,
+        ):
+            with pytest.raises(RefusedError, match="needs the certificate of a node"):
+                await client.change(Change(learners=frozenset({NodeId("alice")})))
 
     asyncio.run(run())
 
