@@ -117,6 +117,8 @@ class Server:
         """Execute ``request``, of ``size`` bytes, once, and send the answer on ``connection``."""
         key, now = (request.client, request.number), self.clock.now()
         known = self.waiting.get(key)
+        if known and known.connection != connection:  # or it would count as unanswered forever
+            self.tell(known.connection, Elsewhere(*key, self.leader))
         if known and now < known.time + RETRY:
             self.waiting[key] = known._replace(connection=connection)
             return

@@ -225,6 +225,27 @@ def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_sta
     asyncio.run(run())
 
 
+def test_requests_repeated_on_another_connection_do_not_block_the_first(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reception, "WINDOW", 2)
+    (where,) = places(tmp_path, 1)
+
+    async def run() -> None:
+        async with running(impatient(), where) as (node,):
+            lines = [await raw_client(where.listen) for _ in range(2)]
+            await until(lambda: len(node.reception.clients) == 2 and node.status().leader)
+            for line in lines:
+                for number in (1, 2):
+                    line.send(encode(Request(Client("twice"), number, Get("x"))))
+            await until(lambda: node.status().answered >= 2)
+            for line in lines:
+                line.close()
+            await asyncio.wait_for(until(lambda: not node.reception.clients), 10)
+
+    asyncio.run(run())
+
+
 def test_unfinished_requests_share_a_budget(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
