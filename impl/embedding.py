@@ -129,6 +129,11 @@ async def founders(place: Place, join: str | None) -> tuple[tuple[NodeId, ...], 
         return known, place
     if not join:
         return tuple(place.peers), place
+    if parse(own := place.peers[place.node])[0] in ("0.0.0.0", "::"):  # noqa: S104 - rejected
+        raise RefusedError(
+            f"other nodes cannot reach {place.node} at {own}: give its address with --advertise, "
+            "or in peers"
+        )
     try:
         async with AsyncClient(
             codec_of_clients(), [join], place.certificates, JOIN_TIMEOUT

@@ -74,6 +74,7 @@ def test_a_failure_reaches_the_host(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     [
         ({"n2": "127.0.0.1:1"}, "the address of n1 itself"),
         ({"n1": "127.0.0.1:1", "n2": "there"}, "'there' is no address"),
+        ({"n1": "127.0.0.1:1", "n2": "a..example:1"}, "is no address"),
         ({"n1": "a.example:1"}, "pass certificates or insecure"),
     ],
 )
@@ -85,6 +86,23 @@ def test_bad_arguments_are_rejected(tmp_path: Path, peers: dict[str, str], reaso
     with pytest.raises(RefusedError, match=reason):
         asyncio.run(host())
     assert not (tmp_path / "n1").exists()
+
+
+@pytest.mark.parametrize("own", ["0.0.0.0:7004", "[::]:7004"])
+def test_a_joining_node_needs_an_address_that_others_can_dial(tmp_path: Path, own: str) -> None:
+    async def host() -> None:
+        async with serve(
+            KeyValueStore,
+            name="n4",
+            peers={"n4": own},
+            data=tmp_path,
+            join="[::1]:1",
+            insecure=True,
+        ):
+            pass
+
+    with pytest.raises(RefusedError, match="other nodes cannot reach n4"):
+        asyncio.run(host())
 
 
 def test_the_command_line_accepts_the_data_of_an_embedded_node(paxiom: Run) -> None:

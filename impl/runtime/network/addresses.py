@@ -16,7 +16,12 @@ def parse(address: str) -> tuple[str, int]:
     found = re.fullmatch(r"(?:\[([0-9a-fA-F:.]+)\]|([^\s:/\[\]]+)):(\d{1,5})", address)
     if not found or int(found[3]) > 65_535:  # noqa: PLR2004 - the last port
         raise RefusedError(f"{address!r} is no address: write HOST:PORT, such as 127.0.0.1:7001")
-    return found[1] or found[2], int(found[3])
+    host = found[1] or found[2]
+    try:
+        host.encode("idna")  # as the resolver does, which would raise no OSError
+    except UnicodeError:
+        raise RefusedError(f"{address!r} is no address: its host name is invalid") from None
+    return host, int(found[3])
 
 
 def is_local(host: str) -> bool:
