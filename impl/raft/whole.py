@@ -12,12 +12,14 @@ from paxiom.impl.raft.core import AppendEntries, Peer, Server
 from paxiom.impl.raft.lease import LeaseServer, LeaseTransferRaft, LeaseTransferServer, leased
 from paxiom.impl.raft.membership import Members, MemberServer, Membership
 from paxiom.impl.raft.reads import AskIndex, FollowerReadRaft, MustSee, ReadServer
-from paxiom.impl.raft.snapshots import SnapshotServer
+from paxiom.impl.raft.snapshots import SnapshotServer, short
 from paxiom.impl.raft.transfer import TransferRaft, TransferServer
 from paxiom.impl.raft.witness import WitnessSnapshotRaft
 from paxiom.impl.requests import Change, Objection
 
 Message = reads.Message | AskIndex | MustSee | snapshots.Message | transfer.Message
+
+TRAILING_BATCHES = 16  # full batches that a snapshot leaves in the log, at most
 
 
 @dataclass(frozen=True)
@@ -47,6 +49,16 @@ class WholeRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft)
         totals = accumulate(self.size(entry.command) for entry in append.entries)
         fitting = max(1, sum(total <= self.batch_bytes for total in totals))
         return Send(send.to, replace(append, entries=append.entries[:fitting]))
+
+    def compact(self, state: Server, machine: Hashable) -> Step[Server]:
+        """Limit the trailing entries by bytes too, because every snapshot writes them again."""
+        if not self.size:
+            return super().compact(state, machine)
+        index = self.compactible(state)
+        trailing = state.log[max(short(state.log).gone, index - self.keep) : index]
+        totals = accumulate(self.size(entry.command) for entry in reversed(trailing))
+        keep = sum(total <= TRAILING_BATCHES * self.batch_bytes for total in totals)
+        return super(WholeRaft, replace(self, keep=keep)).compact(state, machine)
 
     def may_stand(self, server: Server) -> bool:
         """Only voters that have the data stand for elections."""

@@ -8,6 +8,7 @@ import pytest
 
 from paxiom.impl.clusters import cluster
 from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.protocol import SNAPSHOT
 from paxiom.impl.raft import Appended, AppendEntries, Vote
 from paxiom.impl.raft.pre_vote import PreVote
 from paxiom.impl.raft.reads import AskIndex, MustSee
@@ -276,6 +277,16 @@ def test_a_message_carries_a_bounded_number_of_bytes() -> None:
     one.advance()
     assert [len(each.entries) for each in one.sent(N2)] == [1]
     assert one.server.driver.state.server.last_index == 4, "the no-op, and three pairs"
+
+
+def test_a_snapshot_leaves_few_large_entries_in_the_log() -> None:
+    one = leader()
+    for number in range(20):
+        one.server.request(Request(STRANGER, number, Open()), "line", 1 << 20)
+        one.advance()
+    driver = one.server.driver
+    log = driver.protocol.fire(driver.state, SNAPSHOT).state.server.log
+    assert len(log) - log.gone == 4
 
 
 # --- peers that have lost data --------------------------------------------------------------------
