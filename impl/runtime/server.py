@@ -61,8 +61,9 @@ class Pending(NamedTuple):
 class Server:
     """Runs ``node`` of ``cluster``, whose service has sessions.
 
-    ``tell`` is called with answers, and the connections on which the requests came; ``meet`` with
-    the members, whenever they change; ``vouch`` with the members according to a peer.
+    ``tell`` is called with answers, and the connections on which the requests came (None after
+    ``disconnect``); ``meet`` with the members, whenever they change; ``vouch`` with the members
+    according to a peer.
     """
 
     def __init__(
@@ -174,9 +175,9 @@ class Server:
         )
 
     def disconnect(self, connection: Any) -> None:
-        """Forget the requests that wait on ``connection``."""
+        """Answer nothing on ``connection``; its requests take up room until they are done."""
         for key in [key for key, each in self.waiting.items() if each.connection is connection]:
-            self.waiting_bytes -= self.waiting.pop(key).size
+            self.waiting[key] = self.waiting[key]._replace(connection=None)
 
     def peek(self, operation: Any) -> Any:
         """Return what this replica answers now, unless the operation would change its state."""

@@ -29,7 +29,8 @@ class Connection(asyncio.Protocol):
     """Passes the content of each frame to ``receive``, and the reason for its end to ``closed``.
 
     A frame of more than ``most`` bytes ends it, as does an exception in ``receive``. ``grown`` is
-    called when its buffers are large, and ``written`` when frames have left.
+    called when its buffers are large, and ``written`` when frames have left. ``offered`` is
+    called before more than a small frame is taken, and may pause it.
     """
 
     def __init__(self) -> None:
@@ -38,6 +39,7 @@ class Connection(asyncio.Protocol):
         self.closed: Callable[[str], object] = ignore
         self.grown: Callable[[], object] = ignore
         self.written: Callable[[], object] = ignore
+        self.offered: Callable[[], object] = ignore
         self.transport: Any = None  # that of uvloop is no asyncio.Transport
         self.arrived = bytearray()
         self.leaving: deque[bytes | Callable[[], bytes]] = deque()
@@ -81,6 +83,8 @@ class Connection(asyncio.Protocol):
     def take_frames(self) -> None:
         """Pass on the frames that are complete."""
         try:
+            if len(self.arrived) > STRANGER:
+                self.offered()
             while not (self.is_paused or self.is_closed):
                 if (content := self.next_frame()) is None:
                     break

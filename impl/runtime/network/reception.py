@@ -171,15 +171,15 @@ class Desk:
         welcome = Welcome(cluster.name, known, *types, cluster.log.nodes, cluster.groups)
         self.clients[connection] = ClientState(is_admin)
         connection.receive = partial(self.from_client, connection)
-        connection.written = partial(self.throttle, connection)
+        connection.written = connection.offered = partial(self.throttle, connection)
         connection.closed = lambda _: self.disconnect(connection)
         connection.send(cluster.codec.encode(welcome))
 
     def disconnect(self, connection: Connection) -> None:
         """Forget a client."""
         del self.clients[connection]
+        self.paused.pop(connection, None)
         self.server.disconnect(connection)
-        self.resume()
 
     def from_node(self, node: NodeId, content: bytes) -> None:
         """Handle a message of a peer."""
@@ -250,11 +250,12 @@ class Desk:
         operation, problem = self.validated(content)
         return problem or self.server.peek(operation)
 
-    def tell(self, connection: Connection, answer: ToClient) -> None:
+    def tell(self, connection: Connection | None, answer: ToClient) -> None:
         """Answer a client. Encoding waits for the socket, as many answers may share a value."""
         if isinstance(answer, Answer | Elsewhere) and connection in self.clients:
             self.clients[connection].unanswered.discard((answer.client, answer.number))
-        connection.send(partial(self.cluster.codec_of_clients.encode, answer))
+        if connection:
+            connection.send(partial(self.cluster.codec_of_clients.encode, answer))
         self.resume()
 
     # Backpressure.

@@ -17,6 +17,7 @@ import trustme
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.requests import Change, Client, Request
+from paxiom.impl.runtime import server
 from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.folder import RefusedError
@@ -244,6 +245,31 @@ def test_requests_repeated_on_another_connection_do_not_block_the_first(
             await asyncio.wait_for(until(lambda: not node.reception.clients), 10)
 
     asyncio.run(run())
+
+
+def test_a_full_server_takes_no_large_request_from_any_connection(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(server, "MAX_WAITING_BYTES", 10_000)
+    (where,), seen = places(tmp_path, 1), list[int]()
+
+    async def run() -> None:
+        async with running(impatient(), where) as (node,):
+            (own,), lines = node.servers, [await raw_client(where.listen) for _ in range(8)]
+            await until(lambda: len(node.reception.clients) == 8 and own.leader)
+            for number, line in enumerate(lines):
+                line.send(encode(Request(Client("large"), number, Get("x" * 10_000))))
+            submit = own.submit
+
+            def measured() -> None:
+                seen.append(len(own.waiting))
+                submit()
+
+            monkeypatch.setattr(own, "submit", measured)
+            await until(lambda: own.answered == 8)
+
+    asyncio.run(run())
+    assert max(seen) == 1
 
 
 def test_unfinished_requests_share_a_budget(

@@ -16,7 +16,7 @@ from paxiom.impl.requests import Change, Client, Request
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.messages import Elsewhere, Ping, Probe, ProbeReply, RolledBack, Stamp
 from paxiom.impl.runtime.peers import RolledBackError
-from paxiom.impl.runtime.server import BATCH_BYTES, FEW, Server
+from paxiom.impl.runtime.server import BATCH_BYTES, FEW, MAX_WAIT, Server
 from paxiom.impl.service import Answer, Failure, Open, Service
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from support.still_world import StillWorld
@@ -173,7 +173,7 @@ def test_nothing_is_told_on_a_closed_connection() -> None:
     one.server.request(Request(STRANGER, 1, Open()), "closed")
     one.server.disconnect("closed")
     one.advance()
-    assert one.answers == []
+    assert [connection for connection, _ in one.answers] == [None]
 
 
 @dataclass
@@ -215,6 +215,8 @@ def test_large_requests_fill_the_server() -> None:
         one.server.request(Request(STRANGER, number, Open()), "line", 1 << 20)
     assert one.server.is_full
     one.server.disconnect("line")
+    assert one.server.is_full, "or a client could send, reconnect, and send again"
+    one.advance(MAX_WAIT + 1)
     assert not one.server.is_full
 
 
