@@ -156,6 +156,7 @@ class Codec:
     def kinds(self, hint: Any) -> Kinds:
         """Return how to unpack each kind of value that ``hint`` allows."""
         hint = getattr(hint, "__value__", hint)  # type X = ...
+        hint = NoneType if hint is None else hint  # as in tuple[int, None]
         hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
         hint = NoneType if hint is None else hint  # get_type_hints leaves it in tuple[State, None]
         origin, arguments = get_origin(hint) or hint, get_args(hint)
@@ -343,6 +344,9 @@ def _compile(*lines: str, **names: Any) -> Convert:
 def _decode(kinds: Kinds, content: bytes) -> Any:
     try:
         return _unpack(kinds, msgpack.decode(content))
+    except KeyError as error:  # a kind or member that the type does not have
+        found = [getattr(each, "__name__", each) for each in error.args]
+        raise MalformedError(f"unexpected {', '.join(map(repr, found))}") from None
     except Exception as error:  # noqa: BLE001 - a __post_init__ may raise anything
         raise MalformedError(f"{type(error).__name__}: {error}") from None
 

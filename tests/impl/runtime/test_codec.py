@@ -148,6 +148,14 @@ def test_the_maps_of_one_type_do_not_restrict_others() -> None:
     assert codec.decoder(Any)(codec.encode(value)) == value
 
 
+def test_none_is_a_hint_and_a_mismatch_names_what_was_found() -> None:
+    codec = Codec(tuple[int, None])
+    decode = codec.decoder(tuple[int, None])
+    assert decode(codec.encode((1, None))) == (1, None)
+    with pytest.raises(MalformedError, match="unexpected 'str'"):
+        decode(codec.encode((1, "x")))
+
+
 def test_literals_allow_only_their_values() -> None:
     hint = Literal["up", 1, Colour.RED]
     codec = Codec(hint)
