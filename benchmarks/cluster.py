@@ -18,7 +18,7 @@ from ray.cluster_utils import Cluster
 from rich.console import Console
 from rich.table import Table
 
-from paxiom.model_check.explore.distributed import cluster
+from paxiom.model_check.explore.distributed import on_ray
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.protocols.paxos.model import paxos
@@ -65,7 +65,7 @@ def main() -> None:
         ray.init(made.address, log_to_driver=False)
         for name, model in MODELS.items():
             result, seconds, elapsed = measured(
-                lambda model=model: cluster.explore(model, whole=True, symmetry=False, workers=1)
+                lambda model=model: on_ray.explore(model, whole=True, symmetry=False, workers=1)
             )
             assert f"{result.states:,}" == rows[name][0]
             rows[name].append(f"{seconds:.1f} ({elapsed:.1f} s)")

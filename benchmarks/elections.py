@@ -7,11 +7,11 @@ from dataclasses import replace
 from math import log
 from statistics import mean, quantiles
 
-from paxiom.impl.clusters import cluster
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore
-from paxiom.model_check.testing.simulation.cluster import Simulation
+from paxiom.model_check.chaos.simulated.cluster import Simulation
 
 SEEDS = 200
 P99 = 0.020  # seconds that the slowest in a hundred messages takes

@@ -1,6 +1,6 @@
 """Speed and memory of the engine, measured together with its peers.
 
-    make bench                           about eight minutes; needs spin, rumur and gcc for the peers
+    make bench                           about eight minutes; the peers need spin, rumur and gcc
     python benchmarks/run.py --large     and 148 million states: five minutes more, 6 GB
 
 All of it is single-decree Paxos with three acceptors. P proposers with one ballot each and V

@@ -33,9 +33,9 @@ from rich.table import Table
 
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.client import AsyncClient, connect
+from paxiom.impl.runtime.deploy.local import Processes
 from paxiom.impl.runtime.node import new_event_loop
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.testing.processes import Processes
 
 CLIENTS = 1, 16, 64, 256
 VALUE = "v" * 32

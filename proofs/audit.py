@@ -10,9 +10,9 @@ Only proofs that use the omitted formula, according to Z3's unsat core, are trie
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
+from paxiom.proofs.cross_check import unsat_core
 from paxiom.proofs.finite import possible
 from paxiom.proofs.obligations import Obligation, guards, obligations
-from paxiom.proofs.second import unsat_core
 from paxiom.proofs.solving import LIMITS, Answer, Limits, in_parallel
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import text

@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from paxiom.proofs.counterexample import Counterexample, counterexample
+from paxiom.proofs.cross_check import second_opinion
 from paxiom.proofs.epr import Edge, cycle
 from paxiom.proofs.obligations import Obligation, obligations
-from paxiom.proofs.second import second_opinion
 from paxiom.proofs.solving import LIMITS, Answer, Limits, in_parallel, satisfiable
 from paxiom.spec.logic.system import System
 

@@ -1,7 +1,7 @@
 """Extensions of Raft that do not go together, and why.
 
 A class with both is refused. All others may be combined by inheritance, as in
-:mod:`paxiom.impl.raft.whole`.
+:mod:`paxiom.impl.raft.full`.
 """
 
 from typing import Final, NamedTuple

@@ -30,7 +30,7 @@ not lead ignore client requests; ``leader_hint`` says where to redirect them.
 
 Left out, for extensions in the modules beside this one: pre-vote, leadership transfer, reads
 without the log, snapshots, membership changes. Clusters run all of them together, as
-:mod:`paxiom.impl.raft.whole` has them. Sessions are in :mod:`paxiom.impl.service`.
+:mod:`paxiom.impl.raft.full` has them. Sessions are in :mod:`paxiom.impl.service`.
 """
 
 from bisect import bisect_left

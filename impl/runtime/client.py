@@ -18,7 +18,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.requests import DONE, Change
 from paxiom.impl.runtime.client_core import PAUSE, Call, ClientCore, Done
 from paxiom.impl.runtime.cluster import codec_of_clients, hints_of
-from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.encoding.codec import Codec, incompatibility
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.messages import (

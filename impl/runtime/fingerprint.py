@@ -23,7 +23,7 @@ from sysconfig import get_path
 from typing import Any
 
 from paxiom.impl.runtime.digests import digest
-from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.service import Service
 
 LIBRARIES = [

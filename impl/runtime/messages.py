@@ -16,7 +16,7 @@ MAX_OPERATION, MAX_ANSWER = 1 << 20, 1 << 23  # bytes, encoded
 class Hello:
     """The first message on every connection; a client names no node.
 
-    ``cluster`` and ``mark`` identify the node's data (see :mod:`paxiom.impl.runtime.disk.folder`),
+    ``cluster`` and ``mark`` identify the node's data,
     and ``code`` is the fingerprint of its service. Others reach it at ``address``. The connection
     serves one ``group``.
     """

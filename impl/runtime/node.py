@@ -13,17 +13,17 @@ from random import Random
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError
 from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
-from paxiom.impl.runtime.disk.folder import Folder, RefusedError
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import Part, journals_of
 from paxiom.impl.runtime.driver import Request
 from paxiom.impl.runtime.messages import VERSION, Hello, Status
 from paxiom.impl.runtime.metrics import exposition
 from paxiom.impl.runtime.network.addresses import Certificates, parse
+from paxiom.impl.runtime.network.handlers import Desk, Reception
 from paxiom.impl.runtime.network.links import SOON, Link, Links
 from paxiom.impl.runtime.network.listener import Listener, Scrape
-from paxiom.impl.runtime.network.reception import Desk, Reception
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.runtime.upgrade import final_record, has_snapshots, open_journal

@@ -13,7 +13,7 @@ from typing import Any
 from paxiom.impl.protocol import SNAPSHOT, Persist, Protocol
 from paxiom.impl.requests import Request
 from paxiom.impl.runtime.cluster import Cluster
-from paxiom.impl.runtime.disk.folder import Folder, RefusedError
+from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError
 from paxiom.impl.runtime.disk.journal import DamagedJournalError, Journal
 from paxiom.impl.runtime.driver import Driver
 from paxiom.impl.runtime.encoding.changes import children

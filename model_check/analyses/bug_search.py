@@ -13,7 +13,7 @@ from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.analyses.replay import SecondRun, with_the_rule
 from paxiom.model_check.analyses.rules import name_of
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.codec import Json, to_json
+from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.options import options_of
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug

@@ -14,8 +14,8 @@ from paxiom.model_check.explore.result import Result, Verdict, Violation
 from paxiom.model_check.model.model import FAULTS, Model, UserError
 from paxiom.model_check.model.options import Option
 from paxiom.model_check.semantics.environment import Lose
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import longest_inbox
+from paxiom.model_check.semantics.global_state import longest_inbox
+from paxiom.model_check.semantics.trace import Trace
 
 # The options that are bounds, in the order in which they are lowered: the most expensive first.
 AXES = (

@@ -5,7 +5,7 @@ from dataclasses import replace
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.world import World, initial_world
+from paxiom.model_check.semantics.global_state import World, initial_world
 from paxiom.model_check.targets.search import SearchOptions
 from paxiom.spec.property import Kind, Property
 

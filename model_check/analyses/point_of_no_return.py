@@ -13,8 +13,8 @@ from typing import Any
 from paxiom.model_check.explore.rerun import violation_at_end
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import World, successors
+from paxiom.model_check.semantics.global_state import World, successors
+from paxiom.model_check.semantics.trace import Trace
 
 STATES_MAX = 20_000
 VIOLATION = -1

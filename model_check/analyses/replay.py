@@ -6,13 +6,13 @@ is replayed on the protocol that has the rule.
 
 from dataclasses import dataclass, replace
 
-from paxiom.model_check.explore.liveness.loops import closes, duties, verdict_on
+from paxiom.model_check.explore.liveness.lasso import closes, duties, verdict_on
 from paxiom.model_check.explore.rerun import MisfitError, Rerun, Step, rerun
 from paxiom.model_check.explore.result import RAISED, Verdict, Violation
 from paxiom.model_check.model.model import Model, Status
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.semantics.run import last_part
+from paxiom.model_check.semantics.trace import last_part
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.traces.recording import run_document
 from paxiom.spec.property import Kind, Property

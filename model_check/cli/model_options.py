@@ -7,7 +7,7 @@ from inspect import getdoc
 from rich.text import Text
 
 from paxiom.model_check.cli.output import show
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.targets.models import Target
 from paxiom.model_check.targets.search import find
 from paxiom.model_check.view.text.layout import hang

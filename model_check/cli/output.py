@@ -10,7 +10,7 @@ from rich.text import Text
 
 from paxiom.model_check.cli.options import RunOptions
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.targets import search as searches
 from paxiom.model_check.targets.models import Target

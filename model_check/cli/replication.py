@@ -5,10 +5,10 @@ from typing import Annotated, Literal
 
 from cyclopts import Parameter
 
-from paxiom.impl.clusters import PROTOCOLS, cluster
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.presets import PROTOCOLS, cluster
 from paxiom.impl.service import Service, Sessions
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import within

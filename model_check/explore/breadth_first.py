@@ -7,13 +7,13 @@ from collections.abc import Iterable
 import psutil
 
 from paxiom.model_check.explore import result
-from paxiom.model_check.explore.liveness.questions import judge_runs
+from paxiom.model_check.explore.liveness.check import judge_runs
 from paxiom.model_check.explore.result import Result, Violation
-from paxiom.model_check.explore.rounds import States
+from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics import world
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import Transition, World
+from paxiom.model_check.semantics import global_state
+from paxiom.model_check.semantics.global_state import Transition, World
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
 MEASURE_EVERY = 1_000  # states between two measurements of memory
@@ -71,7 +71,7 @@ class Search:
         if (start := self.states.begin(start)) not in self.parents:
             self.parents[start] = None
             self.frontier.append(start)
-            self._judge(world.violated_by_state(self.model, start), start, None)
+            self._judge(global_state.violated_by_state(self.model, start), start, None)
 
     def visit_next(self) -> None:
         """Take every step from the next state of the frontier."""
@@ -86,12 +86,12 @@ class Search:
             else:
                 self.transitions += 1
                 self.actions[step.outcome.action] += 1
-                self._judge(world.violated_by_step(self.model, here, step), here, step)
+                self._judge(global_state.violated_by_step(self.model, here, step), here, step)
                 there = self.states.renamed(step.world)
                 if there not in self.parents:
                     self.parents[there] = here, step
                     self.following.append(there)
-                    self._judge(world.violated_by_state(self.model, there), there, None)
+                    self._judge(global_state.violated_by_state(self.model, there), there, None)
         if not leaves:
             self.dead_ends.append(here)
 
@@ -122,7 +122,7 @@ class Search:
             runs, violation = judge_runs(self.states, self.parents)
         wanted = [prop for prop in self.model.properties if prop.kind is Kind.REACHABLE]
         seen = {
-            prop.name: any(world.satisfied(self.model, each, prop) for each in self.parents)
+            prop.name: any(global_state.satisfied(self.model, each, prop) for each in self.parents)
             for prop in wanted
         }
         ends = self.dead_ends if not (violation or stopped) else []
@@ -141,6 +141,6 @@ class Search:
             cuts=dict(self.cuts),
             dead_ends=len(ends),
             dead_end=self.run(ends[0]) if ends and dead_end else None,
-            copies=max((world.most_copies(each.flight) for each in self.parents), default=0),
+            copies=max((global_state.most_copies(each.flight) for each in self.parents), default=0),
             seconds=time.monotonic() - self.began,
         )

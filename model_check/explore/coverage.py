@@ -13,7 +13,7 @@ from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.growth import growing
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.codec import short, to_json
+from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import Model, Received
 from paxiom.model_check.model.source import RAW, Override, overrides, parts, with_parts
 from paxiom.model_check.semantics.dependencies import identity

@@ -3,9 +3,9 @@
 from collections.abc import Hashable, Iterable, Iterator
 
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.model.codec import Json, to_json
+from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.model import Delivery, Model
-from paxiom.model_check.semantics.world import initial_world
+from paxiom.model_check.semantics.global_state import initial_world
 
 FEW = 3  # no sign of growth
 

@@ -4,11 +4,11 @@ It is slow and obvious, and serves as the oracle of the engine.
 """
 
 from paxiom.model_check.explore.breadth_first import Search
-from paxiom.model_check.explore.calm import continued
 from paxiom.model_check.explore.coverage import covered
+from paxiom.model_check.explore.gst import continued
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.world import World, calmed, initial_world
+from paxiom.model_check.semantics.global_state import World, calmed, initial_world
 
 
 @covered

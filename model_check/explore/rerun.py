@@ -11,12 +11,11 @@ from typing import NamedTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.codec import Json, kind_of, to_json
+from paxiom.model_check.model.json_values import Json, kind_of, to_json
 from paxiom.model_check.model.model import BYZANTINE, Model, UserError
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.semantics.environment import Fail, outcomes
-from paxiom.model_check.semantics.run import Trace, same_step
-from paxiom.model_check.semantics.world import (
+from paxiom.model_check.semantics.global_state import (
     Transition,
     World,
     calmed,
@@ -27,6 +26,7 @@ from paxiom.model_check.semantics.world import (
     violated_by_state,
     violated_by_step,
 )
+from paxiom.model_check.semantics.trace import Trace, same_step
 
 
 class MisfitError(UserError):

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum
 
-from paxiom.model_check.semantics.run import Trace
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
 
 RAISED = "no handler raises"  # the property that every model has

@@ -19,9 +19,9 @@ from typing import Any, NoReturn
 from paxiom.impl.protocol import Persist, Send, Step
 from paxiom.model_check.model.model import Model, ModelError, Rounds, Status
 from paxiom.model_check.semantics.environment import Local, call_for
+from paxiom.model_check.semantics.global_state import Transition, World, events_at, observation
 from paxiom.model_check.semantics.purity import describe_error
 from paxiom.model_check.semantics.rounds import with_rounds
-from paxiom.model_check.semantics.world import Transition, World, events_at, observation
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 
 FAR = 1_009  # periods by which each gap grows

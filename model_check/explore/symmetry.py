@@ -42,7 +42,7 @@ from paxiom.model_check.semantics.environment import (
     outcomes,
     violated_bound,
 )
-from paxiom.model_check.semantics.world import World, add_messages, initial_world
+from paxiom.model_check.semantics.global_state import World, add_messages, initial_world
 
 MOST_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
 

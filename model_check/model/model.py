@@ -446,7 +446,7 @@ def once_calm(
     """Return ``model`` with properties to check under partial synchrony.
 
     The global stabilization time (GST) may occur in any reachable state. After it, no node fails
-    and the network is synchronous: see :mod:`paxiom.model_check.semantics.calm`.
+    and the network is synchronous: see :mod:`paxiom.model_check.semantics.partial_synchrony`.
 
     Args:
         model: The model before GST.

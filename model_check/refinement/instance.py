@@ -12,7 +12,7 @@ from math import comb
 from typing import Any
 
 from paxiom.impl.names import MOST_LABELS
-from paxiom.model_check.model.codec import short, to_json
+from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import ModelError, require_counts
 from paxiom.spec.logic.formulas import LE, LogicError, Ordered, Rigid, Sort
 from paxiom.spec.logic.structure import Row, Rows, Scope

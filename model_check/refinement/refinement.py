@@ -24,7 +24,7 @@ from textwrap import shorten
 
 from paxiom.model_check.model.model import Model, ModelError, Monitor
 from paxiom.model_check.refinement.facts import COVERED, UNKNOWN, Attentive, Fact, Facts, covered
-from paxiom.model_check.semantics.world import initial_world
+from paxiom.model_check.semantics.global_state import initial_world
 from paxiom.spec.logic.formulas import (
     Formula,
     LogicError,

@@ -93,7 +93,7 @@ def _at_gst(model: Model) -> Iterator[str]:
 
 
 def _after_gst(model: Model) -> Iterator[str]:
-    """Describe :mod:`paxiom.model_check.semantics.calm`."""
+    """Describe :mod:`paxiom.model_check.semantics.partial_synchrony`."""
     after = model.calm
     if not after:
         return

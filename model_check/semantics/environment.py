@@ -15,7 +15,7 @@ from typing import Any, TypeVar, TypeVarTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Persist, Restore, Send, Step
-from paxiom.model_check.model.codec import sort_key, to_json
+from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import (
     BYZANTINE,
     FAULTS,

@@ -8,7 +8,7 @@ from enum import Enum
 from typing import Any, NamedTuple, NoReturn, TypeVar
 
 from paxiom.impl.protocol import Effect, Send, Step
-from paxiom.model_check.model.codec import text_or_none
+from paxiom.model_check.model.json_values import text_or_none
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.dependencies import (
     RANDOM,

@@ -105,12 +105,12 @@ class SearchOptions(Limits):
 
 def _explore_on_cluster(model: Model, address: str, **how: Any) -> Result:
     try:
-        from paxiom.model_check.explore.distributed import cluster  # noqa: PLC0415 - an extra
+        from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra
     except ModuleNotFoundError as error:
         if error.name != "ray":
             raise
         raise UserError(f"--cluster needs Ray: {sys.executable} -m pip install ray") from None
-    return cluster.explore(model, address or None, **how)
+    return on_ray.explore(model, address or None, **how)
 
 
 @Parameter(name="*")

@@ -13,7 +13,7 @@ import pytest
 
 from paxiom.model_check.analyses.record import ModelCheckWarning, ResultRecord, record_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.targets.models import Target, kind_of
 from paxiom.model_check.targets.search import SearchOptions, quantity, search

@@ -15,11 +15,11 @@ from paxiom.model_check.analyses.replay import replayed
 from paxiom.model_check.analyses.saved_model import as_recorded, model_of
 from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.rerun import MisfitError
-from paxiom.model_check.model.codec import Json, to_json
+from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import network_events, successors
+from paxiom.model_check.semantics.global_state import network_events, successors
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.files import parse
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document

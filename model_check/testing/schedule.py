@@ -13,7 +13,7 @@ from itertools import count
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.codec import sort_key, to_json
+from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import Delivery, Model, refuse_whole_runs
 from paxiom.model_check.semantics.environment import (
     Ask,
@@ -28,8 +28,7 @@ from paxiom.model_check.semantics.environment import (
     local_events,
     outcomes,
 )
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import (
+from paxiom.model_check.semantics.global_state import (
     Transition,
     World,
     initial_world,
@@ -39,6 +38,7 @@ from paxiom.model_check.semantics.world import (
     violated_by_state,
     violated_by_step,
 )
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
 
 Choice = tuple[Event, Outcome]

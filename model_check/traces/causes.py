@@ -7,7 +7,7 @@ sent what it received, and in a queue the one that took the message before it.
 
 from collections.abc import Iterable, Mapping
 
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Delivery
 from paxiom.model_check.traces.format import LocalRecord, TraceDocument
 from paxiom.model_check.traces.messages import End, Message

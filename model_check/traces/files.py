@@ -10,7 +10,7 @@ from typing import BinaryIO
 
 import msgspec
 
-from paxiom.model_check.model.codec import Json, read_json
+from paxiom.model_check.model.json_values import Json, read_json
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.traces.format import VERSION, TraceDocument
 

@@ -2,7 +2,7 @@
 
 docs/trace-format.md explains the fields. Files are validated against these records, and
 ``msgspec.json.schema(TraceDocument)`` returns the JSON Schema. A ``Json`` field is a value of the
-protocol in the JSON form of :mod:`paxiom.model_check.model.codec`.
+protocol in the JSON form of :mod:`paxiom.model_check.model.json_values`.
 """
 
 from importlib.metadata import PackageNotFoundError, version
@@ -10,7 +10,7 @@ from typing import Annotated, Final, Literal
 
 from msgspec import UNSET, Meta, Struct
 
-from paxiom.model_check.model.codec import Change, Json
+from paxiom.model_check.model.json_values import Change, Json
 from paxiom.model_check.model.model import Delivery, Status
 from paxiom.model_check.semantics.fairness import Fairness
 from paxiom.spec.property import Kind, Subject

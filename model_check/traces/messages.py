@@ -5,7 +5,7 @@ from collections import defaultdict, deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Delivery
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import EventRecord, StepRecord, TraceDocument

@@ -16,9 +16,9 @@ from msgspec import UNSET
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
 from paxiom.impl.quorum import QuorumSystem
-from paxiom.model_check.explore.liveness.loops import duties, failing_group
+from paxiom.model_check.explore.liveness.lasso import duties, failing_group
 from paxiom.model_check.explore.result import RAISED, Violation
-from paxiom.model_check.model.codec import Json, changes, sort_key, to_json
+from paxiom.model_check.model.json_values import Json, changes, sort_key, to_json
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.model_check.semantics.environment import (
@@ -30,9 +30,7 @@ from paxiom.model_check.semantics.environment import (
     boot_node,
     outcomes,
 )
-from paxiom.model_check.semantics.purity import call_user_code
-from paxiom.model_check.semantics.run import Trace, last_part
-from paxiom.model_check.semantics.world import (
+from paxiom.model_check.semantics.global_state import (
     Flight,
     Transition,
     World,
@@ -46,6 +44,8 @@ from paxiom.model_check.semantics.world import (
     violated_by_state,
     violated_by_step,
 )
+from paxiom.model_check.semantics.purity import call_user_code
+from paxiom.model_check.semantics.trace import Trace, last_part
 from paxiom.model_check.traces.format import (
     VERSION,
     Duty,

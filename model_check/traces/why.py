@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
 
-from paxiom.model_check.model.codec import Json, kind_of, short
+from paxiom.model_check.model.json_values import Json, kind_of, short
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.traces.causes import past
 from paxiom.model_check.traces.format import Quorum, StepRecord, TraceDocument

@@ -15,6 +15,7 @@ from typing import Any, Final
 
 import z3
 
+from paxiom.proofs.cross_check import by_cvc5
 from paxiom.proofs.prove import Outcome
 from paxiom.proofs.quorum.counting import (
     Atom,
@@ -26,7 +27,6 @@ from paxiom.proofs.quorum.counting import (
     Statement,
     members,
 )
-from paxiom.proofs.second import by_cvc5
 from paxiom.proofs.solving import LIMITS, Answer, check_sat
 
 Region = tuple[bool, ...]  # for each named set, whether the region lies in it

@@ -59,8 +59,8 @@ from .model_check.explore.walks.simulate import simulate as simulate
 
 # A service, checked on Raft and called where it runs
 from .impl.maps import Map as Map
-from .impl.embedding import serve as serve
+from .impl.runtime.deploy.embedding import serve as serve
 from .impl.runtime.client import OperationError as OperationError, connect as connect
 from .impl.runtime.client_core import UnknownOutcome as UnknownOutcome
-from .impl.runtime.disk.folder import RefusedError as RefusedError
+from .impl.runtime.disk.data_dir import RefusedError as RefusedError
 from .model_check.protocols.raft.service import replicated as replicated

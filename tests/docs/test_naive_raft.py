@@ -5,7 +5,7 @@ import re
 import pytest
 
 from naive_raft import MISTAKES, NaiveRaft
-from paxiom.model_check.analyses.claims import topics
+from paxiom.model_check.learn.claims import topics
 from paxiom.model_check.model.source import overridden
 from support.checkout import SOURCE
 from support.command import Run, refused

@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Appended, Entry, Leader, Log, Peer, Raft, Server, Stable, term_at
+from paxiom.impl.raft.full import WholeLeaseRaft, WholeRaft
 from paxiom.impl.raft.snapshots import ShortLog, ShortStable, Snapshot, SnapshotRaft
-from paxiom.impl.raft.whole import WholeLeaseRaft, WholeRaft
 from support.raft_servers import N1, N2, N3, NODES, RAFT, append, leader, receive, sent, server
 
 TERM = 9  # of the leader

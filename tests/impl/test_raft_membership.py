@@ -8,9 +8,9 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Follower, Leader, Timer
+from paxiom.impl.raft.full import WholeRaft
 from paxiom.impl.raft.membership import Members, Membership
 from paxiom.impl.raft.transfer import HandOver
-from paxiom.impl.raft.whole import WholeRaft
 from paxiom.impl.requests import Change
 from support.cluster import Cluster
 

@@ -7,10 +7,10 @@ import pytest
 import z3
 from hypothesis import assume, given
 
+from paxiom.proofs.cross_check import by_cvc5, smtlib
 from paxiom.proofs.finite import smallest
 from paxiom.proofs.lowering import Lowering
 from paxiom.proofs.obligations import Obligation, obligations
-from paxiom.proofs.second import by_cvc5, smtlib
 from paxiom.proofs.solving import Answer, Limits, new_solver
 from paxiom.spec.logic.formulas import (
     And,

@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from paxiom.impl.services.kv import Cas, KeyValueStore
-from paxiom.model_check.testing.recorder import Recorder
-from paxiom.model_check.traces.history import FORMS, HistoryError, read_history
-from paxiom.model_check.traces.variables import check_history
+from paxiom.model_check.chaos.histories.history import FORMS, HistoryError, read_history
+from paxiom.model_check.chaos.histories.models import check_history
+from paxiom.model_check.chaos.histories.recorder import Recorder
 
 
 @pytest.fixture(scope="module")

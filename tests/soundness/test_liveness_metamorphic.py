@@ -18,8 +18,8 @@ from paxiom import (
 )
 from paxiom.model_check.explore import breadth_first, engine
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.explore.rounds import States
-from paxiom.model_check.semantics.world import initial_world
+from paxiom.model_check.explore.unbounded_rounds import States
+from paxiom.model_check.semantics.global_state import initial_world
 from paxiom.spec.property import Kind, Property
 from support.automata import verdict
 from support.random.properties import PHASES

@@ -4,11 +4,11 @@ import re
 from collections import Counter
 from collections.abc import Iterator
 
-from paxiom.model_check.analyses.claims import Claim, Verdict, topics
+from paxiom.model_check.learn.claims import Claim, Verdict, topics
 from support.checkout import SOURCE
 
 PAGE = SOURCE / "docs" / "claims.md"
-BEGIN = "<!-- claims, from model_check/analyses/claims/ -->\n"
+BEGIN = "<!-- claims, from model_check/learn/claims/ -->\n"
 END = "<!-- end of claims -->\n"
 HEAD = "| | claim | verdict | shown by | more |\n|---:|---|---|---|---|\n"
 

@@ -4,10 +4,10 @@ from dataclasses import dataclass
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import initial_world, successors
+from paxiom.model_check.semantics.global_state import initial_world, successors
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.recording import run_document
 from support.traces import as_json
 

@@ -6,7 +6,7 @@ from unittest.mock import patch
 
 from paxiom import Model, Verdict, explore
 from paxiom.model_check.explore.engine import checkpoint, search
-from paxiom.model_check.explore.engine.watch import Watch
+from paxiom.model_check.explore.engine.limits import Watch
 from paxiom.model_check.explore.result import Result
 
 

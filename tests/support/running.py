@@ -10,9 +10,9 @@ from typing import Any
 
 import trustme
 
-from paxiom.impl.clusters import cluster
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.impl.runtime.node import Node, Place
 from paxiom.impl.service import Service

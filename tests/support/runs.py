@@ -3,8 +3,8 @@
 from hypothesis import strategies as st
 
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import initial_world, successors
+from paxiom.model_check.semantics.global_state import initial_world, successors
+from paxiom.model_check.semantics.trace import Trace
 from support.random.protocols import random_models
 
 

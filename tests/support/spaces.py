@@ -6,7 +6,14 @@ import numpy as np
 
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
-from paxiom.model_check.explore.engine.space import GOAL, HITS, MISSES, START, STARTS_BEYOND, Space
+from paxiom.model_check.explore.engine.state_graph import (
+    GOAL,
+    HITS,
+    MISSES,
+    START,
+    STARTS_BEYOND,
+    Space,
+)
 from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.liveness.graph import Graph

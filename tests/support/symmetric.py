@@ -5,7 +5,7 @@ from itertools import permutations, product
 from paxiom.model_check.explore.renaming import Renaming, key
 from paxiom.model_check.explore.symmetry import rename_world
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.world import World, initial_world, successors
+from paxiom.model_check.semantics.global_state import World, initial_world, successors
 
 
 def renamings(model: Model) -> list[Renaming]:

@@ -10,7 +10,7 @@ from paxiom.model_check.explore.engine.kernel import walkers as kernel
 from paxiom.model_check.explore.result import RAISED, Violation
 from paxiom.model_check.explore.walks.walkers import Batch, Counts, Ground, world_of
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.world import (
+from paxiom.model_check.semantics.global_state import (
     Transition,
     World,
     initial_world,

@@ -6,7 +6,7 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import Any
 
-from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 
 FILES = "ca.pem", "cert.pem", "key.pem"
 

@@ -14,7 +14,7 @@ from errno import EADDRNOTAVAIL, EAFNOSUPPORT
 from functools import partial
 from ssl import SSLContext
 
-from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.network.frames import STRANGER, Connection, tune
 

@@ -18,12 +18,12 @@ from paxiom.impl.requests import Client
 from paxiom.impl.runtime.client import AsyncClient, OperationError
 from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import codec_of_clients
-from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.encoding.codec import Codec, Schema, UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.output import say, show
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import UserError
 
 

@@ -13,9 +13,15 @@ from rich.console import Console
 from rich.progress import track
 from rich.text import Text
 
-from paxiom.impl.clusters import cluster
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.model_check.chaos.histories.history import FORMS
+from paxiom.model_check.chaos.histories.text import unexplained_lines
+from paxiom.model_check.chaos.live.cluster import Chaos, Outcome
+from paxiom.model_check.chaos.simulated import schedules
+from paxiom.model_check.chaos.simulated.traced import shortened_trace
+from paxiom.model_check.chaos.workloads import calls_of
 from paxiom.model_check.cli.commands.run import ServiceName
 from paxiom.model_check.cli.exit_codes import exit_code
 from paxiom.model_check.cli.options import RunOptions
@@ -23,14 +29,8 @@ from paxiom.model_check.cli.output import save_run, say, show, view_of
 from paxiom.model_check.cli.replication import ProtocolName, find_without
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.targets.services import find_service
-from paxiom.model_check.testing.chaos import Chaos, Outcome
-from paxiom.model_check.testing.simulation import schedules
-from paxiom.model_check.testing.simulation.traced import shortened_trace
-from paxiom.model_check.testing.workloads import calls_of
 from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.history import FORMS
 from paxiom.model_check.view.page.page import page_of
-from paxiom.model_check.view.text.history import unexplained_lines
 from paxiom.model_check.view.text.layout import count, hang
 from paxiom.model_check.view.text.trace import trace_lines
 

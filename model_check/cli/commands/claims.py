@@ -6,12 +6,12 @@ from typing import Annotated
 from cyclopts import Parameter
 from rich.text import Text
 
-from paxiom.model_check.analyses import claims as known
 from paxiom.model_check.cli.app import run
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, USAGE, VIOLATED
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import say, show, show_result
-from paxiom.model_check.view.text.claims import claim_lines, topics_lines
+from paxiom.model_check.learn import claims as known
+from paxiom.model_check.learn.claims.text import claim_lines, topics_lines
 
 
 def claims(

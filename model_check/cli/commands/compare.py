@@ -5,16 +5,16 @@ from typing import Annotated
 
 from rich.text import Text
 
-from paxiom.model_check.analyses.comparison.measure import measure_all
-from paxiom.model_check.analyses.comparison.reads import measure_reads
-from paxiom.model_check.analyses.comparison.stops import StopsRecord, explore_stops
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import AsJson, Quiet
 from paxiom.model_check.cli.output import show_result
 from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.learn.comparison.fault_tolerance import StopsRecord, explore_stops
+from paxiom.model_check.learn.comparison.measure import measure_all
+from paxiom.model_check.learn.comparison.reads import measure_reads
+from paxiom.model_check.learn.comparison.text import protocols_lines, reads_lines, stops_lines
 from paxiom.model_check.model.model import MOST
 from paxiom.model_check.targets.search import SearchOptions, within
-from paxiom.model_check.view.text.comparison import protocols_lines, reads_lines, stops_lines
 from paxiom.model_check.view.text.progress import progress
 
 

@@ -1,11 +1,11 @@
 """The command ``paxiom flp``."""
 
 from paxiom.impl.ben_or import BenOr
-from paxiom.model_check.analyses.flp import INPUTS, explore
 from paxiom.model_check.cli.options import OutputFile
 from paxiom.model_check.cli.output import save, show
-from paxiom.model_check.view.page.flp import page_of_map
-from paxiom.model_check.view.text.flp import flp_lines
+from paxiom.model_check.learn.flp.page import page_of_map
+from paxiom.model_check.learn.flp.text import flp_lines
+from paxiom.model_check.learn.flp.valency import INPUTS, explore
 
 
 def flp(*, html: OutputFile | None = None) -> None:

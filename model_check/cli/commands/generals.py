@@ -6,13 +6,13 @@ from typing import Annotated
 from cyclopts import Parameter
 from rich.text import Text
 
-from paxiom.model_check.analyses.generals import MOST, betrayal
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
+from paxiom.model_check.learn.generals.strategies import MOST, betrayal
+from paxiom.model_check.learn.generals.text import generals_lines, look_alike_lines
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import within
-from paxiom.model_check.view.text.generals import generals_lines, look_alike_lines
 from paxiom.model_check.view.text.layout import count
 
 

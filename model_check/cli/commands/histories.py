@@ -5,13 +5,13 @@ from typing import Annotated, Literal
 
 from cyclopts import Parameter
 
+from paxiom.model_check.chaos.histories.history import FORMS, HistoryError, read_history
+from paxiom.model_check.chaos.histories.models import check_history
+from paxiom.model_check.chaos.histories.text import history_lines, verdict_on
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, USAGE, VIOLATED, exit_code
 from paxiom.model_check.cli.options import OutputFile
 from paxiom.model_check.cli.output import say, show, write_out
 from paxiom.model_check.model.model import UserError
-from paxiom.model_check.traces.history import FORMS, HistoryError, read_history
-from paxiom.model_check.traces.variables import check_history
-from paxiom.model_check.view.text.history import history_lines, verdict_on
 
 WORST_FIRST = (VIOLATED, USAGE, INCOMPLETE, SUCCESS)
 

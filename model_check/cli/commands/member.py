@@ -10,7 +10,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Change, Members
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import codec_of_clients
-from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.model_check.cli.commands.call import Reach
 from paxiom.model_check.cli.exit_codes import SUCCESS

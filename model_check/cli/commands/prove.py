@@ -23,8 +23,8 @@ from paxiom.model_check.targets.specs import find
 from paxiom.model_check.view.reports.suites import suite_of_quorums, suite_of_spec
 from paxiom.model_check.view.text.progress import counting
 from paxiom.model_check.view.text.proofs import formula_lines, quorums_lines, specs_lines
+from paxiom.proofs.cross_check import SecondSolverError, require_cvc5
 from paxiom.proofs.prove import Options
-from paxiom.proofs.second import SecondSolverError, require_cvc5
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import system_lines

@@ -2,11 +2,11 @@
 
 from typing import Annotated
 
-from paxiom.model_check.analyses.comparison.quorums import MOST, quorum_systems
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
+from paxiom.model_check.learn.comparison.quorums import MOST, quorum_systems
+from paxiom.model_check.learn.comparison.text import quorums_lines
 from paxiom.model_check.targets.search import within
-from paxiom.model_check.view.text.comparison import quorums_lines
 
 
 def quorums(*, nodes: Annotated[int, within(1, MOST)] = MOST, as_json: AsJson = False) -> None:

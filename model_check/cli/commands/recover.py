@@ -4,8 +4,8 @@ import asyncio
 from dataclasses import replace
 from pathlib import Path
 
-from paxiom.impl.recovery import force_new_cluster
-from paxiom.impl.runtime.disk.folder import RefusedError, began_with
+from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
+from paxiom.impl.runtime.disk.data_dir import RefusedError, began_with
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.model_check.cli.commands.run import OneNode, ServiceName
 from paxiom.model_check.cli.exit_codes import SUCCESS

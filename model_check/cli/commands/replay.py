@@ -9,7 +9,7 @@ from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import ModelWords, RunOptions
 from paxiom.model_check.cli.output import save_run, say, show, view_of
 from paxiom.model_check.explore.rerun import MisfitError
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.view.page.page import page_of

@@ -13,11 +13,12 @@ from typing import Annotated
 
 from cyclopts import Parameter
 
-from paxiom.impl.embedding import founders
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.embedding import founders
+from paxiom.impl.runtime.deploy.local import FIXED_ORDER, Processes, command, parent_is_gone
 from paxiom.impl.runtime.digests import DivergedError
-from paxiom.impl.runtime.disk.folder import RefusedError, began_with
+from paxiom.impl.runtime.disk.data_dir import RefusedError, began_with
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, Place, new_event_loop
@@ -28,7 +29,6 @@ from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import within
 from paxiom.model_check.targets.services import find_service
-from paxiom.model_check.testing.processes import FIXED_ORDER, Processes, command, parent_is_gone
 
 HOST = "127.0.0.1"
 

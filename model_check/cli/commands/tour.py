@@ -1,6 +1,6 @@
 """The command ``paxiom tour``."""
 
-from paxiom.model_check.analyses.tour import tour as tour_of
+from paxiom.model_check.analyses.example_trace import tour as tour_of
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import ModelWords, RunOptions, require_model
 from paxiom.model_check.cli.output import save_run, say, show, view_of

@@ -32,8 +32,8 @@ from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports.suites import suite_of_chain
 from paxiom.model_check.view.text.chain import chain_lines
 from paxiom.model_check.view.text.progress import counting
+from paxiom.proofs.cross_check import SecondSolverError, require_cvc5
 from paxiom.proofs.prove import Options
-from paxiom.proofs.second import SecondSolverError, require_cvc5
 
 OPTION = "--refinement"  # of models that refine a spec on request
 

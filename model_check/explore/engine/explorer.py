@@ -14,24 +14,24 @@ import numpy as np
 import psutil
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.calm import continued
 from paxiom.model_check.explore.coverage import covered
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, WHOLE_RUNS, prepare
+from paxiom.model_check.explore.engine.limits import Limits, Watch
+from paxiom.model_check.explore.engine.liveness import judge_runs
 from paxiom.model_check.explore.engine.memory import folder, rarely_collecting
 from paxiom.model_check.explore.engine.peers import Peers
 from paxiom.model_check.explore.engine.search import Finding, Search, new_search
-from paxiom.model_check.explore.engine.space import graph_size
+from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.interning import FEW_ELEMENTS
 from paxiom.model_check.explore.engine.tracing import states_once_calm, trace_of
-from paxiom.model_check.explore.engine.watch import Limits, Watch
-from paxiom.model_check.explore.engine.whole_runs import judge_runs
+from paxiom.model_check.explore.gst import continued
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Violation, WholeRuns, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import World
+from paxiom.model_check.semantics.global_state import World
+from paxiom.model_check.semantics.trace import Trace
 
 MOST_MEMORY = 0.9  # of the machine's: better to stop than to be killed
 

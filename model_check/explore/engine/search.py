@@ -19,7 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.compiling import direct
-from paxiom.model_check.explore.engine.judge import Judge
+from paxiom.model_check.explore.engine.invariants import Judge
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel import search as kernel
 from paxiom.model_check.explore.engine.kernel import states as packed

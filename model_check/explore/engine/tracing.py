@@ -15,8 +15,7 @@ from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.model.model import Delivery, Model
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import Envelope, Local, OptionalEnvelope
-from paxiom.model_check.semantics.run import Trace, replay
-from paxiom.model_check.semantics.world import (
+from paxiom.model_check.semantics.global_state import (
     Flight,
     Transition,
     World,
@@ -24,6 +23,7 @@ from paxiom.model_check.semantics.world import (
     is_gone,
     violated_by_step,
 )
+from paxiom.model_check.semantics.trace import Trace, replay
 
 
 def trace_of(search: Search, finding: Finding) -> Trace:

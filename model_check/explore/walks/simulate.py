@@ -16,17 +16,22 @@ import psutil
 from paxiom.model_check.explore.engine.compiling import prepare
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
+from paxiom.model_check.explore.engine.limits import WATCH_SECONDS
 from paxiom.model_check.explore.engine.tables.native import TablesFullError
-from paxiom.model_check.explore.engine.watch import WATCH_SECONDS
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shortened
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.explore.simulation import Simulation
 from paxiom.model_check.explore.walks.walkers import Batch, Counts, Found, Ground, worlds_of
 from paxiom.model_check.model.model import MOST, Model, refuse_whole_runs
+from paxiom.model_check.semantics.global_state import (
+    Transition,
+    World,
+    observation,
+    violated_by_step,
+)
 from paxiom.model_check.semantics.hidden_state import requiring_purity
-from paxiom.model_check.semantics.run import replay
-from paxiom.model_check.semantics.world import Transition, World, observation, violated_by_step
+from paxiom.model_check.semantics.trace import replay
 
 FIRST_BATCH, LARGEST_BATCH = 64, 4096  # walks at a time: few while the tables are empty
 BATCH_STEPS = 1 << 20  # about as many as one batch may take

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.engine.judge import Judge
+from paxiom.model_check.explore.engine.invariants import Judge
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel import walk as kernel_walk
 from paxiom.model_check.explore.engine.kernel import walkers as kernel
@@ -23,7 +23,7 @@ from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.engine.tracing import composed
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
-from paxiom.model_check.semantics.world import World
+from paxiom.model_check.semantics.global_state import World
 
 OPTIONS = 1 << 10  # possible steps that are listed
 BOX = 16  # messages that an inbox has room for at first

@@ -20,8 +20,8 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.copies import of_server
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos, replica
+from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import multi_paxos as spec
 from paxiom.spec.properties.services import Queue
 from paxiom.spec.property import Down

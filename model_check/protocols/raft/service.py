@@ -8,9 +8,9 @@ from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import Copy, Open, Replicated, Service, Sessions
 from paxiom.model_check.model.model import Model, Requests
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
-from paxiom.model_check.protocols.copies import of_server
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.sessions import After
+from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties.linearizability import linearizable
 from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Property

@@ -21,8 +21,8 @@ from paxiom.model_check.model.model import (
 )
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.copies import of_server
 from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import services as spec
 from paxiom.spec.properties.linearizability import linearizable
 from paxiom.spec.properties.replicated_log import applied_in_order

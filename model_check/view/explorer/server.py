@@ -13,7 +13,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.view.explorer.find import find, goals
 from paxiom.model_check.view.explorer.session import Session

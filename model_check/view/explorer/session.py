@@ -9,10 +9,10 @@ from functools import lru_cache
 
 import msgspec
 
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model, UserError
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import Transition, World, initial_world, successors
+from paxiom.model_check.semantics.global_state import Transition, World, initial_world, successors
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.recording import record, run_document
 from paxiom.model_check.view.page.page import Shown, page_data, parts_of
 from paxiom.model_check.view.text.trace import headline

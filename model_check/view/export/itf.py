@@ -2,7 +2,7 @@
 
 After ADR-015 of Apalache (docs/src/adr/015adr-trace.md in its repository). The variables of a
 state are ``action`` (what led to it), ``nodes``, ``flight`` and ``history``. The forms of
-:mod:`paxiom.model_check.model.codec` become expressions:
+:mod:`paxiom.model_check.model.json_values` become expressions:
 
 - a tuple is a tuple, a set a set, a map a map, a whole number a bigint;
 - a dataclass is a variant ``{"tag": its name, "value": {its fields}}``, as Quint writes them;
@@ -15,7 +15,7 @@ from typing import Any
 
 import msgspec
 
-from paxiom.model_check.model.codec import Json, plain, short
+from paxiom.model_check.model.json_values import Json, plain, short
 from paxiom.model_check.model.model import Delivery
 from paxiom.model_check.traces.format import InFlight, LocalRecord, TraceDocument
 from paxiom.model_check.traces.story import ending

@@ -6,7 +6,7 @@ that sent it, and at the end if it is still in flight. Anything else is a note a
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from paxiom.model_check.model.codec import plain, short
+from paxiom.model_check.model.json_values import plain, short
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.traces.messages import End, Message, discards

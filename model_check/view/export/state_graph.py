@@ -12,9 +12,9 @@ from io import BytesIO
 import networkx as nx
 
 from paxiom.model_check.explore.result import RAISED
-from paxiom.model_check.model.codec import plain, short, to_json
+from paxiom.model_check.model.json_values import plain, short, to_json
 from paxiom.model_check.model.model import Model, Status, UserError
-from paxiom.model_check.semantics.world import (
+from paxiom.model_check.semantics.global_state import (
     Transition,
     World,
     initial_world,

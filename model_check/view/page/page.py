@@ -27,7 +27,7 @@ from rich.text import Text
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import outcome_of
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.traces.story import story

@@ -1,4 +1,4 @@
-// Values in the JSON form of paxiom.model_check.model.codec, as short text: what the terminal shows too.
+// Values in the JSON form of paxiom.model_check.model.json_values, as short text: what the terminal shows too.
 
 const BARE = /^(?!(?:None|True|False)$)[\p{L}_][\p{L}\p{N}_.:@/-]*$/u;
 const INVISIBLE = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu;

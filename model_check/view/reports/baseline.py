@@ -16,7 +16,7 @@ from typing import Literal
 import msgspec
 
 from paxiom.model_check.analyses.record import ResultRecord
-from paxiom.model_check.model.codec import Json, plain, read_json
+from paxiom.model_check.model.json_values import Json, plain, read_json
 from paxiom.model_check.view.reports.suites import Case, Outcome, ReportError
 
 FOUND = ("states", "transitions", "depth", "local_states", "actions", "cuts")

@@ -11,7 +11,7 @@ import string
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from html import escape
 
-from paxiom.model_check.model.codec import plain, plain_lines
+from paxiom.model_check.model.json_values import plain, plain_lines
 from paxiom.model_check.view.reports.suites import Case, Outcome, Suite
 
 MESSAGE_MAX = 4096

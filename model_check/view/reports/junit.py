@@ -7,7 +7,7 @@ allow are escaped, and so are all other invisible ones.
 from collections.abc import Sequence
 from xml.etree import ElementTree as ET
 
-from paxiom.model_check.model.codec import plain_lines
+from paxiom.model_check.model.json_values import plain_lines
 from paxiom.model_check.view.reports.suites import Case, Outcome, Suite
 
 TAGS = {Outcome.FAILED: "failure", Outcome.UNKNOWN: "error", Outcome.SKIPPED: "skipped"}

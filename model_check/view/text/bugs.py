@@ -18,7 +18,7 @@ from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import SecondRun
 from paxiom.model_check.analyses.rules import Rule, rule_of, rules
 from paxiom.model_check.explore.result import RAISED, Verdict
-from paxiom.model_check.model.codec import Json, plain
+from paxiom.model_check.model.json_values import Json, plain
 from paxiom.model_check.model.source import overridden
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument

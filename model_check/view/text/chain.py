@@ -13,7 +13,7 @@ from paxiom.model_check.analyses.chain.records import (
     Verdict,
 )
 from paxiom.model_check.analyses.record import ResultRecord
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import HEAD, Row, count, duration, hang, rows
 from paxiom.model_check.view.text.proofs import spec_details
 from paxiom.model_check.view.text.result import checked, visited

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from rich.text import Text
 
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.traces.messages import discards

@@ -11,7 +11,7 @@ from rich import filesize
 from rich.console import Console
 from rich.text import Text
 
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 
 WIDTH_MAX = 120  # longer lines are hard to read
 WIDTH_MIN = 60

@@ -7,7 +7,7 @@ from rich.text import Text
 
 from paxiom.model_check.analyses.minimise_bounds import Shrinking, Tried
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import count, hang
 
 DIM = "dim"

@@ -12,7 +12,7 @@ from paxiom.model_check.analyses.chain.records import (
     Theorem,
     Verdict,
 )
-from paxiom.model_check.model.codec import plain
+from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import BAD, DIM, HEAD, count, duration, hang, row, table
 
 ASSUMED = (

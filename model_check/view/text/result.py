@@ -10,7 +10,7 @@ from rich.text import Text
 
 from paxiom.model_check.analyses.record import ResultRecord, Walks
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.codec import Json, plain, short
+from paxiom.model_check.model.json_values import Json, plain, short
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Delivery
 from paxiom.model_check.traces.format import NetworkSummary
 from paxiom.model_check.traces.story import ending

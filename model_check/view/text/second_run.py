@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from rich.text import Text
 
 from paxiom.model_check.analyses.replay import SecondRun
-from paxiom.model_check.model.codec import Change, Json, changes, plain, short
+from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.view.text.layout import hang
 from paxiom.model_check.view.text.trace import headline

@@ -8,7 +8,7 @@ from itertools import groupby
 from msgspec import UNSET
 from rich.text import Text
 
-from paxiom.model_check.model.codec import Change, Json, changes, plain, short
+from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.semantics.fairness import Fairness
 from paxiom.model_check.traces.files import TraceFileError

@@ -2,12 +2,12 @@
 
 import pytest
 
-from paxiom.impl.clusters import cluster
 from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import SNAPSHOT, Send
 from paxiom.impl.raft import Timer
 from paxiom.impl.raft.snapshots import InstallSnapshot
 from paxiom.impl.requests import Client, Request
+from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.encoding import chunks
 from paxiom.impl.service import Open
 from paxiom.impl.services.kv import KeyValueStore, Put

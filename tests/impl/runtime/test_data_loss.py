@@ -15,10 +15,10 @@ from typing import Any
 import pytest
 
 from paxiom.impl.names import node_ids
-from paxiom.impl.recovery import force_new_cluster
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.cluster import Cluster
-from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.node import Node, Place
 from paxiom.impl.runtime.peers import RolledBackError

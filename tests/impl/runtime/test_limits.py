@@ -20,9 +20,9 @@ from paxiom.impl.requests import Change, Client, Request
 from paxiom.impl.runtime import server
 from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.cluster import codec_of_clients
-from paxiom.impl.runtime.disk.folder import RefusedError
+from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.messages import MAX_ANSWER, MAX_OPERATION, VERSION, Hello, Peek, Refusal
-from paxiom.impl.runtime.network import listener, reception
+from paxiom.impl.runtime.network import handlers, listener
 from paxiom.impl.runtime.network.addresses import Certificates, parse
 from paxiom.impl.runtime.network.frames import HEAD, Connection, dial
 from paxiom.impl.runtime.node import Place
@@ -220,7 +220,7 @@ def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_sta
             await until(lambda: any(each.is_congested for each in node.reception.clients))
             assert await store.call(Get("y")) is None
             assert sum(each.buffered for each in node.reception.clients) < 3_000_000
-            assert sum(len(each.leaving) for each in node.reception.clients) <= reception.WINDOW
+            assert sum(len(each.leaving) for each in node.reception.clients) <= handlers.WINDOW
             greedy.close()
 
     asyncio.run(run())
@@ -229,7 +229,7 @@ def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_sta
 def test_requests_repeated_on_another_connection_do_not_block_the_first(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reception, "WINDOW", 2)
+    monkeypatch.setattr(handlers, "WINDOW", 2)
     (where,) = places(tmp_path, 1)
 
     async def run() -> None:
@@ -275,7 +275,7 @@ def test_a_full_server_takes_no_large_request_from_any_connection(
 def test_unfinished_requests_share_a_budget(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reception, "MAX_BUFFERED", 2_000_000)
+    monkeypatch.setattr(handlers, "MAX_BUFFERED", 2_000_000)
     (where,) = places(tmp_path, 1)
 
     async def run() -> None:
@@ -341,7 +341,7 @@ def test_a_connection_without_a_hello_is_closed(
 def test_clients_beyond_the_limit_are_told_so(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reception, "MAX_CLIENTS", 1)
+    monkeypatch.setattr(handlers, "MAX_CLIENTS", 1)
     (where,) = places(tmp_path, 1)
 
     async def run() -> None:

@@ -21,7 +21,7 @@ from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.digests import DivergedError
 from paxiom.impl.runtime.disk import disk
-from paxiom.impl.runtime.disk.folder import Folder, RefusedError
+from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.messages import VERSION, Hello, Refusal
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse

@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from paxiom.impl.clusters import cluster
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import SNAPSHOT
 from paxiom.impl.raft import Appended, AppendEntries, Vote
 from paxiom.impl.raft.pre_vote import PreVote
 from paxiom.impl.raft.reads import AskIndex, MustSee
 from paxiom.impl.requests import Change, Client, Request
+from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.messages import Elsewhere, Ping, Probe, ProbeReply, RolledBack, Stamp
 from paxiom.impl.runtime.peers import RolledBackError

@@ -17,8 +17,8 @@ from paxiom.model_check.explore.rerun import violation_at_end
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Bound, Model
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.semantics.run import Trace, replay
-from paxiom.model_check.semantics.world import successors
+from paxiom.model_check.semantics.global_state import successors
+from paxiom.model_check.semantics.trace import Trace, replay
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.spec.property import Subject, always
 from support.random.protocols import TableProtocol, random_models

@@ -12,7 +12,7 @@ from paxiom.model_check.cli import main as command
 from paxiom.model_check.targets.search import SearchOptions
 from support.command import COMMAND, Run, refused
 
-CLUSTER = "paxiom.model_check.explore.distributed.cluster"
+CLUSTER = "paxiom.model_check.explore.distributed.on_ray"
 WITH_THEIR_OWN = ("check", "simulate", "graph", "bugs", "explore", "prove", "verify")
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from paxiom.model_check.traces import files as trace_file
 from support.command import ENDLESS, Run, refused, spawn, write
-from support.for_ever import FOR_EVER
+from support.lassos import FOR_EVER
 
 pytestmark = pytest.mark.thorough
 

@@ -32,10 +32,11 @@ from support.command import COMMAND
 KILLED = """
 import os, signal, sys
 from pathlib import Path
-from paxiom.model_check.explore.engine import explore, watch
+from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.engine import limits
 from paxiom.model_check.protocols.paxos.model import paxos
 
-watch.WATCH_SECONDS = 0  # save after every round
+limits.WATCH_SECONDS = 0  # save after every round
 saves = []
 
 def kill(event, arguments):

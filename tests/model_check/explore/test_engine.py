@@ -132,7 +132,7 @@ def test_a_violation_takes_precedence_over_a_limit_on_the_same_level() -> None:
 
 def test_progress_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     """The watcher sees the search grow."""
-    monkeypatch.setattr("paxiom.model_check.explore.engine.watch.WATCH_SECONDS", 0)
+    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.WATCH_SECONDS", 0)
     told: list[Progress] = []
     explore(paxos(ballots=2, value_count=1), watch=told.append, whole=True)
 

@@ -25,7 +25,7 @@ from paxiom.model_check.model.model import (
     show_nothing,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.model_check.semantics.world import initial_world
+from paxiom.model_check.semantics.global_state import initial_world
 from paxiom.spec.properties.consensus import History, validity
 from paxiom.spec.property import Kind, Property, Subject, step
 from support.agreement import exhausted

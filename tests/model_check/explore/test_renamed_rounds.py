@@ -14,15 +14,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from paxiom.impl.ben_or import BenOr
-from paxiom.model_check.analyses.flp import until_decided
 from paxiom.model_check.explore import reference
-from paxiom.model_check.explore.rounds import States
+from paxiom.model_check.explore.unbounded_rounds import States
+from paxiom.model_check.learn.flp.valency import until_decided
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.protocols.hotstuff.calm_bugs import TwoPhases
-from paxiom.model_check.protocols.hotstuff.calm_views import hotstuff_calm
-from paxiom.model_check.protocols.paxos.rivals import paxos_rivals
+from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_calm
+from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
+from paxiom.model_check.protocols.paxos.dueling import paxos_rivals
 from paxiom.model_check.protocols.raft.elections import raft_elections
-from paxiom.model_check.semantics.world import World, initial_world, satisfied
+from paxiom.model_check.semantics.global_state import World, initial_world, satisfied
 from support.random.rounds import counting_models
 
 MODELS: dict[str, Callable[[], Model]] = {

@@ -13,7 +13,7 @@ from paxiom.model_check.model.model import (
     ModelError,
     Network,
 )
-from paxiom.model_check.protocols.paxos.rivals import paxos_rivals
+from paxiom.model_check.protocols.paxos.dueling import paxos_rivals
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.property import Subject, always_eventually

@@ -16,7 +16,7 @@ from paxiom.model_check.model.model import Delivery, Faults, Model, Network, Sta
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import Envelope, Local
-from paxiom.model_check.semantics.world import World, initial_world, satisfied, successors
+from paxiom.model_check.semantics.global_state import World, initial_world, satisfied, successors
 from paxiom.spec.properties.consensus import History
 from paxiom.spec.property import Subject, always
 from support.agreement import stands

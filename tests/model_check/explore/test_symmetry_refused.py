@@ -12,7 +12,7 @@ from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Delivery, Faults, Model, ModelError, Network, Requests
 from paxiom.model_check.semantics.environment import Deliver, Fire, local_events
-from paxiom.model_check.semantics.world import network_events
+from paxiom.model_check.semantics.global_state import network_events
 from support.agreement import stands
 from support.cheats import CHEATS, Broadcasting, Watchful
 from support.rumours import Gossip, Rumour, Rumours, rumours

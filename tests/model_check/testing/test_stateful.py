@@ -30,8 +30,8 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
 from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.semantics.run import Trace, replay
-from paxiom.model_check.semantics.world import Transition, World, successors
+from paxiom.model_check.semantics.global_state import Transition, World, successors
+from paxiom.model_check.semantics.trace import Trace, replay
 from paxiom.model_check.testing.schedule import Move, Schedule
 from paxiom.model_check.testing.stateful import Tally, Violated, machine, run
 from paxiom.model_check.traces import files as trace_file

@@ -9,7 +9,7 @@ import pytest
 
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.model.codec import to_json
+from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.traces.files import dumps, load

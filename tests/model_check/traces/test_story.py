@@ -9,12 +9,12 @@ import pytest
 from hypothesis import given
 
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Delivery, Model, Network
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import initial_world
+from paxiom.model_check.semantics.global_state import initial_world
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.files import TraceFileError, dumps, parse
 from paxiom.model_check.traces.format import InFlight, StepRecord, TraceDocument
 from paxiom.model_check.traces.recording import run_document, trace_document

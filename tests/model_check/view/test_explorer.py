@@ -16,7 +16,7 @@ from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.model import Faults, Model, Network
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.semantics.world import initial_world, successors
+from paxiom.model_check.semantics.global_state import initial_world, successors
 from paxiom.model_check.view.explorer.find import GoalError, find
 from paxiom.model_check.view.explorer.server import Server
 from paxiom.model_check.view.explorer.session import PATH_MAX, PathError, Session

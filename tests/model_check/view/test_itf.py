@@ -9,7 +9,7 @@ import itf_py
 import jsonschema_rs
 import pytest
 
-from paxiom.model_check.model.codec import to_json
+from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.view.export.itf import expression, to_itf
 from support.command import Run, refused
 from support.traces import read

@@ -11,7 +11,7 @@ from msgspec import convert
 from paxiom.model_check.analyses.chain.records import QuorumProofs, SpecProofs, Verdict
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.view.reports.junit import junit
 from paxiom.model_check.view.reports.suites import (

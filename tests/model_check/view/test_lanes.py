@@ -7,10 +7,10 @@ import pytest
 from hypothesis import given
 
 from paxiom.impl.names import node_ids
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import initial_world
+from paxiom.model_check.semantics.global_state import initial_world
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.recording import run_document
 from paxiom.model_check.view.text.lanes import ASCII, UNICODE
 from paxiom.model_check.view.text.layout import as_text

@@ -4,7 +4,7 @@ from typing import Any
 
 from paxiom.model_check.explore.engine.tables.interning import Interned
 from paxiom.model_check.explore.symmetry import walk
-from paxiom.model_check.semantics.world import evaluate_property
+from paxiom.model_check.semantics.global_state import evaluate_property
 from paxiom.spec.property import Kind, Subject
 
 

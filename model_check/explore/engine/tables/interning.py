@@ -27,8 +27,8 @@ from paxiom.model_check.semantics.environment import (
     Local,
     violated_bound,
 )
+from paxiom.model_check.semantics.global_state import observation
 from paxiom.model_check.semantics.purity import UserCodeError
-from paxiom.model_check.semantics.world import observation
 
 Anything = TypeVar("Anything")
 

@@ -17,7 +17,7 @@ from paxiom.model_check.explore.engine.tables.interning import (
     Observation,
 )
 from paxiom.model_check.explore.engine.tables.native import larger
-from paxiom.model_check.explore.liveness.questions import kind_of
+from paxiom.model_check.explore.liveness.check import kind_of
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import FirstStep, Loss
@@ -31,8 +31,8 @@ from paxiom.model_check.semantics.environment import (
     in_order,
 )
 from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
+from paxiom.model_check.semantics.global_state import Transition, observation
 from paxiom.model_check.semantics.purity import UserCodeError
-from paxiom.model_check.semantics.world import Transition, observation
 from paxiom.spec.property import Subject
 
 NO_STATE = int(maps.CUT | maps.RAISED)  # of outcomes that lead nowhere

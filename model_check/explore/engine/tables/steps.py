@@ -5,10 +5,10 @@ from collections.abc import Hashable, Iterable
 import numpy as np
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.engine.kernel import maps, runs
+from paxiom.model_check.explore.engine.kernel import macro_steps, maps
 from paxiom.model_check.explore.engine.kernel import tables as kernel
-from paxiom.model_check.explore.engine.tables.answers import HANDLER, Answers
-from paxiom.model_check.explore.engine.tables.interest import Interest
+from paxiom.model_check.explore.engine.tables.dead_messages import Interest
+from paxiom.model_check.explore.engine.tables.handler_cache import HANDLER, Answers
 from paxiom.model_check.explore.engine.tables.interning import MOST_OPERATIONS
 from paxiom.model_check.explore.engine.tables.native import MOST_WORDS
 from paxiom.model_check.explore.engine.tables.outcomes import COUNT, LOW
@@ -22,7 +22,7 @@ from paxiom.model_check.semantics.environment import (
     boot_node,
     violated_bound,
 )
-from paxiom.model_check.semantics.world import (
+from paxiom.model_check.semantics.global_state import (
     extend_history,
     initial_history,
     initial_world,
@@ -214,7 +214,7 @@ class Tables(Answers):
         while len(wanted):
             at, missing = 0, np.zeros(1 << 12, np.int64)
             while at < len(wanted):
-                at, short = runs.build_runs(
+                at, short = macro_steps.build_runs(
                     self.c, self.slots, int(self._exact), wanted, at, missing, *self._lists
                 )
                 if short == maps.SHORT_LISTS:

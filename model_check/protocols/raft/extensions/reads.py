@@ -10,8 +10,8 @@ from paxiom.impl.requests import Client, Read, Request, Write
 from paxiom.impl.service import Answer, Copy, Replicated
 from paxiom.model_check.model.model import Faults, Model, Network, Requests, Rounds, require_counts
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
-from paxiom.model_check.protocols.copies import of_server
 from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Subject, always_eventually

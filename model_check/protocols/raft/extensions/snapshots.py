@@ -26,10 +26,10 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.copies import of_server
 from paxiom.model_check.protocols.raft.facts import RaftFacts
 from paxiom.model_check.protocols.raft.facts import refinement as refinement_of
 from paxiom.model_check.protocols.raft.model import raft, replica, shown, with_more
+from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties.services import Queue

@@ -9,7 +9,8 @@ import pytest
 from hypothesis import assume, given
 
 from paxiom.model_check.explore import reference
-from paxiom.model_check.explore.engine import explore, space, store
+from paxiom.model_check.explore.engine import explore, store
+from paxiom.model_check.explore.engine import state_graph as space
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Answer, Graph
 from paxiom.model_check.explore.progress import Progress
@@ -18,9 +19,9 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, always_eventually, stays_reachable
 from support.agreement import essence, exhausted
+from support.liveness import CASES, graph_of, is_fair_violation, random_graph
 from support.random.protocols import models_with_loops
 from support.spaces import known_of, space_of
-from support.whole_runs import CASES, graph_of, is_fair_violation, random_graph
 
 
 def both(
@@ -108,7 +109,7 @@ DECIDING = replace(
 @pytest.mark.thorough
 def test_ctrl_c_while_runs_are_judged(monkeypatch: pytest.MonkeyPatch) -> None:
     """What was found of all states remains; nothing is said of their runs."""
-    monkeypatch.setattr("paxiom.model_check.explore.engine.watch.WATCH_SECONDS", 0)
+    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.WATCH_SECONDS", 0)
     monkeypatch.setattr(space, "AT_ONCE", 1)
 
     def watch(progress: Progress) -> None:
@@ -140,7 +141,7 @@ def test_runs_are_judged_after_a_search_with_states_in_files(
     expected = explore(model)
     monkeypatch.setattr(store, "MANY", 16)
     monkeypatch.setattr(space, "AT_ONCE", 10)
-    monkeypatch.setattr("paxiom.model_check.explore.engine.watch.WATCH_SECONDS", 0)
+    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.WATCH_SECONDS", 0)
 
     assert expected.runs is not None
     assert explore(model).runs == expected.runs

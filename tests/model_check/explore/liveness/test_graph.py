@@ -9,7 +9,7 @@ from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind, Run
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
-from support.whole_runs import CASES, edges, graph_of, is_fair, is_violated, random_graph
+from support.liveness import CASES, edges, graph_of, is_fair, is_violated, random_graph
 
 
 def ask(graph: Graph, question: str, after: set[int] | None, goal: set[int]) -> Answer:

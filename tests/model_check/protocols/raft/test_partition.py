@@ -3,11 +3,11 @@
 import pytest
 
 from paxiom.impl.raft import Leader, Server
-from paxiom.model_check.analyses.tour import tour
+from paxiom.model_check.analyses.example_trace import tour
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.raft.partition import raft_partition
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import World
+from paxiom.model_check.semantics.global_state import World
+from paxiom.model_check.semantics.trace import Trace
 from support.agreement import both_hold
 from support.mutants import assert_holds, explore
 

@@ -15,7 +15,7 @@ from paxiom.model_check.view.page.bug import page_of_bug
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.spec.property import Kind
 from support.browser import Reader, now, press, rows
-from support.for_ever import FOR_EVER
+from support.lassos import FOR_EVER
 from support.raises import raises
 from support.traces import as_json, read
 from support.zoo_runs import zoo_run

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
-from paxiom.model_check.model.codec import Json
+from paxiom.model_check.model.json_values import Json
 from support.browser import Reader, press
 from support.zoo_runs import zoo_run
 

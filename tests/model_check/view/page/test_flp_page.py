@@ -3,8 +3,8 @@
 import pytest
 
 from paxiom.impl.ben_or import VALUES
-from paxiom.model_check.analyses.flp import Map, explore
-from paxiom.model_check.view.page.flp import map_data, page_of_map
+from paxiom.model_check.learn.flp.page import map_data, page_of_map
+from paxiom.model_check.learn.flp.valency import Map, explore
 from support.browser import Reader, press
 
 

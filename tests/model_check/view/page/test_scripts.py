@@ -13,12 +13,12 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.model_check.model.codec import short
+from paxiom.model_check.model.json_values import short
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.semantics.run import Trace
-from paxiom.model_check.semantics.world import Transition, initial_world, successors
+from paxiom.model_check.semantics.global_state import Transition, initial_world, successors
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import run_document
 from paxiom.model_check.view import page

@@ -1,0 +1,1 @@
+"""Deployment: presets of protocols, local and embedded nodes, and disaster recovery."""

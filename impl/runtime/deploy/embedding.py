@@ -1,0 +1,144 @@
+"""Running a node inside an asyncio application."""
+
+import asyncio
+import logging
+import sys
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.runtime.client import AsyncClient
+from paxiom.impl.runtime.cluster import codec_of_clients
+from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.impl.runtime.disk.data_dir import RefusedError, began_with
+from paxiom.impl.runtime.messages import Status
+from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
+from paxiom.impl.runtime.node import Node, Place
+from paxiom.impl.service import Service
+
+log = logging.getLogger("paxiom")
+
+JOIN_TIMEOUT = 10.0  # seconds
+
+
+@dataclass(frozen=True, slots=True)
+class EmbeddedNode:
+    """A node that :func:`serve` runs."""
+
+    _node: Node
+    _running: asyncio.Task[None]
+
+    def status(self) -> Status:
+        """Return its leader, term, applied index and counters."""
+        return self._node.status()
+
+    async def wait(self) -> None:
+        """Wait until the node fails, and raise the reason."""
+        await asyncio.shield(self._running)
+
+
+@asynccontextmanager
+async def serve(
+    service: Service | type[Service],
+    *,
+    name: str,
+    peers: Mapping[str, str],
+    data: Path | str,
+    listen: str | None = None,
+    join: str | None = None,
+    certificates: Path | str | None = None,
+    insecure: bool = False,
+    upgrade: bool = False,
+) -> AsyncIterator[EmbeddedNode]:
+    """Run one Raft node of a replicated service on the running event loop, for ``async with``.
+
+    The node installs no signal or exception handler, and leaves no task, timer or thread behind.
+    ``apply`` runs on the loop; blocking the loop for half a second may cause an election.
+
+    Args:
+        service: The service, or its class.
+        name: The name of this node.
+        peers: HOST:PORT of each founding member; with ``join``, only that of this node.
+        data: The data directory, which is created if necessary.
+        listen: The address to listen on; by default ``peers[name]``.
+        join: The address of a running node, whose cluster ``paxiom member add`` will add this to.
+        certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
+        insecure: Allow listening to other machines without certificates.
+        upgrade: Accept data that another version of the service has written.
+
+    Raises:
+        RefusedError: The node cannot start. If it fails later, the reason is logged at once, and
+            raised by ``wait`` and at the end of the block.
+
+    Example::
+
+        async with serve(Counter, name="n1", peers={"n1": "127.0.0.1:7001"}, data="n1") as node:
+            await node.wait()
+    """
+    made = service() if isinstance(service, type) else service
+    if name not in peers:
+        raise RefusedError(f"peers must have the address of {name} itself")
+    place = Place(
+        node=NodeId(name),
+        peers={NodeId(node): peers[node] for node in sorted(peers)},
+        listen=listen or peers[name],
+        data=Path(data),
+        certificates=Certificates(Path(certificates)) if certificates else None,
+    )
+    for address in peers.values():
+        parse(address)
+    if not (is_local(parse(place.listen)[0]) or certificates or insecure):
+        raise RefusedError(
+            f"other machines can reach {place.listen}: pass certificates or insecure"
+        )
+    first, place = await founders(place, join)
+    node = Node(cluster(made, title_of(type(made)), first), place, upgrade=upgrade)
+
+    def report(_: object) -> None:
+        if node.failure:
+            log.error("%s has stopped: %s", name, node.failure)
+
+    running = asyncio.create_task(node.run())
+    running.add_done_callback(report)
+    try:
+        while not (node.is_listening.is_set() or running.done()):  # noqa: ASYNC110 - two events
+            await asyncio.sleep(0.005)
+        if running.done():
+            await running
+        yield EmbeddedNode(node, running)
+    finally:
+        node.leave()
+        await running
+
+
+def title_of(cls: type) -> str:
+    """Return the name that the command line gives a service, so that it accepts the same data."""
+    module = sys.modules[cls.__module__]
+    file = Path(getattr(module, "__file__", ""))
+    return file.stem if module.__name__.startswith("paxiom.") else f"{file.name}:{cls.__name__}"
+
+
+async def founders(place: Place, join: str | None) -> tuple[tuple[NodeId, ...], Place]:
+    """Return the founding members of a node's cluster, and its place with the current members.
+
+    The data directory knows them, or else the node at ``join``; otherwise they are the peers.
+    """
+    if known := began_with(place.data):
+        return known, place
+    if not join:
+        return tuple(place.peers), place
+    if parse(own := place.peers[place.node])[0] in ("0.0.0.0", "::"):  # noqa: S104 - rejected
+        raise RefusedError(
+            f"other nodes cannot reach {place.node} at {own}: give its address with --advertise, "
+            "or in peers"
+        )
+    try:
+        async with AsyncClient(
+            codec_of_clients(), [join], place.certificates, JOIN_TIMEOUT
+        ) as client:
+            welcome = await client.welcome()
+    except ConnectionError as error:
+        raise RefusedError(f"no node answers at {join}: {error}") from None
+    return welcome.first, replace(place, members=welcome.nodes)

@@ -1,0 +1,122 @@
+"""Disaster recovery: after the permanent loss of a majority, one survivor forms a new cluster.
+
+The old nodes are rejected if they return, because their history may differ. What only they had
+stored is lost, and the last entries of the survivor's log may never have been committed.
+"""
+
+import asyncio
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack, closing
+from random import Random
+from secrets import token_hex
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.raft.core import Server
+from paxiom.impl.raft.membership import Membership
+from paxiom.impl.runtime.client import AsyncClient
+from paxiom.impl.runtime.cluster import Cluster, codec_of_clients
+from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError, read_owner
+from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
+from paxiom.impl.runtime.messages import Inquiry, Status
+from paxiom.impl.runtime.network.addresses import parse
+from paxiom.impl.runtime.node import Place
+from paxiom.impl.runtime.upgrade import open_journal
+
+LOST = "lost"  # in place of the mark of a node that must not come back
+TIMEOUT = 5.0  # seconds until a node counts as down
+
+
+async def force_new_cluster(
+    old: Cluster, new: Cluster, place: Place, report: Callable[[str], object]
+) -> int:
+    """Make the node at ``place`` the only member of ``new``; return the length of its logs.
+
+    ``report`` gets a line for each node that was asked.
+
+    Raises:
+        RefusedError: The old cluster may still have a majority, or another node has more data.
+    """
+    if not isinstance(old.log, Membership):
+        raise RefusedError(f"the nodes of {old.protocol} are always the same: none goes on alone")
+    if place.node in old.witnesses:
+        raise RefusedError(f"{place.node} is a witness: it has no data to go on with")
+    if read_owner(place.data) is None:
+        raise RefusedError(f"{place.data} has no data of {place.node}")
+    with ExitStack() as opened:
+        folder = Folder(place.data, str(old), place.node, old.log.nodes)
+        opened.callback(folder.close)
+        disk = opened.enter_context(closing(FileDisk(place.data, lambda _: None)))
+        journal = open_journal(old, folder, disk, Random())  # noqa: S311 - for a size limit
+        if journal.is_new:
+            raise RefusedError(f"{place.data} has no data of {place.node}")
+        records = journal.record if old.groups > 1 else (journal.record,)
+        servers = [old.log.recover(place.node, record).state for record in records]
+        others = {node: at for server in servers for node, at in old.log.members(server)}
+        others |= {NodeId(node): at for node, at in folder.owner.addresses.items()} | {
+            **place.peers
+        }
+        del others[place.node]
+        for group, server in enumerate(servers):
+            found = await survey(others, place, group)
+            for node, status in found.items() if group == 0 else ():
+                state = f"has applied {status.applied} entries" if status else "is down"
+                report(f"{node} at {others[node]} {state}")
+            require_loss(old.log, server, {node: each for node, each in found.items() if each})
+        folder.update(  # first: if the rest fails, the node cannot lead the old cluster
+            cluster=str(new),
+            mark=token_hex(8),
+            known=dict.fromkeys(others, LOST),
+            first=new.log.nodes,
+            addresses={},
+            rolled_back="",
+        )
+        alone = tuple(old.log.alone(place.node, server.stable) for server in servers)
+        replace_file(disk.path, journal.file_with(alone if old.groups > 1 else alone[0]))
+        return sum(server.last_index for server in servers)
+
+
+async def survey(
+    nodes: Mapping[NodeId, str], place: Place, group: int
+) -> dict[NodeId, Status | None]:
+    """Return the status of each node, or None if nothing accepts a connection at its address."""
+    if unknown := [node for node, address in nodes.items() if not address]:
+        raise RefusedError(f"the address of {unknown[0]} is unknown; give it with --peers")
+
+    async def ask(node: NodeId, address: str) -> Status | None:
+        try:
+            async with asyncio.timeout(TIMEOUT):
+                _, writer = await asyncio.open_connection(*parse(address))
+        except OSError:
+            return None
+        writer.close()
+        try:
+            async with AsyncClient(codec_of_clients(), [address], place.certificates, 0) as client:
+                status: Status = await client.channel(group).query(address, Inquiry(), TIMEOUT)
+        except ConnectionError as error:
+            raise RefusedError(
+                f"{node} may be running: {address} accepts connections, but gives no status "
+                f"({error}). Check --certificates, or stop that process"
+            ) from None
+        return status
+
+    found = await asyncio.gather(*(ask(*each) for each in nodes.items()))
+    return dict(zip(nodes, found, strict=True))
+
+
+def require_loss(log: Membership, server: Server, alive: Mapping[NodeId, Status]) -> None:
+    """Raise RefusedError if the nodes ``alive`` can form a majority, or have more data."""
+    names = " and ".join(alive)
+    if log.quorum_of(server).is_quorum(alive.keys()) or any(
+        status.leader not in (None, server.id) for status in alive.values() if not status.is_witness
+    ):
+        raise RefusedError(f"{names} answer, and can go on: use paxiom member")
+    for node, status in alive.items():
+        if status.applied > server.last_index and not status.is_witness:
+            raise RefusedError(
+                f"{node} has applied {status.applied} entries, and {server.id} has only "
+                f"{server.last_index}: let {node} go on instead"
+            )
+    if alive and log.quorum_of(server).is_quorum({server.id, *alive}):
+        raise RefusedError(
+            f"{server.id} and {names} are a majority: start {server.id} again, or stop {names}"
+        )

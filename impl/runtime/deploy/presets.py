@@ -1,0 +1,126 @@
+"""Clusters to run: a service on one of several protocols."""
+
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, replace
+from typing import Any, cast
+
+from paxiom.impl import multi_paxos, raft, vr
+from paxiom.impl.multi_paxos.snapshots import SnapshotPaxos
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Protocol
+from paxiom.impl.quorum import majority
+from paxiom.impl.raft.full import WholeLeaseRaft, WholeRaft
+from paxiom.impl.raft.snapshots import InstallSnapshot, Received, SnapshotRaft
+from paxiom.impl.raft.transfer import HandOver
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.encoding.chunks import Chunks
+from paxiom.impl.runtime.server import BATCH_BYTES
+from paxiom.impl.runtime.timing import Timing
+from paxiom.impl.service import Service, Sessions, size_of
+
+BATCH = 100  # entries in a message, or undecided slots
+
+Nodes = tuple[NodeId, ...]
+AnyProtocol = type[Protocol[Any, Any]]
+
+
+@dataclass(frozen=True, slots=True)
+class Choice:
+    """A protocol that keeps a log, with the arguments for a cluster, and its timing.
+
+    ``hand_over`` is the request to a leader that is about to stop, if the protocol has one.
+    """
+
+    protocol: AnyProtocol
+    arguments: Callable[[Nodes], dict[str, Any]]
+    timing: Timing
+    hand_over: Hashable = None
+
+
+def has_data(message: raft.AppendEntries | InstallSnapshot) -> bool:
+    """Return whether a message of Raft's leader carries entries or a chunk of a snapshot."""
+    return bool(message.chunk if isinstance(message, InstallSnapshot) else message.entries)
+
+
+RAFT = Choice(
+    WholeRaft,
+    lambda nodes: {
+        "quorum": majority(nodes),
+        "batch": BATCH,
+        "keep": BATCH,
+        "size": size_of,
+        "batch_bytes": BATCH_BYTES,
+    },
+    Timing(
+        regular=frozenset({raft.Timer.HEARTBEAT}),
+        cumulative=(raft.AppendEntries, InstallSnapshot),
+        acknowledgements=(raft.Appended, Received),
+        has_data=has_data,
+    ),
+    HandOver(),
+)
+TICK, LEASE = 0.05, {"term": 10, "margin": 2}  # seconds, and ticks: see docs/cluster.md
+
+PROTOCOLS = {
+    "raft": RAFT,
+    "raft-leases": replace(
+        RAFT,
+        protocol=WholeLeaseRaft,
+        arguments=lambda nodes: {**RAFT.arguments(nodes), **LEASE},
+        timing=replace(RAFT.timing, tick=TICK),
+    ),
+    "multi-paxos": Choice(
+        SnapshotPaxos,
+        lambda nodes: {"phase1": majority(nodes), "phase2": majority(nodes), "window": BATCH},
+        Timing(regular=frozenset({multi_paxos.Timer.RETRANSMIT})),
+    ),
+    "vr": Choice(
+        vr.ViewstampedReplication,
+        lambda nodes: {"quorum": majority(nodes)},
+        Timing(
+            regular=frozenset({vr.Timer.COMMIT, vr.Timer.RECOVER}), non_heartbeats=(vr.Recovery,)
+        ),
+    ),
+}
+
+
+def cluster(
+    service: Service,
+    name: str,
+    nodes: Nodes,
+    protocol: str = "raft",
+    without: tuple[str, type] | None = None,
+    groups: int = 1,
+    witnesses: Nodes = (),
+) -> Cluster:
+    """Return a cluster that replicates ``service``, called ``name``, in so many ``groups``.
+
+    ``without`` names a rule, and a class that lacks it: a subclass of the protocol, of one that it
+    extends, or of ``Sessions``. Only Raft has ``witnesses``.
+    """
+    choice = PROTOCOLS[protocol]
+    rule, kind = without or (None, choice.protocol)
+    sessions, protocol_of_log = (
+        (kind, choice.protocol) if issubclass(kind, Sessions) else (Sessions, kind)
+    )
+    if not issubclass(protocol_of_log, choice.protocol):
+        protocol_of_log = type(kind.__name__, (kind, choice.protocol), {})
+    log = cast("Callable[..., Protocol[Any, Any]]", protocol_of_log)(
+        nodes=nodes, **choice.arguments(nodes), **({"witnesses": witnesses} if witnesses else {})
+    )
+    made = Cluster(
+        name=name,
+        service=service,
+        protocol=protocol,
+        log=log,
+        timing=choice.timing,
+        hand_over=choice.hand_over,
+        without=rule,
+        sessions=sessions,
+        groups=groups,
+        witnesses=witnesses,
+    )
+    if not isinstance(log, SnapshotRaft):
+        return made
+    chunks = Chunks(made.codec)
+    return replace(made, log=replace(log, cut=chunks.cut, join=chunks.join))

@@ -1,0 +1,281 @@
+"""Authorization of connections, and validation and backpressure for what clients send."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from operator import attrgetter
+from typing import Any, Literal, Union
+
+from msgspec import MsgspecError, Raw, msgpack
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.requests import Change, Client, Objection, Request
+from paxiom.impl.runtime.cluster import Cluster, hints_of
+from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError
+from paxiom.impl.runtime.encoding.codec import Codec, MalformedError, UnsupportedTypeError
+from paxiom.impl.runtime.groups import group_of
+from paxiom.impl.runtime.messages import (
+    MAX_OPERATION,
+    VERSION,
+    Begun,
+    Elsewhere,
+    Hello,
+    Inquiry,
+    OtherGroup,
+    Refusal,
+    Seen,
+    Status,
+    ToClient,
+    Welcome,
+)
+from paxiom.impl.runtime.network.addresses import certified_name, parse
+from paxiom.impl.runtime.network.frames import STRANGER, Connection
+from paxiom.impl.runtime.network.listener import MAX_CLIENTS, Admit, share_of_descriptors
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.service import CLOCK, Answer, Close, Failure, Open, only_reads
+
+FROM_CLIENT, FROM_NODE = MAX_OPERATION + STRANGER, 1 << 30  # bytes in the largest frame
+MAX_BUFFERED = 1 << 27  # bytes in the buffers of all clients
+WINDOW = 128  # requests of one connection that are unanswered, or whose answers are unsent
+MAX_NAME = 64  # characters in the name of a session
+
+decode_request = msgpack.Decoder(tuple[Literal["Request"], str, int, Raw]).decode
+decode_peek = msgpack.Decoder(tuple[Literal["Peek"], int, Raw]).decode
+
+
+class Reception:
+    """Authorizes new connections, and passes them to the ``desks`` of their groups.
+
+    ``nodes`` has the address of every node that is or was a member; ``greeted`` is called when one
+    connects. If ``is_certified``, a certificate is a node's if its common name is in ``nodes``, and
+    any other is a client's.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        node: NodeId,
+        folder: Folder,
+        nodes: Mapping[NodeId, str],
+        greeted: Callable[[Hello], object],
+        desks: Sequence["Desk"],
+        *,
+        is_certified: bool,
+    ) -> None:
+        self.cluster, self.node, self.folder = cluster, node, folder
+        self.nodes, self.greeted, self.desks = nodes, greeted, desks
+        self.is_certified = is_certified
+        self.decode_hello = cluster.codec.decoder(Hello)
+        self.peers: dict[tuple[NodeId, int], Connection] = {}  # one for each node and group
+
+    @property
+    def clients(self) -> list[Connection]:
+        """The connections of clients."""
+        return [each for desk in self.desks for each in desk.clients if not each.is_closed]
+
+    def accept(self, admit: Admit) -> Connection:
+        """Return the protocol of a new connection, which calls ``admit`` after its handshake."""
+        new = Connection()
+        new.receive, new.closed = partial(self.greet, new, admit), lambda _: admit()
+        return new
+
+    def close(self) -> None:
+        """End all connections."""
+        for each in (*self.peers.values(), *self.clients):
+            each.close()
+
+    def greet(self, connection: Connection, admit: Admit, content: bytes) -> None:
+        """Handle the Hello."""
+        hello, certified = self.decode_hello(content), certified_name(connection.transport)
+        if reason := self.objection(hello, certified):
+            connection.send(self.cluster.codec.encode(Refusal(reason)))
+            connection.close(reason)
+            return
+        desk = self.desks[hello.group]
+        if hello.node:
+            self.greeted(hello)
+            if old := self.peers.get((hello.node, hello.group)):
+                old.close()
+            self.peers[hello.node, hello.group] = connection
+            connection.most, connection.receive = FROM_NODE, partial(desk.from_node, hello.node)
+        else:
+            connection.most, connection.grown = FROM_CLIENT, self.limit_memory
+            is_admin = not self.is_certified or certified in self.nodes
+            desk.welcome(connection, self.nodes, is_admin=is_admin)
+        admit()
+
+    def objection(self, hello: Hello, certified: str | None) -> str | None:
+        """Return why a connection is rejected, if it is."""
+        node, own = hello.node, str(self.cluster)
+        if hello.version != VERSION:
+            return f"{self.node} speaks version {VERSION} of the protocol, not {hello.version}"
+        if hello.group not in range(len(self.desks)):
+            return f"{own} has no group {hello.group}"
+        if node is None:
+            limit = share_of_descriptors(2, MAX_CLIENTS)
+            is_full = len(self.clients) >= limit
+            return f"{self.node} has reached its limit of {limit} clients" if is_full else None
+        if self.is_certified and certified != node:
+            return f"the certificate is for {certified}, not for {node}"
+        if hello.cluster != own:
+            return f"{self.node} belongs to another cluster: {own}"
+        if node not in self.nodes or node == self.node:
+            return f"{self.node} knows no other node {node}; paxiom member adds one"
+        if hello.code != self.cluster.code:
+            return f"{self.node} runs another version of {self.cluster.name}: upgrade all nodes"
+        if not self.folder.has_met(node, hello.mark):
+            return (
+                f"{node} comes without the data that it had. Give it back its folder: without it, "
+                "it does not know what it has promised"
+            )
+        return None
+
+    def limit_memory(self) -> None:
+        """Disconnect the clients with the largest buffers while all together have too much."""
+        while sum(each.buffered for each in self.clients) > MAX_BUFFERED:
+            max(self.clients, key=attrgetter("buffered")).close()
+
+
+@dataclass(slots=True)
+class ClientState:
+    """Whether a client may change the members, and its unanswered requests."""
+
+    is_admin: bool
+    unanswered: set[tuple[Client, int]] = field(default_factory=set)
+
+
+class Desk:
+    """Handles the messages for one ``group`` of a node, which ``server`` runs."""
+
+    def __init__(
+        self, cluster: Cluster, group: int, server: Server, status: Callable[[], Status]
+    ) -> None:
+        self.cluster, self.group, self.server, self.status = cluster, group, server, status
+        self.decode = cluster.codec.decoder(cluster.message)
+        operation, *others = hints_of(cluster.service)
+        self.operations = tuple(each.kind for each in Codec(operation).schemas())
+        self.strict = Codec(operation, *others, Open, Close)
+        self.decode_operation = self.strict.decoder(Union[operation, Open, Close])  # noqa: UP007 - Any has no |
+        self.decode_question = cluster.codec_of_clients.decoder(Inquiry | Change)
+        self.clients: dict[Connection, ClientState] = {}
+        self.paused: dict[Connection, None] = {}  # in order, until the server has room
+
+    def welcome(
+        self, connection: Connection, nodes: Mapping[NodeId, str], *, is_admin: bool
+    ) -> None:
+        """Send a client the Welcome, and handle its messages from now on."""
+        members = (node for node, _ in self.server.driver.members)
+        known = tuple((node, nodes[node]) for node in members if node in nodes)
+        cluster = self.cluster
+        types = cluster.codec_of_service.schemas(), self.operations
+        welcome = Welcome(cluster.name, known, *types, cluster.log.nodes, cluster.groups)
+        self.clients[connection] = ClientState(is_admin)
+        connection.receive = partial(self.from_client, connection)
+        connection.written = connection.offered = partial(self.throttle, connection)
+        connection.closed = lambda _: self.disconnect(connection)
+        connection.send(cluster.codec.encode(welcome))
+
+    def disconnect(self, connection: Connection) -> None:
+        """Forget a client."""
+        del self.clients[connection]
+        self.paused.pop(connection, None)
+        self.server.disconnect(connection)
+
+    def from_node(self, node: NodeId, content: bytes) -> None:
+        """Handle a message of a peer."""
+        self.server.receive(node, self.decode(content))
+
+    def from_client(self, connection: Connection, content: bytes) -> None:
+        """Handle a message of a client."""
+        try:
+            _, name, number, operation = decode_request(content)
+        except MsgspecError:
+            self.tell(connection, self.answer(connection, content))
+        else:
+            self.request(connection, Client(name), number, operation)
+        self.throttle(connection)
+
+    def request(self, connection: Connection, client: Client, number: int, content: Raw) -> None:
+        """Pass a request to the server, if it is valid."""
+        if client == CLOCK or len(client) > MAX_NAME:
+            raise MalformedError("that is no name of a session")
+        operation, problem = self.validated(content)
+        if problem:
+            self.tell(connection, Answer(client, number, problem))
+        else:
+            self.clients[connection].unanswered.add((client, number))
+            size = len(content) + len(client)
+            self.server.request(Request(client, number, operation), connection, size)
+
+    def validated(self, content: Raw) -> tuple[Any, OtherGroup | Failure | None]:
+        """Decode an operation; return it, and the answer if this group does not execute it."""
+        try:
+            operation = self.decode_operation(content)
+            self.strict.check(operation)
+        except MalformedError as error:
+            return None, Failure.of(TypeError(f"the service has no such operation ({error})"))
+        except UnsupportedTypeError as error:
+            return None, Failure.of(error)
+        if isinstance(operation, Open | Close):
+            return operation, None
+        only_reads(operation)  # if it raises, then here, and not in the server
+        group = group_of(self.cluster.service, operation, self.cluster.groups)
+        if isinstance(group, Failure):
+            return None, group
+        return operation, None if group == self.group else OtherGroup(group)
+
+    def answer(self, connection: Connection, content: bytes) -> ToClient:
+        """Answer a message that does not go through the log."""
+        try:
+            _, number, operation = decode_peek(content)
+        except MsgspecError:
+            question = self.decode_question(content)
+        else:
+            return Seen(number, self.peek(operation))
+        if isinstance(question, Inquiry):
+            return self.status()
+        if not self.clients[connection].is_admin:
+            return Begun(None, Objection("a membership change needs the certificate of a node"))
+        try:
+            for _, address in question.addresses:
+                parse(address)
+        except RefusedError as error:
+            return Begun(None, Objection(str(error)))
+        return self.server.change(question)
+
+    def peek(self, content: Raw) -> Any:
+        """Return the answer to a stale read."""
+        if (node := self.server.node) in self.cluster.witnesses:
+            return Failure("LookupError", f"{node} is a witness, without data: ask another node")
+        operation, problem = self.validated(content)
+        return problem or self.server.peek(operation)
+
+    def tell(self, connection: Connection | None, answer: ToClient) -> None:
+        """Answer a client. Encoding waits for the socket, as many answers may share a value."""
+        if isinstance(answer, Answer | Elsewhere) and connection in self.clients:
+            self.clients[connection].unanswered.discard((answer.client, answer.number))
+        if connection:
+            connection.send(partial(self.cluster.codec_of_clients.encode, answer))
+        self.resume()
+
+    # Backpressure.
+
+    def throttle(self, connection: Connection) -> None:
+        """Read from a client only while both its window and the server have room."""
+        client = self.clients.get(connection)
+        if client is None:
+            return
+        if len(client.unanswered) + len(connection.leaving) >= WINDOW:
+            connection.pause()  # until it has written an answer
+        elif self.server.is_full:
+            connection.pause()
+            self.paused[connection] = None
+        else:
+            connection.resume()
+
+    def resume(self) -> None:
+        """Read from the paused clients again, if the server has room."""
+        if self.paused and not self.server.is_full:
+            paused, self.paused = self.paused, {}
+            for connection in paused:
+                self.throttle(connection)

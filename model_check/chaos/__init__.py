@@ -1,0 +1,1 @@
+"""Fault injection for the runtime, simulated and live, and linearizability of its histories."""

@@ -1,0 +1,1 @@
+"""Recording, reading and showing histories of client operations."""

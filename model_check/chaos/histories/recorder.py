@@ -1,0 +1,114 @@
+"""Recording what the clients of a service call, to be judged by that service."""
+
+from dataclasses import dataclass, fields, is_dataclass, replace
+from math import inf
+from typing import Any
+
+from paxiom.impl.runtime.cluster import Checked
+from paxiom.impl.runtime.encoding.codec import Codec
+from paxiom.impl.service import Service, attempt
+from paxiom.model_check.chaos.histories.history import RETURNED_FALSE, SECOND, Event
+from paxiom.model_check.chaos.histories.text import unexplained_lines
+from paxiom.model_check.model.json_values import to_json
+from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
+from paxiom.spec.properties.histories import Judgement, Recorded, Unexplained, judge
+from paxiom.spec.properties.linearizability import Returned
+
+
+class NotLinearizableError(AssertionError):
+    """No order of the calls explains what they returned."""
+
+
+@dataclass(frozen=True, slots=True)
+class Tolerant:
+    """A ``service`` whose exceptions are answers, as they are for clients."""
+
+    service: Service
+
+    @property
+    def initial(self) -> Any:
+        """The state before any operation."""
+        return self.service.initial
+
+    def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
+        """Apply an operation, or change nothing."""
+        return attempt(self.service, state, operation)
+
+
+class Recorder:
+    """Records the calls of a ``service``, as events and as what they mean.
+
+    If the service has a method ``key``, operations with different keys do not affect each other.
+    With a ``codec``, an operation must fail if its result cannot be stored, as in a cluster.
+    """
+
+    def __init__(self, service: Service, codec: Codec | None = None) -> None:
+        self.service = Tolerant(Checked(service, codec) if codec else service)
+        self.key_of = getattr(service, "key", lambda _: None)
+        self.events: list[Event] = []
+        self.calls: dict[int, Recorded] = {}
+
+    def call(self, client: int, operation: Any, time: float) -> int:
+        """Record a call, and return its number."""
+        number, key = len(self.events), self.key_of(operation)
+        self.calls[number] = Recorded(client, operation, number, key=key)
+        self.events.append(
+            Event(
+                process=client,
+                type="invoke",
+                f=type(operation).__name__.lower(),
+                value=argument_of(operation),
+                key=to_json(key),
+                time=round(time * SECOND),
+            )
+        )
+        return number
+
+    def answer(self, number: int, answer: Any, time: float) -> None:
+        """Record the answer to a call.
+
+        As in the histories of Jepsen, an operation fails if the answer is False, and the argument
+        is repeated if there is no other answer.
+        """
+        result = Returned(answer)
+        self.calls[number] = replace(self.calls[number], returned=len(self.events), result=result)
+        call = self.events[number]
+        has_value = answer is not None and not isinstance(answer, bool)
+        self.events.append(
+            Event(
+                process=call.process,
+                type="fail" if answer is False else "ok",
+                f=call.f,
+                value=to_json(answer) if has_value else call.value,
+                key=call.key,
+                error=RETURNED_FALSE if answer is False else None,
+                time=round(time * SECOND),
+            )
+        )
+
+    def judge(self) -> Judgement:
+        """Decide whether the calls are linearizable."""
+        return judge(self.calls.values(), self.service)
+
+    def require_linearizable(self) -> None:
+        """Raise an AssertionError that shows the calls that no order explains, if any."""
+        if found := self.judge().unexplained:
+            raise NotLinearizableError(self.explained(found))
+
+    def explained(self, found: Unexplained) -> str:
+        """Return calls that no order explains, as text."""
+        return as_text(unexplained_lines(found, self.when, WIDTH_PIPED))
+
+    def when(self, call: Recorded) -> str:
+        """Return when a call was made, and when it returned."""
+        ends = call.called, call.returned
+        times = [(self.events[int(end)].time or 0) / SECOND for end in ends if end < inf]
+        return "-".join(f"{time:.3f}" for time in times) + " s"
+
+
+def argument_of(operation: Any) -> Any:
+    """Return what is in an operation besides its key: nothing, a value, or several."""
+    if not is_dataclass(operation):
+        return to_json(operation)
+    values = [getattr(operation, each.name) for each in fields(operation) if each.name != "key"]
+    return to_json(values[0] if len(values) == 1 else values or None)

@@ -1,0 +1,93 @@
+"""Whether recorded histories are linearizable, as text."""
+
+from collections.abc import Callable, Iterator, Sequence
+from math import inf
+
+from rich.text import Text
+
+from paxiom.model_check.chaos.histories.edn import write_edn
+from paxiom.model_check.chaos.histories.history import History
+from paxiom.model_check.chaos.histories.models import is_nemesis
+from paxiom.model_check.model.json_values import plain, short, to_json
+from paxiom.model_check.view.text.layout import BAD, HEAD, count, hang, rows
+from paxiom.spec.properties.histories import Judgement, Recorded, Unexplained
+
+LINEARIZABLE, VIOLATED, INCOMPLETE = "LINEARIZABLE", "VIOLATED", "INCOMPLETE"
+STYLES = {LINEARIZABLE: "bold green", VIOLATED: BAD, INCOMPLETE: "bold yellow"}
+LONG = 60  # characters
+
+When = Callable[[Recorded], str]  # where in the recording a call is
+
+
+def verdict_on(calls: Sequence[Recorded], judgement: Judgement) -> str:
+    """Return the verdict in a word."""
+    if judgement.unexplained:
+        return VIOLATED
+    decided = not judgement.undecided and any(call.returned < inf for call in calls)
+    return LINEARIZABLE if decided else INCOMPLETE
+
+
+def history_lines(
+    history: History, calls: Sequence[Recorded], judgement: Judgement, width: int
+) -> Iterator[Text]:
+    """Print the verdict on the ``calls`` of a history, what was skipped, and any violation."""
+
+    def when(call: Recorded) -> str:
+        if call.returned == inf:
+            return f"line {history.lines[call.called]}"
+        return f"lines {history.lines[call.called]}-{history.lines[int(call.returned)]}"
+
+    verdict = verdict_on(calls, judgement)
+    keys = {call.key for call in calls}
+    read = sum(each.type == "invoke" and not is_nemesis(each) for each in history.events)
+    facts = f"{count(read, 'operation')} read" + (
+        f" on {len(keys):,} keys" if len(keys) > 1 else ""
+    )
+    facts += f", {read - len(calls):,} skipped" + (" (failed)" if read > len(calls) else "")
+    others = {
+        "nemesis event": sum(map(is_nemesis, history.events)),
+        "other line": history.other_lines,
+    }
+    ignored = [count(number, noun) for noun, number in others.items() if number]
+    ignored += [f"field :{plain(name)}" for name in history.other_fields]
+    if ignored:
+        facts += f"; ignored {', '.join(ignored)}"
+    if judgement.undecided:
+        where = f" on {', '.join(map(write_edn, judgement.undecided))}" if len(keys) > 1 else ""
+        facts += f"; too many orders to try{plain(where)}"
+    elif verdict == INCOMPLETE:
+        facts += "; no operation succeeded"
+    yield from hang(Text(f"{verdict}  ", STYLES[verdict]), f"{plain(history.name)}: {facts}", width)
+    if judgement.unexplained:
+        yield Text()
+        yield from unexplained_lines(judgement.unexplained, when, width, write_edn)
+
+
+def _python(value: object) -> str:
+    return "nothing" if value is None else short(to_json(value))
+
+
+def unexplained_lines(
+    found: Unexplained, when: When, width: int, write: Callable[[object], str] = _python
+) -> Iterator[Text]:
+    """Print calls that are not linearizable; ``write`` formats their values."""
+
+    def shown(value: object) -> str:
+        text = plain(write(value))
+        return text if len(text) <= LONG else f"{text[: LONG // 3]} ... {text[-LONG // 2 :]}"
+
+    key = "" if found.impossible.key is None else f" on {shown(found.impossible.key)}"
+    yield Text(f"No order of these calls{key} explains what they returned", HEAD)
+    facts = [("before", f"the value is {' or '.join(sorted(map(shown, found.states)))}")]
+    lost = []
+    for call in found.calls:
+        if call.returned < inf:
+            note = ", which is impossible" if call == found.impossible else ""
+            result = "" if call.result is None else f" returns {shown(call.result.value)}"
+            operation = f"process {plain(str(call.client))}: {short(to_json(call.operation))}"
+            facts.append((when(call), f"{operation}{result}{note}"))
+        else:
+            lost.append(f"{short(to_json(call.operation))} ({when(call)})")
+    if lost:
+        facts.append(("any time", f"or never, as they did not return: {', '.join(lost)}"))
+    yield from rows(facts, width)

@@ -1,0 +1,251 @@
+"""Chaos: a cluster of real processes, its clients, and faults that strike as a seed decides."""
+
+import asyncio
+import signal
+import socket
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.runtime.client import OperationError, connect
+from paxiom.impl.runtime.client_core import UnknownOutcome
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.local import Processes
+from paxiom.model_check.chaos.histories.history import SECOND
+from paxiom.model_check.chaos.histories.recorder import Recorder
+from paxiom.model_check.chaos.live.faulty_node import Fault
+from paxiom.model_check.chaos.live.flight_recorder import flight
+from paxiom.model_check.chaos.live.proxies import HOST, Proxies
+from paxiom.model_check.chaos.tracing import trace_of
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.spec.properties.histories import Judgement, overlap
+
+CLIENTS = 5
+TIMEOUT = 3.0  # seconds until a client goes on
+PAUSE = 0.0, 0.1  # seconds between two calls of a client
+CALM = 1.0, 3.0  # seconds from the end of a fault to the next one
+LASTING = 0.5, 4.0  # seconds that a fault lasts
+PERIOD = 0.2  # seconds between two looks at the nodes
+START = 30.0  # seconds until there must be a leader
+FIRST = "from paxiom.model_check.chaos.live.faulty_node import install; install(); "
+
+
+@dataclass
+class Outcome:
+    """What has happened, and the judgement on what clients have seen."""
+
+    recorder: Recorder
+    faults: list[tuple[float, str, NodeId]] = field(default_factory=list)
+    leaders: dict[int, NodeId] = field(default_factory=dict)  # by term
+    silence: float = 0  # the longest time without an answer to anybody
+    answered: int = 0
+    judgement: Judgement = field(default_factory=Judgement)
+    ended: NodeId | None = None  # a node that has stopped by itself
+
+    @property
+    def verdict(self) -> Verdict:
+        """PASSED only if a leader was lost, and calls have overlapped."""
+        if self.judgement.unexplained or self.ended:
+            return Verdict.VIOLATED
+        tells = len(self.leaders) > 1 and overlap(self.recorder.calls.values())
+        return Verdict.PASSED if tells and not self.judgement.undecided else Verdict.INCOMPLETE
+
+
+class Chaos:
+    """Runs ``cluster`` as ``paxiom run`` does with these ``words``, and lets faults strike.
+
+    ``tell`` is called with a line for each fault.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        words: Sequence[str],
+        data: Path,
+        seed: int,
+        tell: Callable[[str], object],
+    ) -> None:
+        self.cluster, self.service = cluster, cluster.service
+        self.random = Random(seed)  # noqa: S311 - the same for the same seed
+        self.addresses = {
+            node: f"{HOST}:{port}" for node, port in zip(node_ids(3), free_ports(3), strict=True)
+        }
+        self.tell = tell
+        self.processes = Processes(words, self.addresses, data, FIRST)
+        self.proxies = Proxies(self.addresses)
+        self.outcome = Outcome(Recorder(self.service, cluster.codec_of_service))
+        self.began = self.heard = time.monotonic()
+
+    async def run(self, seconds: float, operations: Iterator[Any]) -> Outcome:
+        """Let clients call and faults strike for so long; then all is well, and all calls end."""
+        self.peers = await self.proxies.open()
+        try:
+            for node in self.addresses:
+                self.processes.start(node, self.peers[node])
+            await self.wait_for_leader()
+            self.began = self.heard = time.monotonic()
+            async with asyncio.TaskGroup() as tasks:
+                for number in range(CLIENTS):
+                    tasks.create_task(self.call(number, operations, seconds))
+                watching = tasks.create_task(self.watch())
+                await self.strike(seconds)
+                await asyncio.sleep(2 * TIMEOUT)
+                watching.cancel()
+        finally:
+            self.processes.stop()
+            await self.proxies.close()
+        self.outcome.judgement = self.outcome.recorder.judge()
+        return self.outcome
+
+    def trace(self) -> TraceDocument:
+        """Return the run up to the answer that nothing explains."""
+        recorder = self.outcome.recorder
+        times = [self.began + (event.time or 0) / SECOND for event in recorder.events]
+        return trace_of(self.cluster, recorder, flight(self.cluster, self.processes.data, times))
+
+    async def wait_for_leader(self) -> None:
+        """Wait until the cluster works."""
+        async with (
+            asyncio.timeout(START),
+            connect(self.service, *self.addresses.values()) as service,
+        ):
+            while True:
+                with suppress(OSError):
+                    found = await service.status()
+                    if all(found.values()) and any(each and each.leader for each in found.values()):
+                        return
+                await asyncio.sleep(PERIOD)
+
+    @property
+    def now(self) -> float:
+        """Seconds since the first call."""
+        return time.monotonic() - self.began
+
+    # Clients.
+
+    async def call(self, number: int, operations: Iterator[Any], seconds: float) -> None:
+        """Call again and again; who gets no answer goes on under another name."""
+        recorder, outcome = self.outcome.recorder, self.outcome
+        client = connect(self.service, *self.addresses.values(), timeout=TIMEOUT)
+        async with client as service:
+            while self.now < seconds + TIMEOUT:
+                operation = next(operations)
+                call = recorder.call(number, operation, self.now)
+                try:
+                    answer = await service.call(operation)
+                except OperationError as error:
+                    answer = error.failure
+                except (UnknownOutcome, OSError):
+                    number += CLIENTS
+                    continue
+                recorder.answer(call, answer, self.now)
+                outcome.answered += 1
+                outcome.silence = max(outcome.silence, time.monotonic() - self.heard)
+                self.heard = time.monotonic()
+                await asyncio.sleep(self.random.uniform(*PAUSE))
+
+    async def watch(self) -> None:
+        """Note who leads, and whether a node has stopped by itself."""
+        async with connect(self.service, *self.addresses.values(), timeout=1) as service:
+            while True:
+                with suppress(OSError, UnknownOutcome):
+                    for status in (await service.status()).values():
+                        if status and status.leader == status.node:
+                            self.outcome.leaders[status.term] = status.node
+                for node, process in self.processes.running.items():
+                    if (process.poll() or 0) > 0:
+                        self.outcome.ended = node
+                await asyncio.sleep(PERIOD)
+
+    # Faults.
+
+    async def strike(self, seconds: float) -> None:
+        """Let one fault after the other strike, the leader more often than others."""
+        faults = self.faults()
+        order: list[str] = []
+        while self.now < seconds:
+            order = order or self.random.sample(sorted(faults), len(faults))
+            name, lasting = order.pop(), self.random.uniform(*LASTING)
+            node = self.random.choice(list(self.addresses))
+            if self.outcome.leaders and self.random.random() < 1 / 2:
+                node = self.outcome.leaders[max(self.outcome.leaders)]
+            self.outcome.faults.append((self.now, name, node))
+            self.tell(f"{self.now:5.1f} s  {name}: {node}")
+            begin, end = faults[name]
+            begin(node)
+            await asyncio.sleep(lasting)
+            end(node)
+            await asyncio.sleep(self.random.uniform(*CALM))
+
+    def faults(self) -> dict[str, tuple[Callable[[NodeId], object], Callable[[NodeId], object]]]:
+        """Return how each kind of fault begins and ends."""
+        paused, resumed = (partial(self.send, each) for each in (signal.SIGSTOP, signal.SIGCONT))
+        cut = {
+            "cut off": lambda source, to, node: node in (source, to),
+            "sends nothing": lambda source, _, node: node == source,
+            "hears nothing": lambda _, to, node: node == to,
+        }
+        machine = {
+            "slow disk": Fault(stall=1),
+            "full disk": Fault(full=True),
+            "torn write": Fault(torn=True),
+            "wrong clock": Fault(ahead=7_200),
+        }
+        return {
+            "kill -9": (partial(self.send, signal.SIGKILL), self.restart),
+            "pause": (paused, resumed),
+            "slow network": (self.slow_down, lambda _: self.proxies.heal()),
+            **{
+                name: (partial(self.cut, which), lambda _: self.proxies.heal())
+                for name, which in cut.items()
+            },
+            **{
+                name: (partial(self.break_machine, fault), self.repair)
+                for name, fault in machine.items()
+            },
+        }
+
+    def send(self, number: signal.Signals, node: NodeId) -> None:
+        """Send a signal to a node."""
+        self.processes.running[node].send_signal(number)
+
+    def restart(self, node: NodeId) -> None:
+        """Start a node again if it was killed."""
+        if self.processes.running[node].poll() is not None:
+            self.processes.start(node, self.peers[node])
+
+    def cut(self, which: Callable[[NodeId, NodeId, NodeId], bool], node: NodeId) -> None:
+        """Cut some of the connections of a node."""
+        for (source, to), proxy in self.proxies.between.items():
+            if which(source, to, node):
+                proxy.cut()
+
+    def slow_down(self, node: NodeId) -> None:
+        """Let what a node sends arrive late."""
+        for (source, _), proxy in self.proxies.between.items():
+            proxy.delay = 0.2 if source == node else 0.0
+
+    def break_machine(self, fault: Fault, node: NodeId) -> None:
+        """Let a disk or a clock fail."""
+        fault.write(self.processes.data / node)
+
+    def repair(self, node: NodeId) -> None:
+        """Repair disk and clock, and start the node if it has lost its power."""
+        (self.processes.data / node / "fault").unlink(missing_ok=True)
+        self.restart(node)
+
+
+def free_ports(count: int) -> list[int]:
+    """Return ports on which nobody listens."""
+    sockets = [socket.create_server((HOST, 0)) for _ in range(count)]
+    ports = [each.getsockname()[1] for each in sockets]
+    for each in sockets:
+        each.close()
+    return ports

@@ -1,0 +1,115 @@
+"""What the processes of a cluster have done, step by step.
+
+A node writes down the events that it handles, and not its states: handlers are pure functions, so
+the same events lead to the same states again.
+"""
+
+import struct
+import time
+from bisect import bisect
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import replace
+from heapq import merge
+from operator import itemgetter
+from pathlib import Path
+from typing import Any, assert_never
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Persist, Step
+from paxiom.impl.runtime import driver
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.encoding.codec import Codec
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.service import Replicated
+from paxiom.model_check.chaos.short_logs import with_short_log
+from paxiom.model_check.chaos.tracing import CRASH, Moment, seen, watch
+from paxiom.model_check.model.model import Status
+from paxiom.model_check.semantics.environment import Fail, Local
+
+FILE = "flight"  # beside the node's data
+SIZE = struct.Struct("<I")
+
+
+class FlightRecorder(Server):
+    """A server that writes down what its node does."""
+
+    def __init__(self, cluster: Replicated, *arguments: Any, **ports: Any) -> None:
+        super().__init__(with_short_log(cluster), *arguments, **ports)
+        self.file = (ports["journal"].disk.folder / FILE).open("ab", buffering=0)
+        self.note(None)
+        watch(self.driver, lambda event, _: self.note(event))
+
+    def note(self, event: driver.Event | None) -> None:
+        """Write down an event, or a restart with what was on disk."""
+        what: tuple[Hashable, ...]
+        match event:
+            case driver.Receive(source, message):
+                what = "receive", str(source), message
+            case driver.Request(command):
+                what = "request", command
+            case driver.Fire(timer):
+                what = "fire", repr(timer)
+            case driver.Tick():
+                what = ("tick",)
+            case None:
+                what = "restart", self.driver.journal.record
+            case _:
+                assert_never(event)
+        content = self.codec.encode((time.monotonic(), *what))
+        self.file.write(SIZE.pack(len(content)) + content)
+
+
+def flight(cluster: Cluster, data: Path, times: Sequence[float]) -> list[Moment]:
+    """Return what the nodes have done whose folders are in ``data``, in the order of time.
+
+    ``times`` has those of the events in the clients' history.
+    """
+    nodes = [moments_of(cluster, node, data / node / FILE) for node in cluster.log.nodes]
+    return [
+        replace(moment, events=bisect(times, when))
+        for when, moment in merge(*nodes, key=itemgetter(0))
+    ]
+
+
+def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[float, Moment]]:
+    """Take a node through its steps again."""
+    protocol = with_short_log(cluster.replicated)
+    state: Any = None
+    disk: Hashable = None
+    for when, *what in notes(file, cluster.codec):
+        event: driver.Event | None = None
+        step: Step[Any] | None
+        match what:
+            case "restart", disk:
+                if state is not None:
+                    yield when, Moment(node, Fail(CRASH.label), Local(CRASH.status, None, disk))
+                step = protocol.start(node) if disk is None else protocol.recover(node, disk)
+            case "receive", source, message:
+                event = driver.Receive(NodeId(source), message)
+                step = protocol.receive(state, event.source, message)
+            case "request", command:
+                event = driver.Request(command)
+                step = protocol.request(state, command)
+            case ("tick",):
+                event, step = driver.Tick(), protocol.tick(state)
+            case _:  # a timer
+                timers = protocol.timers(state)
+                event = driver.Fire(next(timer for timer in timers if repr(timer) == what[1]))
+                step = protocol.fire(state, event.timer)
+        if step:
+            state = step.state
+            for effect in step.effects:
+                if isinstance(effect, Persist):
+                    disk = effect.record
+            local = Local(Status.UP, state, disk)
+            yield when, Moment(node, seen(node, event), local, step.effects)
+
+
+def notes(file: Path, codec: Codec) -> Iterator[Any]:
+    """Read what a node has written down; the last note may be cut short."""
+    content, decode, at = file.read_bytes(), codec.decoder(Any), 0
+    while at + SIZE.size <= len(content):
+        (size,) = SIZE.unpack_from(content, at)
+        start, at = at + SIZE.size, at + SIZE.size + size
+        if at <= len(content):
+            yield decode(content[start:at])

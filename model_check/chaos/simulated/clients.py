@@ -1,0 +1,102 @@
+"""The transport of a simulated client, whose logic is the real client's ``ClientCore``."""
+
+from collections.abc import Hashable
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, NoReturn
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.requests import Request
+from paxiom.impl.runtime.client_core import ClientCore
+from paxiom.impl.runtime.messages import Welcome
+from paxiom.impl.runtime.server import Server
+from paxiom.model_check.chaos.simulated.world import Process
+
+if TYPE_CHECKING:
+    from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
+
+
+def reraise(error: Exception) -> NoReturn:
+    """End the simulation: no fault excuses an exception in a client."""
+    raise error
+
+
+class Client:
+    """A ``core`` for one ``group``, and its transport. A node's address is its name."""
+
+    def __init__(self, simulation: "Simulation", name: str, group: int) -> None:
+        self.simulation, self.name, self.group = simulation, name, group
+        self.connections: dict[str, Connection] = {}
+        clock, random = Process(simulation.world, 0, 1, reraise), simulation.world.random
+        nodes = simulation.cluster.log.nodes
+        self.core = ClientCore(nodes, clock, self, lambda: f"{random.getrandbits(48):012x}")
+
+    @property
+    def is_free(self) -> bool:
+        """Return whether no call is under way."""
+        return not self.core.calls
+
+    def connect(self, address: str) -> None:
+        """Open a connection."""
+        new = self.connections[address] = Connection(
+            self, self.simulation.machines[NodeId(address)]
+        )
+        self.simulation.carry(self.name, address, None, new.accept, is_reliable=True)
+
+    def send(self, address: str, message: Hashable) -> None:
+        """Send a request."""
+        assert isinstance(message, Request)
+        connection = self.connections[address]
+        handle = partial(connection.request, message)
+        arrive = partial(connection.machine.do, handle, self.group)
+        self.simulation.carry(self.name, address, message, arrive)
+
+    def close(self, address: str) -> None:
+        """End a connection."""
+        self.connections[address].close()
+
+
+@dataclass(eq=False)
+class Connection:
+    """A connection that, unlike TCP, also loses and reorders messages after its handshake."""
+
+    client: Client
+    machine: "Machine"
+    is_open: bool = True
+
+    def accept(self) -> None:
+        """Reach the machine, which refuses the connection if its node is down."""
+        self.machine.connections.append(self)
+        self.machine.do(self.welcome, self.client.group)
+        if not self.machine.process:
+            self.close()
+
+    def welcome(self, server: Server) -> None:
+        """Complete the handshake."""
+        members = tuple((node, str(node)) for node, _ in server.driver.members)
+        self.tell(Welcome(self.client.simulation.cluster.name, members))
+
+    def request(self, request: Request, server: Server) -> None:
+        """Pass a request to the server with its size, as the real ``Desk`` does."""
+        if self.is_open:
+            operation = self.client.simulation.cluster.codec.encode(request.operation)
+            server.request(request, self, len(operation) + len(request.client))
+
+    def tell(self, message: Hashable) -> None:
+        """Send a message to the client."""
+        ends, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
+        is_reliable = isinstance(message, Welcome)
+        self.client.simulation.carry(*ends, message, arrive, is_reliable=is_reliable)
+
+    def receive(self, message: Hashable) -> None:
+        """Pass a message to the client's core."""
+        if self.is_open:
+            self.client.core.receive(self.machine.name, message)
+
+    def close(self) -> None:
+        """Drop the messages in flight, and notify both ends."""
+        if self.is_open:
+            self.is_open, client, node = False, self.client, self.machine.name
+            self.machine.do(lambda server: server.disconnect(self), client.group)
+            reset = partial(client.core.disconnected, node, "connection reset")
+            client.simulation.carry(node, client.name, None, reset, is_reliable=True)

@@ -1,0 +1,438 @@
+"""A cluster and its clients in a simulated world, and what can go wrong there."""
+
+from collections.abc import Callable, Hashable
+from copy import copy
+from dataclasses import dataclass
+from functools import partial
+from math import exp, log
+from random import Random
+from typing import Any
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Effect, Lead
+from paxiom.impl.runtime.cluster import LIFETIME, Cluster
+from paxiom.impl.runtime.disk.journal import DamagedJournalError, Journal
+from paxiom.impl.runtime.disk.shared_journal import Part, journals_of
+from paxiom.impl.runtime.groups import group_of
+from paxiom.impl.runtime.peers import RolledBackError
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.vr import Recovering, ViewstampedReplication
+from paxiom.model_check.chaos.histories.recorder import Recorder
+from paxiom.model_check.chaos.short_logs import ShortJournal, with_short_log
+from paxiom.model_check.chaos.simulated.clients import Client, Connection
+from paxiom.model_check.chaos.simulated.world import Action, Disk, Process, SlowLink, World
+
+DELAY, SYNC = (0.0002, 0.005), (0.001, 0.03)  # seconds for a message and a write, on average
+STEP = 0.1  # seconds between two looks at whether something has happened
+LOST, LOST_AT_WORST = 0.01, 0.3  # shares of messages
+DRIFT = 0.02  # by how much a clock may run faster or slower
+SKEW = 7_200  # seconds by which a date may be wrong
+BANDWIDTH, LATENCY = (5e3, 1e6), (0.01, 0.7)  # of a slow link: bytes per second, and seconds
+TIMEOUT = 5.0  # seconds that a call may take
+
+
+@dataclass(frozen=True, slots=True)
+class Election:
+    """A node has become the leader."""
+
+    time: float
+    node: NodeId
+    term: int
+    group: int
+
+
+class Machine:
+    """A machine with a disk. Its node, while it runs, has a server for each group.
+
+    While the disk is corrupt or restored from an old copy, ``intact`` is its true content.
+    """
+
+    servers: list[Server]
+
+    def __init__(self, simulation: "Simulation", name: NodeId) -> None:
+        self.simulation, self.name = simulation, name
+        self.disk = Disk(simulation.world, simulation.sync)
+        self.process: Process | None = None
+        self.connections: list[Connection] = []
+        self.intact: bytes | None = None
+        self.expected: tuple[type[Exception], ...] = ()  # with which the node may stop
+        self.restored: int | None = None  # the sequence number of the old copy
+        self.seen: dict[tuple[NodeId, int], int] = {}  # those of peers, by node and group
+        self.start()
+
+    def start(self) -> None:
+        """Start the node, unless it runs."""
+        if not self.process:
+            world = self.simulation.world
+            rate = world.random.uniform(1 - DRIFT, 1 + DRIFT)
+            self.process = Process(world, world.random.uniform(0, 1_000), rate, self.end)
+            self.disk.process, self.seen = self.process, {}
+            self.process.do(self.boot)
+
+    def boot(self) -> None:
+        """Begin to run the node."""
+        assert self.process
+        cluster, random = self.simulation.cluster, self.simulation.world.random
+        self.journal = ShortJournal(self.disk, cluster.codec, random)
+        journals = journals_of(self.journal, self.process, cluster.groups)
+        self.servers = [self.serve(group, each) for group, each in enumerate(journals)]
+
+    def serve(self, group: int, journal: Journal | Part) -> Server:
+        """Run the node in a group."""
+        assert self.process
+        cluster = self.simulation.cluster
+        server = self.simulation.server(
+            cluster.replicated,
+            self.name,
+            cluster.timing,
+            clock=self.process,
+            network=Wires(self, group),
+            journal=journal,
+            random=self.simulation.world.random,
+            tell=Connection.tell,
+        )
+        server.driver.perform = partial(self.perform, group, server.driver.perform)
+        return server
+
+    def end(self, error: Exception) -> None:
+        """Note that the node had to stop."""
+        self.cut_power()
+        if not isinstance(error, (OSError, *self.expected)):
+            self.simulation.failures.append((self.name, error))
+
+    def read(self, content: bytes) -> Journal:
+        """Return the write-ahead log that the node would recover from ``content``."""
+        disk = copy(self.disk)
+        disk.content = content
+        return ShortJournal(disk, self.simulation.cluster.codec, Random(0))  # noqa: S311 - unused
+
+    def do(self, action: Callable[[Server], object], group: int = 0) -> None:
+        """Do something to the node, if it runs."""
+        if self.process:
+            self.process.do(partial(action, self.servers[group]))
+
+    def perform(self, group: int, perform: Callable[[Effect], object], effect: Effect) -> None:
+        """Carry out an effect, and note elections."""
+        if isinstance(effect, Lead):
+            election = Election(self.simulation.world.now, self.name, effect.term, group)
+            self.simulation.elections.append(election)
+        perform(effect)
+
+    def send(self, to: NodeId, message: Any, group: int) -> None:
+        """Send a message to another node."""
+        arrive = partial(self.deliver, to, message, group, self.restored)
+        self.simulation.carry(self.name, to, message, arrive)
+
+    def deliver(self, to: NodeId, message: Any, group: int, restored: int | None) -> None:
+        """Pass a message to a peer. For one from a ``restored`` disk, see :meth:`restore_disk`."""
+        peer = self.simulation.machines[to]
+
+        def receive(server: Server) -> None:
+            seen = peer.seen.get((self.name, group), 0)
+            if restored is None:
+                peer.seen[self.name, group] = max(seen, message[0].synced)
+            if restored is None or restored < seen:
+                server.receive(self.name, message)
+
+        peer.do(receive, group)
+
+    # What can go wrong.
+
+    def cut_power(self) -> None:
+        """End the node, and lose what was not synced."""
+        if self.process:
+            self.process.is_alive, self.process = False, None
+            self.disk.cut_power()
+            self.reset_connections()
+
+    def reset_connections(self) -> None:
+        """Close the connections of all clients."""
+        while self.connections:
+            self.connections.pop().close()
+
+    def flip_bit(self, bit: int | None = None) -> None:
+        """Restart with one bit of the write-ahead log flipped: the node must refuse to start.
+
+        A negative ``bit`` counts from the end of the last complete record. By default it is
+        anywhere, and half of the time in the last 32 bytes.
+        """
+        self.cut_power()
+        self.repair_disk()
+        if bits := 8 * self.read(self.disk.content).size:
+            random = self.simulation.world.random
+            bit = -random.randint(1, random.choice([bits, 256])) if bit is None else bit
+            content, (byte, shift) = bytearray(self.disk.content), divmod(bit % bits, 8)
+            content[byte] ^= 1 << shift
+            self.restart_with(bytes(content), DamagedJournalError)
+            if self.process:
+                error = AssertionError("it has started with a corrupt write-ahead log")
+                self.simulation.failures.append((self.name, error))
+
+    def restore_disk(self, content: bytes | None = None) -> None:
+        """Restart from an old copy of the disk, by default a random one: peers must stop the node.
+
+        This is outside the fault model of the protocols. The runtime detects it only if a peer that
+        has seen the later data has stayed up, and is reached before the restored node takes part
+        in a quorum, as in an election. So its messages reach only such peers, and if there is none
+        to begin with, this is a plain power cut.
+        """
+        self.cut_power()
+        self.repair_disk()
+        if content is None:
+            content = self.simulation.world.random.choice(self.disk.versions or [b""])
+        sequence = self.read(content).sequence
+        peers = [each for each in self.simulation.machines.values() if each.process]
+        if any(each.seen.get((self.name, 0), 0) > sequence for each in peers):
+            self.restored = sequence
+            self.restart_with(content, RolledBackError)
+
+    def restart_with(self, content: bytes, expected: type[Exception]) -> None:
+        """Start the node on the wrong ``content``; it is ``expected`` to stop."""
+        self.intact, self.expected = self.disk.content, (expected,)
+        self.disk.content = self.disk.coming = content
+        self.start()
+
+    def repair_disk(self) -> None:
+        """Stop the node and put the true content back, if the disk has another."""
+        if self.intact is not None:
+            self.cut_power()
+            self.disk.content = self.disk.coming = self.intact
+            self.intact, self.expected, self.restored = None, (), None
+
+    def restart_after_snapshot(self) -> None:
+        """Take a snapshot at the next write, and restart as soon as it is on disk."""
+
+        def restart() -> None:
+            self.disk.replaced = None
+            self.cut_power()
+            self.repair_disk()
+            self.start()
+
+        if self.process:
+            self.journal.limit, self.disk.replaced = 0, restart
+
+    def slow_links(self) -> None:
+        """Limit the bandwidth and raise the latency, to and from all nodes and clients."""
+        simulation = self.simulation
+        link = SlowLink(simulation.between(*BANDWIDTH), simulation.between(*LATENCY))
+        for other in (*simulation.machines, *(each[0].name for each in simulation.clients)):
+            simulation.slow |= {(self.name, other): copy(link), (other, self.name): copy(link)}
+
+    def expire_sessions(self) -> None:
+        """Advance all dates beyond the lifetime of a session, and reset the connections."""
+        self.simulation.world.epoch += LIFETIME + 2 * SKEW
+        self.reset_connections()
+
+    def pause(self) -> None:
+        """Stop the node for a while, as SIGSTOP does, or a virtual machine that is moved."""
+        if self.process:
+            self.process.pause()
+
+    def go_deaf(self) -> None:
+        """Lose all messages from other nodes."""
+        self.simulation.cuts |= {(node, self.name) for node in self.simulation.machines}
+
+    def go_mute(self) -> None:
+        """Lose all messages to other nodes."""
+        self.simulation.cuts |= {(self.name, node) for node in self.simulation.machines}
+
+    def isolate(self) -> None:
+        """Lose all messages from and to other nodes; clients still reach the node."""
+        self.go_deaf()
+        self.go_mute()
+
+    def slow_disk(self) -> None:
+        """Take seconds for each write."""
+        self.disk.is_slow = True
+
+    def fill_disk(self) -> None:
+        """Leave no room on the disk."""
+        self.disk.is_full = True
+
+    def break_disk(self) -> None:
+        """Fail to write."""
+        self.disk.is_broken = True
+
+    def turn_clock(self) -> None:
+        """Set the date wrong, by up to two hours."""
+        if self.process:
+            self.process.error = self.simulation.world.random.uniform(-SKEW, SKEW)
+
+    def disturb_network(self) -> None:
+        """Lose and delay many messages, also those of others."""
+        self.simulation.is_disturbed = True
+
+    @property
+    def keeps_log(self) -> bool:
+        """For VR, whose log is in memory: whether the node has it, and no crash is pending."""
+        if not self.process or self.disk.is_full or self.disk.is_broken or self.disk.replaced:
+            return False
+        replicas = (server.driver.state.server for server in self.servers)
+        return not any(isinstance(replica.status, Recovering) for replica in replicas)
+
+    def heal(self) -> None:
+        """End everything that is wrong here, and in the network."""
+        simulation, disk = self.simulation, self.disk
+        disk.is_slow = disk.is_full = disk.is_broken = False
+        disk.replaced = None
+        self.repair_disk()
+        simulation.slow = {at: link for at, link in simulation.slow.items() if self.name not in at}
+        simulation.is_disturbed = False
+        simulation.cuts = {each for each in simulation.cuts if self.name not in each}
+        if self.process:
+            self.process.error = 0
+            self.process.resume()
+        self.start()
+
+
+@dataclass(frozen=True, slots=True)
+class Wires:
+    """The :class:`~paxiom.impl.runtime.ports.Network` of a ``group`` of a machine."""
+
+    machine: Machine
+    group: int
+
+    def send(self, to: NodeId, message: Hashable) -> None:
+        """Send a message to another node."""
+        self.machine.send(to, message, self.group)
+
+
+class Simulation:
+    """Runs ``cluster``; the same ``seed`` gives the same run.
+
+    ``server`` makes its nodes.
+    """
+
+    machine: type[Machine] = Machine
+
+    def __init__(
+        self, cluster: Cluster, seed: int, *, clients: int = 5, server: type[Server] = Server
+    ) -> None:
+        self.cluster, self.server = with_short_log(cluster), server
+        self.world = World(Random(seed))  # noqa: S311 - the same numbers for the same seed
+        self.delay, self.sync = self.between(*DELAY), self.between(*SYNC)
+        self.is_disturbed = False
+        self.after_answer: list[Action] = []
+        self.cuts = set[tuple[str, str]]()  # directions in which no message arrives
+        self.slow: dict[tuple[str, str], SlowLink] = {}
+        self.elections: list[Election] = []
+        self.failures: list[tuple[NodeId, Exception]] = []  # of nodes, but for their disks
+        self.recorder = Recorder(cluster.service, cluster.codec_of_service)
+        self.machines: dict[NodeId, Machine] = {}
+        for node in cluster.log.nodes:
+            self.machines[node] = self.machine(self, node)
+        self.clients = [  # each with one for each group
+            [Client(self, str(number), group) for group in range(cluster.groups)]
+            for number in range(clients)
+        ]
+
+    def heal(self) -> None:
+        """End all faults, and wait until no call is under way."""
+        for machine in self.machines.values():
+            machine.heal()
+        while not all(map(self.is_free, range(len(self.clients)))):
+            self.world.run(STEP)
+
+    def inject(self, fault: str, machine: Machine) -> bool:
+        """Inject one of ``FAULTS``, unless VR would lose its log on a second node at once."""
+        if fault in CRASHES and isinstance(self.cluster.log, ViewstampedReplication):
+            others = (each for each in self.machines.values() if each is not machine)
+            if not all(each.keeps_log for each in others):
+                return False
+        FAULTS[fault](machine)
+        return True
+
+    def elect(self) -> None:
+        """Wait until there is a leader in each group."""
+        while len({election.group for election in self.elections}) < self.cluster.groups:
+            self.world.run(STEP)
+
+    def between(self, least: float, most: float) -> float:
+        """Draw a number of any order of magnitude between these two."""
+        return exp(self.world.random.uniform(log(least), log(most)))
+
+    # The network.
+
+    def carry(
+        self, source: str, to: str, message: Any, arrive: Action, *, is_reliable: bool = False
+    ) -> None:
+        """Let a message arrive: late, out of order, or not at all; in order on a slow link."""
+        world, cluster = self.world, self.cluster
+        lost, delay = (LOST_AT_WORST, 10 * self.delay) if self.is_disturbed else (LOST, self.delay)
+        if (source, to) in self.cuts and not is_reliable:
+            return
+        if link := self.slow.get((source, to)):
+            is_peer = source in self.machines and to in self.machines
+            codec = cluster.codec if is_peer else cluster.codec_of_clients
+            world.call_at(link.transmit(world.now, len(codec.encode(message))), arrive)
+        elif is_reliable or world.random.random() >= lost:
+            world.call_at(world.now + world.random.expovariate(1 / delay), arrive)
+
+    # The clients.
+
+    def is_free(self, client: int) -> bool:
+        """Return whether no call of a client is under way."""
+        return all(each.is_free for each in self.clients[client])
+
+    def call(self, client: int, operation: Any, timeout: float = TIMEOUT) -> None:
+        """Let a client call, if it is free, and record that."""
+        if self.is_free(client):
+            group = group_of(self.cluster.service, operation, self.cluster.groups)
+            assert isinstance(group, int), group
+            number = self.recorder.call(client, operation, self.world.now)
+            self.clients[client][group].core.call(operation, timeout, partial(self.answer, number))
+
+    def answer(self, number: int, answer: Any, error: Exception | None) -> None:
+        """Record an answer, and do what was to follow one. A failed call stays pending."""
+        if error:
+            return
+        self.recorder.answer(number, answer, self.world.now)
+        for action in list(self.after_answer):
+            self.surprise(action)
+
+    def at_next_answer(self, action: Action) -> None:
+        """Do ``action`` as soon as a client has an answer, or in a second."""
+        self.after_answer.append(action)
+        self.world.call_at(self.world.now + 1, partial(self.surprise, action))
+
+    def surprise(self, action: Action) -> None:
+        """Do ``action``, unless it was done."""
+        if action in self.after_answer:
+            self.after_answer.remove(action)
+            action()
+
+    @property
+    def leader(self) -> Machine:
+        """The machine whose node leads the only group."""
+        return self.leader_of(0)
+
+    def leader_of(self, group: int) -> Machine:
+        """Return the machine whose node leads the latest term, or any before there is a leader."""
+        elections = [election for election in self.elections if election.group == group]
+        latest = max(reversed(elections), key=lambda election: election.term, default=None)
+        return self.machines[latest.node if latest else min(self.machines)]
+
+
+FAULTS: dict[str, Callable[[Machine], None]] = {
+    "power cut": Machine.cut_power,
+    "outage": Machine.cut_power,
+    "pause": Machine.pause,
+    "deaf node": Machine.go_deaf,
+    "mute node": Machine.go_mute,
+    "isolated node": Machine.isolate,
+    "slow disk": Machine.slow_disk,
+    "full disk": Machine.fill_disk,
+    "broken disk": Machine.break_disk,
+    "wrong clock": Machine.turn_clock,
+    "bad network": Machine.disturb_network,
+    "bit flip": Machine.flip_bit,
+    "restore": Machine.restore_disk,
+    "restart after snapshot": Machine.restart_after_snapshot,
+    "slow links": Machine.slow_links,
+    "session expiry": Machine.expire_sessions,
+}
+CRASHES = {  # faults in which a node loses its memory
+    *("power cut", "outage", "full disk", "broken disk"),
+    *("bit flip", "restore", "restart after snapshot"),
+}
+EVERYWHERE = {"outage"}  # faults that strike all machines at once

@@ -1,0 +1,176 @@
+"""Schedules: what clients call in a simulation, and what goes wrong, all from one seed."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from itertools import islice
+from random import Random
+from typing import Any
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.service import Service, only_reads
+from paxiom.impl.services.kv import Get, KeyValueStore
+from paxiom.model_check.chaos.simulated.cluster import (
+    EVERYWHERE,
+    FAULTS,
+    STEP,
+    TIMEOUT,
+    Simulation,
+)
+from paxiom.model_check.chaos.workloads import KEYS, calls_of
+from paxiom.spec.properties.histories import Judgement, Recorded, overlap
+
+CLIENTS, CALLS, STRIKES = 5, 200, 7
+SECONDS, REST = 20.0, 5.0  # with faults, and from the last one until all is well
+FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after that
+TOGETHER = 0.005  # seconds within which all clients call
+SOON = 0.01  # seconds until a busy client is asked again
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """A client calls, or does so as soon as its last call has ended."""
+
+    at: float
+    client: int
+    operation: Any
+
+
+@dataclass(frozen=True, slots=True)
+class Strike:
+    """A fault strikes the leader, or the node of this number, for some seconds.
+
+    It waits until a client has an answer: that is when most can be lost.
+    """
+
+    at: float
+    fault: str
+    node: int | None
+    seconds: float
+
+
+Schedule = tuple[Call | Strike, ...]
+
+
+def schedule(service: Service, seed: int) -> Schedule:
+    """Draw a schedule; all machines lose their power at least once."""
+    random = Random(f"schedule {seed}")  # noqa: S311 - the same for the same seed
+    operations = calls_of(service, random)
+    interval = SECONDS * CLIENTS / CALLS
+    calls = [
+        Call(number // CLIENTS * interval + random.uniform(0, TOGETHER), number % CLIENTS, each)
+        for number, each in enumerate(islice(operations, CALLS))
+    ]
+    is_store = isinstance(service, KeyValueStore)  # what was written must be there at the end
+    final = map(Get, KEYS) if is_store else islice(operations, CLIENTS)
+    calls += [Call(SECONDS + REST, at % CLIENTS, each) for at, each in enumerate(final)]
+    faults = ["outage", *random.sample(sorted(FAULTS.keys() - {"outage"}), STRIKES - 1)]
+    strikes = [
+        Strike(
+            at=random.uniform(SECONDS / 10, SECONDS * 9 / 10),
+            fault=fault,
+            node=random.choice([None, None, 0, 1, 2]),
+            seconds=random.uniform(0.5, 4),
+        )
+        for fault in faults
+    ]
+    return (*calls, *strikes)
+
+
+@dataclass(frozen=True, slots=True)
+class Run:
+    """A simulation that has ended, the faults that struck, and the judgement on what was called.
+
+    ``final`` has the calls that were made after all faults had ended.
+    """
+
+    simulation: Simulation
+    faults: list[tuple[float, str, NodeId]]
+    judgement: Judgement
+    final: list[Recorded]
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether a final read, or every final call, is unanswered.
+
+        A single write may be: its outcome is unknown if it is retried in an expired session.
+        """
+        unanswered = [each for each in self.final if each.result is None]
+        return 0 < len(unanswered) == len(self.final) or any(
+            only_reads(each.operation) for each in unanswered
+        )
+
+    @property
+    def is_wrong(self) -> bool:
+        """Whether the history is not linearizable, a node has failed, or the cluster is stuck."""
+        return bool(self.judgement.unexplained or self.simulation.failures or self.is_stuck)
+
+    @property
+    def is_telling(self) -> bool:
+        """Whether a leader was lost, and calls that affect each other have overlapped."""
+        simulation = self.simulation
+        return len(simulation.elections) > simulation.cluster.groups and overlap(
+            simulation.recorder.calls.values()
+        )
+
+
+def run(
+    cluster: Cluster,
+    seed: int,
+    given: Schedule | None = None,
+    server: type[Server] = Server,
+    kind: type[Simulation] = Simulation,
+) -> Run:
+    """Run the schedule of a seed, or the one ``given``."""
+    simulation = kind(cluster, seed, clients=CLIENTS, server=server)
+    world, machines = simulation.world, list(simulation.machines.values())
+    faults: list[tuple[float, str, NodeId]] = []
+    final: list[int] = []  # numbers of calls
+
+    def call(it: Call) -> None:
+        if simulation.is_free(it.client):
+            is_final = it.at >= SECONDS + REST
+            if is_final:
+                final.append(len(simulation.recorder.events))
+            simulation.call(it.client, it.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
+        else:
+            world.call_at(world.now + SOON, partial(call, it))
+
+    def strike(it: Strike) -> None:
+        machine = simulation.leader if it.node is None else machines[it.node % len(machines)]
+        if not simulation.inject(it.fault, machine):
+            return
+        faults.append((world.now, it.fault, machine.name))
+        for each in machines if it.fault in EVERYWHERE else [machine]:
+            if each is machine or simulation.inject(it.fault, each):
+                world.call_at(world.now + it.seconds * world.random.uniform(0.8, 1), each.heal)
+
+    given = schedule(cluster.service, seed) if given is None else given
+    for each in given:
+        if isinstance(each, Call):
+            world.call_at(each.at, partial(call, each))
+        else:
+            world.call_at(each.at, partial(simulation.at_next_answer, partial(strike, each)))
+    world.run(min(SECONDS, REST + max((each.at for each in given), default=0)))
+    simulation.heal()
+    while len(simulation.recorder.calls) < sum(isinstance(each, Call) for each in given):
+        world.run(STEP)
+    simulation.heal()
+    recorder = simulation.recorder
+    return Run(simulation, faults, recorder.judge(), [recorder.calls[each] for each in final])
+
+
+def shortened(given: Schedule, is_enough: Callable[[Schedule], bool]) -> Schedule:
+    """Leave out as much of a schedule as possible, while what is left ``is_enough``."""
+    size = len(given)
+    while size := size // 2:
+        start = 0
+        while start < len(given):
+            rest = given[:start] + given[start + size :]
+            if is_enough(rest):
+                given = rest
+            else:
+                start += size
+    return given

@@ -1,0 +1,75 @@
+"""Replicated services under Hypothesis, which chooses the calls and the faults.
+
+In a file of tests::
+
+    class TestCounter(simulated(Counter()).TestCase):
+        pass
+
+It looks for calls that are not linearizable, and shortens what it finds.
+"""
+
+from typing import Any
+
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
+
+from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.runtime.cluster import Cluster, hints_of
+from paxiom.impl.runtime.deploy import presets
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.service import Service
+from paxiom.model_check.chaos.simulated.cluster import FAULTS, Simulation
+
+CLIENTS, NODES = 3, 3
+
+
+def simulated(
+    service: Service,
+    operations: st.SearchStrategy[Any] | None = None,
+    *,
+    cluster: Cluster | None = None,
+    server: type[Server] = Server,
+) -> type[RuleBasedStateMachine]:
+    """Return a state machine that calls ``service``, and breaks and repairs the machines.
+
+    ``operations`` are drawn by default from the type hint of ``apply``.
+    """
+    running = cluster or presets.cluster(service, type(service).__name__, node_ids(NODES))
+    drawn = st.from_type(hints_of(service)[0]) if operations is None else operations
+    nodes = st.sampled_from(running.log.nodes)
+
+    class SimulatedCluster(RuleBasedStateMachine):
+        """Each run begins when there is a leader."""
+
+        @initialize(seed=st.integers(0, 1_000))
+        def start(self, seed: int) -> None:
+            self.simulation = Simulation(running, seed, clients=CLIENTS, server=server)
+            self.simulation.elect()
+
+        @rule(client=st.integers(0, CLIENTS - 1), operation=drawn)
+        def call(self, client: int, operation: Any) -> None:
+            self.simulation.call(client, operation)
+
+        @rule(fault=st.sampled_from(sorted(FAULTS)), node=st.none() | nodes)
+        def strike(self, fault: str, node: NodeId | None) -> None:
+            """Let something go wrong at ``node``, or where the leader is."""
+            machines = self.simulation.machines
+            self.simulation.inject(fault, machines[node] if node else self.simulation.leader)
+
+        @rule(node=nodes)
+        def repair(self, node: NodeId) -> None:
+            self.simulation.machines[node].heal()
+
+        @rule(seconds=st.sampled_from([0.001, 0.01, 0.1, 1, 3]))
+        def wait(self, seconds: float) -> None:
+            self.simulation.world.run(seconds)
+
+        def teardown(self) -> None:
+            """Repair everything, wait for the last answers, and judge them."""
+            if hasattr(self, "simulation"):
+                self.simulation.heal()
+                self.simulation.recorder.require_linearizable()
+                for node, error in self.simulation.failures:
+                    raise AssertionError(f"{node} has stopped") from error
+
+    return SimulatedCluster

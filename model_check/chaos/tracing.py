@@ -1,0 +1,231 @@
+"""Runs of a cluster as traces, which ``paxiom trace`` and the page can show."""
+
+from bisect import bisect_left
+from collections import Counter
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from math import inf
+from typing import Any, assert_never
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Effect, Send, Step
+from paxiom.impl.runtime import driver
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.model_check.chaos.histories.recorder import Recorder
+from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.model.model import FAULTS, Happening, Model, Monitor, Status
+from paxiom.model_check.semantics.budgets import Budgets
+from paxiom.model_check.semantics.environment import (
+    Ask,
+    Clock,
+    Deliver,
+    Envelope,
+    Event,
+    Fail,
+    Fire,
+    Local,
+    Outcome,
+    Recover,
+    kind_name,
+)
+from paxiom.model_check.semantics.global_state import Transition, World
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.recording import trace_document
+from paxiom.spec.properties.histories import Recorded, judge
+from paxiom.spec.property import Finding, Subject, always
+
+MOST = 300  # steps in a trace
+CRASH = next(fault for fault in FAULTS if fault.status is Status.DOWN and fault.keeps_disk)
+
+Note = Callable[[driver.Event | None, Step[Any]], object]
+
+
+@dataclass(frozen=True, slots=True)
+class Moment:
+    """What has happened at a node; ``events`` counts those in the clients' history by then."""
+
+    node: NodeId
+    event: Event
+    local: Local
+    effects: tuple[Effect, ...] = ()
+    events: int = 0
+
+
+def watch(watched: driver.Driver[Any], note: Note) -> None:
+    """Call ``note`` with each step of a node and the event before it; None is a restart."""
+    handle, restart, take = watched.handle, watched.restart, watched.take
+    event: driver.Event | None = None
+
+    def note_event(handled: driver.Event) -> Step[Any] | None:
+        nonlocal event
+        event = handled
+        return handle(handled)
+
+    def note_restart() -> None:
+        nonlocal event
+        event = None
+        restart()
+
+    def note_step(step: Step[Any]) -> None:
+        take(step)
+        note(event, step)
+
+    vars(watched).update(handle=note_event, restart=note_restart, take=note_step)
+
+
+def seen(node: NodeId, event: driver.Event | None) -> Event:
+    """Return an event of a driver as the checker calls it."""
+    match event:
+        case driver.Receive(source, message):
+            return Deliver(Envelope(source, node, message))
+        case driver.Request(command):
+            return Ask(command)
+        case driver.Fire(timer):
+            return Fire(timer)
+        case driver.Tick():
+            return Fire(Clock.TICK)
+        case None:
+            return Recover()
+    assert_never(event)
+
+
+class Clients(Monitor):
+    """The history is what clients have called. It is recorded where they are."""
+
+    def initial(self) -> tuple[Recorded, ...]:
+        """No calls."""
+        return ()
+
+    def watches(self, happening: Happening) -> bool:
+        """Nothing that happens at nodes changes it."""
+        return False
+
+    def record(self, history: Hashable, happening: Happening) -> Hashable:
+        """Return the same history."""
+        return history
+
+
+# --- the trace ----------------------------------------------------------------------------------
+
+
+def trace_of(cluster: Cluster, recorder: Recorder, moments: Sequence[Moment]) -> TraceDocument:
+    """Return a run up to the answers that no order of calls explains, or the end of a long one."""
+    found = recorder.judge().unexplained
+    assert found, "nothing has gone wrong"
+    calls = [call for call in recorder.calls.values() if call.key == found.impossible.key]
+
+    @always(Subject.HISTORY, explain=lambda _: Finding(" ".join(recorder.explained(found).split())))
+    def linearizability(history: tuple[Recorded, ...]) -> bool:
+        """Every call takes effect at one moment between its invocation and its response."""
+        return judge(history, recorder.service).unexplained is None
+
+    model = Model(
+        name=cluster.name,
+        protocol=cluster.replicated,
+        properties=(linearizability,),
+        monitor=Clients(),
+    )
+
+    def goes_wrong(end: int) -> bool:
+        seen = (known(call, end) for call in calls if call.called < end)
+        return judge(seen, recorder.service).unexplained is not None
+
+    ends = sorted(int(call.returned) + 1 for call in calls if call.returned < inf)
+    end = ends[bisect_left(ends, 1, key=goes_wrong)]
+    trace = steps_until(end, moments, model.nodes, calls)
+    return trace_document(model, Violation.of(linearizability, trace), shortest=False)
+
+
+def steps_until(
+    end: int, moments: Sequence[Moment], nodes: Sequence[NodeId], calls: Sequence[Recorded]
+) -> Trace:
+    """Return the relevant steps until there are ``end`` events in the history of the clients."""
+    first = {moment.node: moment for moment in reversed(moments)}
+    locals_ = {node: first[node].local for node in nodes}
+    until = [each for each in moments if each.events < end and each is not first[each.node]]
+    kept = relevant(until, locals_)[-MOST:]
+    for moment in until[: until.index(kept[0])]:
+        locals_[moment.node] = moment.local
+    expected = Counter(filter(None, map(arrives, kept)))
+    flight = sent_before(kept)
+    before = kept[0].events if len(kept) == MOST else 0
+
+    def world(events: int) -> World:
+        history = tuple(known(call, events) for call in calls if call.called < events)
+        in_flight = frozenset((+flight).items())
+        return World(tuple(locals_.values()), in_flight, history, Budgets(frozenset()))
+
+    initial, steps = world(before), []
+    for moment in kept:
+        if arrival := arrives(moment):
+            flight[arrival] -= 1
+            expected[arrival] -= 1
+        for envelope in sent(moment):  # what gets lost is left out
+            flight[envelope] += flight[envelope] < expected[envelope]
+        locals_[moment.node] = moment.local
+        outcome = Outcome(action(moment.event), moment.local, sent(moment), done=moment.effects)
+        after = world(end if moment is kept[-1] else moment.events)
+        steps.append(Transition(moment.node, moment.event, outcome, after))
+    return Trace(initial, tuple(steps))
+
+
+def sent_before(moments: Sequence[Moment]) -> Counter[Envelope]:
+    """Return the messages that arrive without having been sent at any of these moments."""
+    missing, flight = Counter[Envelope](), Counter[Envelope]()
+    for moment in moments:
+        if arrival := arrives(moment):
+            missing[arrival] += not flight[arrival]
+            flight[arrival] -= flight[arrival] > 0
+        flight.update(sent(moment))
+    return missing
+
+
+def relevant(moments: Sequence[Moment], start: Mapping[NodeId, Local]) -> list[Moment]:
+    """Leave out steps that change nothing, unless they send what makes others change."""
+    state = {node: local.state for node, local in start.items()}
+    changes = []
+    for moment in moments:
+        changes.append(moment.local.state != state[moment.node])
+        state[moment.node] = moment.local.state
+    kept, needed = [], Counter[Envelope]()
+    for moment, is_change in zip(reversed(moments), reversed(changes), strict=True):
+        if is_change or any(envelope in needed for envelope in sent(moment)):
+            kept.append(moment)
+            needed -= Counter(sent(moment))
+            needed.update(filter(None, [arrives(moment)]))
+    return kept[::-1]
+
+
+def arrives(moment: Moment) -> Envelope | None:
+    """Return the message that a node receives at this moment, if any."""
+    return moment.event.envelope if isinstance(moment.event, Deliver) else None
+
+
+def sent(moment: Moment) -> tuple[Envelope, ...]:
+    """Return the messages that a node sends at this moment."""
+    return tuple(
+        Envelope(moment.node, effect.to, effect.message)
+        for effect in moment.effects
+        if isinstance(effect, Send)
+    )
+
+
+def known(call: Recorded, events: int) -> Recorded:
+    """Return what is known of a call after so many events."""
+    return call if call.returned < events else replace(call, returned=inf, result=None)
+
+
+def action(event: Event) -> str:
+    """Return the kind of an event."""
+    match event:
+        case Deliver(Envelope(message=message)):
+            return f"receive {kind_name(message)}"
+        case Fire(timer):
+            return f"fire {kind_name(timer)}"
+        case Fail(label):
+            return label
+        case Ask():
+            return "request"
+        case _:
+            return "recover"

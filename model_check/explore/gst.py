@@ -1,0 +1,65 @@
+"""What a model does once its network is calm: a second search, from every state of the first."""
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+
+from paxiom.model_check.explore.breadth_first import Search
+from paxiom.model_check.explore.result import Result, Verdict
+from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.semantics.global_state import World, reconnected
+from paxiom.model_check.semantics.trace import Trace, retaken
+
+WORST_FIRST = (Verdict.VIOLATED, Verdict.INCOMPLETE, Verdict.OPEN, Verdict.UNREACHED, Verdict.HOLDS)
+
+
+def continued(
+    before: Result,
+    model: Model,
+    reached: Iterable[World],
+    run_to: Callable[[World], Trace],
+    max_states: int | None,
+    max_seconds: float | None,
+    max_memory: int | None = None,
+) -> Result:
+    """Search after GST, from all states that the search ``before`` it has ``reached``.
+
+    ``run_to`` returns a trace to one of them. ``max_states`` limits each search, the other limits
+    both together.
+    """
+    assert model.calm
+    search = Search(model.calm, reached)
+    search.began -= before.seconds
+    search.visit_all(max_states, max_seconds, max_memory)
+    if not (search.parents or search.stopped):
+        raise ModelError(
+            f"model {model.name!r}: a message is in flight in every state, so GST never occurs: "
+            "remove empty_at_gst=True"
+        )
+
+    def whole(run: Trace) -> Trace:
+        """Return the same run from the initial state on."""
+        way = run_to(run.initial)
+        steps = retaken(model.reconnected, reconnected(model, way.end), run.steps)
+        loop = None if run.loop is None else len(way) + run.loop
+        return replace(way, steps=(*way.steps, *steps), loop=loop, calm=len(way))
+
+    after = search.result(dead_end=False)
+    violation, runs = after.violation, after.runs
+    if violation:
+        violation = replace(violation, trace=whole(violation.trace))
+    if runs and runs.exit:
+        runs = replace(runs, exit=whole(runs.exit))
+    if runs and before.runs:
+        owed = before.runs.obligations | runs.obligations
+        runs = replace(runs, obligations=owed, exit=before.runs.exit or runs.exit)
+    return replace(
+        before,
+        verdict=min(before.verdict, after.verdict, key=WORST_FIRST.index),
+        violation=violation,
+        runs=runs or before.runs,
+        stopped=after.stopped,
+        witnesses=before.witnesses | after.witnesses,
+        copies=after.copies if after.stopped else before.copies,
+        calm_states=after.states,
+        seconds=after.seconds,
+    )

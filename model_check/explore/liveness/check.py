@@ -1,0 +1,208 @@
+"""Properties of whole runs, asked of all states that a search has visited."""
+
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import cache, partial
+from itertools import permutations
+from typing import NamedTuple
+
+from paxiom.model_check.explore.liveness import graph as graphs
+from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind, Run, fair_components
+from paxiom.model_check.explore.result import Obligation, Verdict, Violation, WholeRuns
+from paxiom.model_check.explore.unbounded_rounds import States
+from paxiom.model_check.model.model import BYZANTINE, Model
+from paxiom.model_check.semantics.environment import Deliver, Fire
+from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
+from paxiom.model_check.semantics.global_state import (
+    Transition,
+    World,
+    beyond_bounds,
+    link_of,
+    observation,
+)
+from paxiom.model_check.semantics.purity import evaluate
+from paxiom.model_check.semantics.rounds import without_rounds
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind as PropertyKind
+from paxiom.spec.property import Property, Subject, visible
+
+LAPS = 3  # of a loop that are taken, to see that it closes
+WORST_FIRST = (Verdict.VIOLATED, Verdict.OPEN, Verdict.HOLDS)
+
+Group = tuple[int, ...]  # positions of nodes
+
+
+def judge_runs(
+    states: States, visited: Iterable[World]
+) -> tuple[WholeRuns | None, Violation | None]:
+    """Judge the properties of whole runs, given all states within the bounds."""
+    model = states.model
+    if not model.of_runs:
+        return None, None
+    worlds = [*visited]
+    graph = graph_of(states, worlds)
+    answers = [
+        (prop, worst(answers_to(model, graph, worlds, prop).values())) for prop in model.of_runs
+    ]
+    lasting = any(True for _ in fair_components(graph, graph.reached.keys()))
+    world = worlds.__getitem__
+    return concluded(answers, lambda run: trace_of(states, world, run), lasting=lasting)
+
+
+def concluded(
+    answers: Iterable[tuple[Property, Answer]], trace: Callable[[Run], Trace], *, lasting: bool
+) -> tuple[WholeRuns, Violation | None]:
+    """Return what the answers say, with the first violation and the first exit from the bounds."""
+    obligations, runs = {}, dict[Verdict, tuple[Property, Trace]]()
+    for prop, answer in answers:
+        obligations[prop.name] = Obligation(answer.verdict, answer.owed)
+        if answer.run is not None and answer.verdict not in runs:
+            runs[answer.verdict] = prop, trace(answer.run)
+    violated, left = runs.get(Verdict.VIOLATED), runs.get(Verdict.OPEN)
+    return WholeRuns(obligations, left and left[1], lasting), violated and Violation.of(*violated)
+
+
+def graph_of(states: States, worlds: list[World]) -> Graph:
+    """Return the steps from ``worlds`` on; appends all states that follow, even just beyond."""
+    numbers = {world: number for number, world in enumerate(worlds)}
+    steps: list[list[tuple[int, Kind]]] = []
+    fair: dict[Kind, Fairness] = {}
+    raising = set[tuple[int, Kind]]()
+    beyond, passive = set[int](), set[Kind]()
+    for number, here in enumerate(worlds):  # grows during the loop
+        steps.append([])
+        for step, after in steps_from(states, here) if number not in beyond else ():
+            there = states.lowered(after) if step.cut else states.renamed(after)
+            if there not in numbers:
+                numbers[there] = len(numbers)
+                worlds.append(there)
+                if step.cut:
+                    beyond.add(numbers[there])
+            kind = kind_of(states.model, step)
+            steps[-1].append((numbers[there], kind))
+            if there == here != after:
+                raising.add((number, kind))
+            if how := fairness(states.model, step.event, step.outcome):
+                fair[kind] = how
+            elif not is_progress(states.model, step.event, step.outcome):
+                passive.add(kind)
+    initial = tuple(numbers[start] for start in states.starts)
+    return Graph(
+        steps, fair, frozenset(beyond), initial, raising, passive, corruptions(states.model)
+    )
+
+
+def corruptions(model: Model) -> set[Kind]:
+    """Return the kinds of step, as of :func:`kind_of`, that make a node Byzantine."""
+    nodes = model.nodes if model.faults.byzantine else ()
+    return {(node, BYZANTINE.label) for node in nodes}
+
+
+def steps_from(states: States, world: World) -> Iterator[tuple[Transition, World]]:
+    """Yield all steps from ``world`` with the states after them, even beyond the bounds."""
+    for step in states.successors(world):
+        if step.cut:
+            yield step, beyond_bounds(states.model, world, step)
+        elif step.world:
+            yield step, step.world
+
+
+def kind_of(model: Model, step: Transition) -> Kind:
+    """Return what fairness distinguishes: the node and the event, with its message.
+
+    With unbounded rounds, messages or timers that differ only in rounds count as one.
+    """
+    if step.outcome.fault == BYZANTINE or (step.outcome.fault and model.rounds):
+        return step.node, step.outcome.action
+    if isinstance(step.event, Fire) and model.rounds:
+        timer = step.event.timer
+        is_choice = isinstance(timer, model.rounds.choices)
+        return step.node, Fire(type(timer) if is_choice else without_rounds(timer))
+    if model.rounds and isinstance(step.event, Deliver):
+        return link_of(step.event.envelope)
+    return step.node, step.event, step.outcome.fault, fairness(model, step.event, step.outcome)
+
+
+def trace_of(states: States, world: Callable[[int], World], run: Run) -> Trace:
+    """Take the steps of ``run`` through the real handlers, and its loop again and again."""
+    model, loop = states.model, run.loop or ()
+    taken = (*run.stem, *loop * LAPS)
+    ends = [*(state for state, _ in taken), run.end][1:]
+    here = start = states.starts[world(taken[0][0] if taken else run.end)]
+    steps = []
+    for (_, kind), end in zip(taken, ends, strict=True):
+        step, here = next(
+            (step, after)
+            for step, after in steps_from(states, here)
+            if kind_of(model, step) == kind
+            and world(end) == (states.lowered(after) if step.cut else states.renamed(after))
+        )
+        steps.append(replace(step, world=here))
+    shown = steps[: len(run.stem) + len(loop)]
+    return Trace(start, tuple(shown), None if run.loop is None else len(run.stem))
+
+
+def groups_of(model: Model, prop: Property) -> list[Group]:
+    """Return the groups of nodes for each of which a temporal property must hold separately."""
+    count = len(model.nodes)
+    if prop.subject is Subject.PAIR:
+        return list(permutations(range(count), 2))
+    return prop.subject.groups(count)
+
+
+def answers_to(
+    model: Model, graph: Graph, worlds: Sequence[World], prop: Property
+) -> dict[Group, Answer]:
+    """Check ``prop`` for each group of nodes."""
+    seen = [tuple(observation(model, local) for local in world.locals) for world in worlds]
+    label, found = cache(partial(labels_of, prop)), {}
+    for group in groups_of(model, prop):
+        labels = [
+            label(tuple(nodes[at] for at in group), world.history)
+            for nodes, world in zip(seen, worlds, strict=True)
+        ]
+        goal = {state for state, each in enumerate(labels) if each.goal}
+        start = {state for state, each in enumerate(labels) if each.start}
+        down = {state for state, each in enumerate(labels) if each.down}
+        match prop.kind:
+            case PropertyKind.EVENTUALLY:
+                found[group] = graphs.leads_to(graph, graph.starts, goal, down)
+            case PropertyKind.ALWAYS_EVENTUALLY | PropertyKind.LEADS_TO:
+                found[group] = graphs.leads_to(graph, start, goal, down)
+            case PropertyKind.EVENTUALLY_ALWAYS:
+                found[group] = graphs.eventually_always(graph, goal | down)
+            case PropertyKind.STAYS_REACHABLE:
+                found[group] = graphs.stays_reachable(graph, goal, down)
+            case _:
+                found[group] = graphs.at_dead_ends(graph, goal | down)
+    return found
+
+
+def worst(answers: Iterable[Answer]) -> Answer:
+    """Return the first of the worst answers, preferring one that is not vacuous."""
+    return min(
+        answers,
+        key=lambda each: (WORST_FIRST.index(each.verdict), not each.owed),
+        default=Answer(Verdict.HOLDS, 0),
+    )
+
+
+class Labels(NamedTuple):
+    """The atomic propositions of a temporal property in one state, for one group of nodes."""
+
+    goal: bool  # the predicate holds
+    start: bool  # the predicate must hold now or later; for <>P, the caller adds the initial states
+    down: bool  # the predicate cannot be evaluated, because a node of the group is down
+
+
+def labels_of(prop: Property, observed: tuple[Hashable, ...], history: Hashable) -> Labels:
+    """Evaluate a temporal property on the observations of a group, in their order."""
+    arguments = next(prop.subject.arguments(observed, history), None)
+    if arguments is None:
+        return Labels(goal=False, start=False, down=True)
+
+    def holds(predicate: Callable[..., bool]) -> bool:
+        return evaluate(lambda: f"property {prop.name!r}", predicate, *map(visible, arguments))
+
+    start = holds(prop.after) if prop.after else prop.kind is not PropertyKind.EVENTUALLY
+    return Labels(goal=holds(prop.predicate), start=start, down=False)

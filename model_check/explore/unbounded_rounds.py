@@ -1,0 +1,222 @@
+"""Runs that count rounds for ever, in finitely many states.
+
+A protocol that only compares rounds, and starts the next one above a round that it knows, behaves
+the same if all rounds are higher by one. Nor can it tell how far apart the rounds are that lie
+below every round from which a next one may still be started: no new round comes between them. So
+every state is renamed: below the lowest such round, gaps are closed; above it, distances are kept.
+Tallies, which only bounds read, are set back to 0.
+
+The search holds the protocol to this: each renamed state must allow the same steps, and satisfy the
+same properties, as the original. :mod:`~paxiom.model_check.explore.round_probes` tests the higher
+rounds that the search never visits.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import Any
+
+from paxiom.model_check.explore.round_probes import Probes
+from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.semantics.environment import the_same
+from paxiom.model_check.semantics.global_state import (
+    Transition,
+    World,
+    satisfied,
+    steps_at,
+    successors,
+)
+from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind
+
+Images = tuple[tuple[int, int], ...]  # (round, its new number), in order
+
+
+class States:
+    """The states of a model; if rounds have no limit, they are renamed to be as low as possible."""
+
+    def __init__(self, model: Model) -> None:
+        self.model, self.rounds = model, model.rounds
+        self.starts: dict[World, World] = {}  # as renamed -> as they were
+        self._probes = model.rounds and Probes(model, model.rounds)
+        self._low: dict[World, World] = {}
+        self._compared = set[World]()  # with what stands for them
+        self._steps: dict[World, tuple[Transition, ...]] = {}
+        self._found: dict[Any, frozenset[int]] = {}
+        self._renamed: dict[tuple[Any, Images], Any] = {}
+
+    def begin(self, start: World) -> World:
+        """Return what stands for a state that runs begin with."""
+        renamed = self.renamed(start)
+        self.starts.setdefault(renamed, start)
+        return renamed
+
+    def renamed(self, world: World) -> World:
+        """Return what stands for ``world``; refuse a protocol that can tell the difference."""
+        renamed = self.lowered(world)
+        if renamed != world and world not in self._compared:
+            self._compared.add(world)
+            self._require_same(world, renamed)
+        return renamed
+
+    def probe(self, world: World) -> None:
+        """Reject a model that behaves differently in the states that ``world`` represents."""
+        if not (self.rounds and self._probes):
+            return
+        for local in world.locals:
+            if (
+                local.state is not None
+                and self.rounds.last(local.state)
+                and not self._rounds_in(local)
+            ):
+                raise ModelError(
+                    f"model {self.model.name!r}: {local.state!r} has no field of type Round: keep "
+                    "the round in such a field of a dataclass or named tuple, or remove rounds="
+                )
+        self._probes.check(world, tuple(self.successors(world)), self._lowest(world))
+
+    def successors(self, world: World) -> Iterator[Transition]:
+        """Yield every step that is possible in ``world``; the states after it are not renamed."""
+        if self.rounds is None:
+            return successors(self.model, world)
+        if world not in self._steps:  # asked by the search, by its judge and for whole runs
+            self._steps[world] = tuple(self._successors(world))
+        return iter(self._steps[world])
+
+    def _successors(self, world: World) -> Iterator[Transition]:
+        assert self.rounds
+        for step in successors(self.model, world):
+            for each in step.outcome.seen:
+                if self._rounds_in(each):
+                    raise self._error(f"the monitor records {each!r}, which has", world)
+            if step.world and self._is_beyond(step.world):
+                step = replace(step, world=None, cut=self.rounds.bound)  # noqa: PLW2901
+            yield step
+
+    def taken_again(self, start: World, steps: Sequence[Transition]) -> Trace:
+        """Return a run in which no round is renamed, from steps between renamed states."""
+        start = self.starts[start]
+        if self.rounds is None:
+            return Trace(start, tuple(steps))
+        here, taken = start, []
+        for step in steps:
+            position = self.model.nodes.index(step.node)
+            wanted = step.world and self.renamed(step.world)
+            taken.append(
+                next(
+                    each
+                    for each in steps_at(self.model, here, position)
+                    if each.outcome.action == step.outcome.action
+                    and (each.world and self.renamed(each.world)) == wanted
+                )
+            )
+            here = taken[-1].world or here
+        return Trace(start, tuple(taken))
+
+    # Rounds.
+
+    def _rounds_in(self, value: Any) -> frozenset[int]:
+        """Return the rounds inside a part of a state."""
+        if value not in self._found:
+            self._found[value] = rounds_in(value)
+        return self._found[value]
+
+    def _rounds(self, world: World) -> frozenset[int]:
+        return frozenset[int]().union(
+            *map(self._rounds_in, (*world.locals, *chain.from_iterable(world.flight)))
+        )
+
+    def _lowest(self, world: World) -> int | None:
+        """Return the lowest round above which a node may start its next one."""
+        assert self.rounds
+        last = (self.rounds.last(local.state) for local in world.locals if local.state is not None)
+        return min((each for each in last if each is not None), default=None)
+
+    def _is_beyond(self, world: World) -> bool:
+        assert self.rounds
+        lowest = self._lowest(world)
+        return lowest is not None and max(self._rounds(world), default=0) - lowest > (
+            self.rounds.apart
+        )
+
+    # Renaming.
+
+    def lowered(self, world: World) -> World:
+        """Return ``world`` with rounds as low as possible, without a look at the protocol."""
+        if self.rounds is None:
+            return world
+        if world not in self._low:
+            self._low[world] = self._with_low_rounds(world)
+        return self._low[world]
+
+    def _with_low_rounds(self, world: World) -> World:
+        """Close the gaps below the lowest round that matters, and shift all others down."""
+        assert self.rounds
+        lowest, images = self._lowest(world), []
+        before = after = 0
+        for each in sorted(self._rounds(world) - {0}):
+            gap = each - before
+            is_below = lowest is None or each <= lowest
+            after += (gap - 1) % self.rounds.period + 1 if is_below else gap
+            before = each
+            images.append((each, after))
+
+        def renamed(part: Any) -> Any:
+            key = part, tuple(each for each in images if each[0] in self._rounds_in(part))
+            if key not in self._renamed:
+                image = with_rounds(part, dict(((0, 0), *images)).__getitem__)
+                self._renamed[key] = the_same(self.model, image)
+            return self._renamed[key]
+
+        return replace(
+            world,
+            locals=tuple(map(renamed, world.locals)),
+            flight=the_same(
+                self.model, frozenset(tuple(map(renamed, each)) for each in world.flight)
+            ),
+        )
+
+    # What the protocol is held to.
+
+    def _require_same(self, world: World, renamed: World) -> None:
+        """Refuse a model in which a renamed state is not like the original."""
+        for prop in self.model.properties:
+            if prop.kind is Kind.STEP:
+                continue
+            if satisfied(self.model, world, prop) != satisfied(self.model, renamed, prop):
+                raise self._error(f"property {prop.name!r} distinguishes", world)
+        here, there = (
+            Counter(
+                (step.node, step.outcome.action, step.cut, step.world and self.lowered(step.world))
+                for step in self.successors(each)
+            )
+            for each in (world, renamed)
+        )
+        if different := (here - there) + (there - here):
+            node, action, *_ = next(iter(different))
+            for step in self.successors(world):
+                if (step.node, step.outcome.action) == (node, action):
+                    self._require_no_fall(world, step)
+            raise self._error(f"{action!r} at {node} distinguishes", world)
+
+    def _require_no_fall(self, world: World, step: Transition) -> None:
+        before, after = (
+            self._lowest(world),
+            self._lowest(replace(world, locals=(step.outcome.local,))),
+        )
+        if before is not None and after is not None and after < before:
+            raise ModelError(
+                f"model {self.model.name!r}: with {step.outcome.action!r} at {step.node}, the "
+                f"lowest Rounds.last of the running nodes fell from {before} to {after}, so rounds "
+                "cannot be renamed: never lower a round and persist it across restarts, or remove "
+                f"rounds= and bound them instead\n  {step.outcome.local.state!r}"
+            )
+
+    def _error(self, what: str, world: World) -> ModelError:
+        states = "\n  ".join(repr(local.state) for local in world.locals)
+        return ModelError(
+            f"model {self.model.name!r}: {what} rounds by more than their order, so they cannot be "
+            f"renamed: remove rounds= and bound them instead\n  {states}"
+        )

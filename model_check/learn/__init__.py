@@ -1,0 +1,1 @@
+"""Teaching material. Only the command line imports it."""

@@ -1,0 +1,38 @@
+"""Claims about consensus as text."""
+
+from collections.abc import Iterable, Iterator
+
+from rich.text import Text
+
+from paxiom.model_check.learn.claims import Claim, Topic
+from paxiom.model_check.view.text.layout import DIM, HEAD, hang, row
+
+
+def topics_lines(topics: Iterable[Topic], width: int) -> Iterator[Text]:
+    """List claims with their verdicts, by topic."""
+    for topic in topics:
+        yield Text(topic.title, HEAD)
+        for claim in topic.claims:
+            yield from _said(claim, width)
+        yield Text()
+    yield from hang("", "paxiom claims NUMBER runs the evidence.", width)
+
+
+def claim_lines(claim: Claim, width: int) -> Iterator[Text]:
+    """Show a claim and its evidence."""
+    yield from _said(claim, width)
+    yield Text()
+    facts = {
+        "tutorial": claim.tutorial,
+        "source": claim.source,
+        "shown by": f"paxiom {claim.run} ({claim.scope})",
+        "compare with": f"paxiom {claim.unlike}" if claim.unlike else "",
+    }
+    for label, text in facts.items():
+        if text:
+            yield from row(label, text, width)
+
+
+def _said(claim: Claim, width: int) -> Iterator[Text]:
+    yield from hang(Text(f"{claim.number:>5}  ", HEAD), claim.says, width)
+    yield from hang(" " * 7, Text(claim.answer, DIM), width)

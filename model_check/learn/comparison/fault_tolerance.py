@@ -1,0 +1,194 @@
+"""How many nodes may stop so that the others can still decide, by exploring.
+
+From every state that a search reaches within bounds, with at most f nodes stopped at any moment, a
+run to a decision is tried: messages in flight are delayed, or lost, and the running nodes stand for
+leader, time out and receive requests in turn. No bound limits that run.
+
+Messages in flight may be delayed where channels keep no order. Where they do, as in Zab, they must
+be lost: channels may be closed and opened again, so the model lets any message be lost.
+"""
+
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from msgspec import Struct
+
+from paxiom.impl.protocol import Effect
+from paxiom.model_check.explore.progress import Watch
+from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.result import INTERRUPTED, Verdict
+from paxiom.model_check.learn.comparison.measure import ProtocolRecord
+from paxiom.model_check.learn.comparison.protocols import ENTRIES, Entry, Nodes, Timers
+from paxiom.model_check.learn.comparison.rounds import Rounds
+from paxiom.model_check.model.model import (
+    Emitted,
+    Happening,
+    Model,
+    Monitor,
+    NoMonitor,
+)
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.targets.search import SearchOptions, search
+from paxiom.spec.property import Property, Subject, always
+
+TURNS = 2  # of each node: the first may only bring it up to date
+MOST_STATES = 20_000  # after a state from which no run decided
+
+
+class StopsRecord(Struct, frozen=True, kw_only=True):
+    """Whether the running nodes can always decide, within bounds.
+
+    If the nodes that fail may lie, whether the others keep the properties of the protocol.
+    """
+
+    nodes: int
+    stops: int
+    lies: bool
+    bounds: list[str]
+    verdict: Verdict
+    expected: Verdict  # from runs in which these nodes are down from the start
+    stopped: str | None
+    states: int
+    symmetry: int
+    steps: int | None  # to a state from which no run decides
+
+
+def explore_stops(
+    protocols: Sequence[ProtocolRecord],
+    faults: int,
+    rounds: int,
+    how: SearchOptions,
+    watch: Watch,
+) -> dict[str, list[StopsRecord]]:
+    """Explore how many stops each protocol survives, for 1 to ``faults`` of them, until Ctrl-C.
+
+    ``rounds`` is the number of ballots, terms or views.
+    """
+    explored: dict[str, list[StopsRecord]] = {}
+    for name, model in _models(protocols, faults, rounds):
+        found = explore_stop(ENTRIES[name], model, how, watch)
+        explored.setdefault(name, []).append(found)
+        if found.stopped == INTERRUPTED:
+            break
+    return explored
+
+
+def _models(
+    protocols: Sequence[ProtocolRecord], faults: int, rounds: int
+) -> Iterator[tuple[str, Model]]:
+    """Yield the fewest nodes for a number of stops, also with one more stop, and one node fewer."""
+    for protocol in protocols:
+        make = ENTRIES[protocol.name].model
+        for most, fewest in enumerate(protocol.nodes_for_faults[:faults], 1):
+            if make and fewest:
+                for nodes, stops in ((fewest, most), (fewest, most + 1), (fewest - 1, most)):
+                    yield protocol.name, make(nodes, rounds, ENTRIES[protocol.name].faults(stops))
+
+
+def explore_stop(
+    entry: Entry,
+    model: Model,
+    how: SearchOptions = SearchOptions(),
+    watch: Watch = lambda _: None,
+) -> StopsRecord:
+    """Search ``model`` for a state from which the running nodes cannot decide.
+
+    If nodes may be Byzantine, search for a violation of its own properties.
+    """
+    nodes, stops = len(model.nodes), model.faults.stops or model.faults.byzantine
+    if not entry.lies:
+        model = _asking_for_decisions(entry, model)
+    result = search(model, how, watch)
+    verdict, stopped = result.verdict, result.stopped
+    if result.violation and not entry.lies and not _is_stuck(entry, model, result.violation.trace):
+        verdict, stopped = Verdict.INCOMPLETE, "a run to a decision was neither found nor excluded"
+    return StopsRecord(
+        nodes=nodes,
+        stops=stops,
+        lies=entry.lies,
+        bounds=[bound.name for bound in model.bounds],
+        verdict=verdict,
+        expected=Verdict.HOLDS if stops <= entry.may_stop(nodes) else Verdict.VIOLATED,
+        stopped=stopped,
+        states=result.states,
+        symmetry=result.symmetry,
+        steps=len(result.violation.trace) if result.violation else None,
+    )
+
+
+def _asking_for_decisions(entry: Entry, model: Model) -> Model:
+    """Return a model whose only property is that the running nodes can decide."""
+    return replace(
+        model,
+        observe=lambda state: state,
+        monitor=NoMonitor(),
+        properties=(_can_decide(entry, model.nodes),),
+    )
+
+
+def _is_stuck(entry: Entry, model: Model, trace: Trace) -> bool:
+    """Whether nothing is decided in any state that follows the trace, within bounds."""
+    last = trace.steps[-1].world if trace.steps else trace.initial
+    assert last is not None, "a state is violated, not a step"
+    undecided = replace(model, monitor=Decisions(entry.done), properties=(nothing_is_decided,))
+    start = replace(last, history=False)
+    return explore(undecided, start=start, max_states=MOST_STATES).verdict is Verdict.HOLDS
+
+
+@dataclass(frozen=True, slots=True)
+class Decisions(Monitor):
+    """Records whether an effect that announces a decision was carried out."""
+
+    announces: type[Effect]
+
+    def initial(self) -> bool:
+        """Begin without a decision."""
+        return False
+
+    def watches(self, happening: Happening) -> bool:
+        """Watch announcements of decisions."""
+        return isinstance(happening, Emitted) and isinstance(happening.effect, self.announces)
+
+    def record(self, history: Hashable, happening: Happening) -> bool:
+        """Record a decision."""
+        return True
+
+
+@always(Subject.HISTORY)
+def nothing_is_decided(decided: bool) -> bool:  # noqa: FBT001
+    """No value is decided."""
+    return not decided
+
+
+def _can_decide(entry: Entry, nodes: Nodes) -> Property:
+    """Make the property that the running nodes can decide a value."""
+    protocol = entry.make(nodes)
+
+    @always(Subject.NODES)
+    def a_decision_can_follow(seen: tuple[Any, ...]) -> bool:
+        """The running nodes can decide a value."""
+        up = {node: state for node, state in zip(nodes, seen, strict=True) if state is not None}
+        decided = any(getattr(state, "decided", None) for state in up.values())
+        return decided or _decides(entry, Rounds(protocol, up))
+
+    return a_decision_can_follow
+
+
+def _decides(entry: Entry, rounds: Rounds) -> bool:
+    """Send a request to all nodes; and again after each has tried to lead, or a timer has fired."""
+    up = tuple(rounds.states)
+
+    def request() -> bool:
+        return any(rounds.request(node, entry.ask(1), entry.done).delays is not None for node in up)
+
+    def fire(timers: Timers) -> bool:
+        running = {n: t for n, t in timers.items() if t in rounds.protocol.timers(rounds.states[n])}
+        return rounds.fire(running, None, entry.done).delays is not None or request()
+
+    return request() or any(
+        (entry.leading is not None and fire(entry.leading(node, up)))
+        or any(fire({node: timer}) for timer in rounds.protocol.timers(rounds.states[node]))
+        for _ in range(TURNS)
+        for node in up
+    )

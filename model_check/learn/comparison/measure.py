@@ -1,0 +1,73 @@
+"""Measure the protocols: what a value and a new leader cost, and how many nodes may stop."""
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+
+import numpy as np
+from msgspec import Struct
+
+from paxiom.model_check.learn.comparison.protocols import ENTRIES, Entry
+from paxiom.model_check.learn.comparison.rounds import Price
+
+SIZES = range(3, 16)  # nodes that figures are measured for
+MOST_FAULTS = 3
+
+
+class Cost(Struct, frozen=True):
+    """All delays that were measured, and the number of messages as a polynomial in n."""
+
+    delays: list[int | None]
+    messages: str
+
+
+class ProtocolRecord(Struct, frozen=True, kw_only=True):
+    """What ``paxiom compare`` measures of a protocol."""
+
+    name: str
+    fault: str
+    nodes_for_faults: list[int | None]  # the fewest nodes for 1, 2 and 3 faults
+    value: Cost
+    leader: Cost | None  # of electing one, if there is any
+    change: Cost | None  # from a lost leader to the next value
+    concepts: Mapping[str, str]
+
+
+def polynomial(points: Mapping[int, int]) -> str:
+    """Write the quadratic polynomial through all points as in "n²+3n-7"; "irregular" if none is."""
+    numbers, counts = list(points), list(points.values())
+    factors = np.polyfit(numbers, counts, 2).round(6)
+    if not np.allclose(np.polyval(factors, numbers), counts):
+        return "irregular"
+    terms = zip(factors, ("n²", "n", ""), strict=True)
+    text = "".join(f"{factor:+g}{power}" for factor, power in terms if factor)
+    return re.sub(r"(?<![\d.])1n", "n", text.removeprefix("+")) or "0"
+
+
+def measure_all() -> list[ProtocolRecord]:
+    """Measure every protocol."""
+    return [_measured(name, entry) for name, entry in ENTRIES.items()]
+
+
+def _measured(name: str, entry: Entry) -> ProtocolRecord:
+    survives = {count: entry.may_stop(count) for count in range(2, 3 * MOST_FAULTS + 2)}
+    leads = entry.leading is not None
+    sizes = [count for count in SIZES if not entry.lies or entry.may_stop(count)]
+    return ProtocolRecord(
+        name=name,
+        fault=entry.fault,
+        nodes_for_faults=[
+            next((count for count, most in survives.items() if most >= faults), None)
+            for faults in range(1, MOST_FAULTS + 1)
+        ],
+        value=cost(entry.value, sizes),
+        leader=cost(lambda count: entry.led(count)[1], sizes) if leads else None,
+        change=cost(entry.change, sizes) if leads else None,
+        concepts=entry.concepts,
+    )
+
+
+def cost(price_for: Callable[[int], Price], sizes: Iterable[int]) -> Cost:
+    """Measure a cost for several numbers of nodes."""
+    prices = {count: price_for(count) for count in sizes}
+    messages = polynomial({count: price.messages for count, price in prices.items()})
+    return Cost(sorted({price.delays for price in prices.values()}, key=str), messages)

@@ -1,0 +1,192 @@
+"""The protocols that are compared: how they elect leaders and decide, and their terminology."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from paxiom.impl import zab
+from paxiom.impl.byzantine.hotstuff import HotStuff
+from paxiom.impl.byzantine.pbft import Pbft
+from paxiom.impl.multi_paxos import MultiPaxos
+from paxiom.impl.multi_paxos import Timer as MultiPaxosTimer
+from paxiom.impl.names import NodeId, Value, node_ids, values
+from paxiom.impl.paxos import Paxos
+from paxiom.impl.protocol import Apply, Decide, Effect, Lead, Protocol
+from paxiom.impl.quorum import Threshold, byzantine, majority
+from paxiom.impl.raft import Raft
+from paxiom.impl.raft import Timer as RaftTimer
+from paxiom.impl.requests import Client, Request
+from paxiom.impl.vr import Timer as VrTimer
+from paxiom.impl.vr import ViewstampedReplication
+from paxiom.model_check.learn.comparison.rounds import Price, Rounds
+from paxiom.model_check.model.model import Delivery, Faults, Model, Network
+from paxiom.model_check.protocols.hotstuff.model import hotstuff
+from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
+from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.protocols.pbft.model import pbft
+from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.vr.model import vr
+from paxiom.model_check.protocols.zab.model import zab as zab_model
+
+Nodes = tuple[NodeId, ...]
+Timers = Mapping[NodeId, Any]
+# Channels that keep their order, and lose their messages when they are closed and opened again.
+CLOSING = Network(delivery=Delivery.FIFO, lossy=True)
+
+
+BYZANTINE = "Byzantine"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Entry:
+    """A protocol to be measured, and to be explored if it has a ``model``.
+
+    ``leading`` returns the timers that running nodes must fire for one of them to become leader.
+    ``first_leads`` is set if the first node leads from the start, and ``unasked`` if it then needs
+    no request to propose a value.
+    """
+
+    make: Callable[[Nodes], Protocol[Any, Any]]
+    done: type[Effect]  # shows a decision at the node that took the request
+    ask: Callable[[int], Any] = lambda number: Value(f"v{number}")  # the request of a client
+    leading: Callable[[NodeId, Nodes], Timers] | None = None
+    first_leads: bool = False
+    unasked: bool = False
+    model: Callable[[int, int, Faults], Model] | None = None  # of nodes, and ballots or terms
+    fault: str = "crash"
+    concepts: Mapping[str, str]
+
+    def led(self, count: int, stopped: int = 0) -> tuple[Rounds, Price]:
+        """Run ``count`` nodes, the last ``stopped`` of them down, until the first leads."""
+        names = node_ids(count)
+        rounds = Rounds.booted(self.make(names), names[count - stopped :])
+        if self.leading is None or self.first_leads:
+            return rounds, Price(0, 0)
+        return rounds, rounds.fire(self.leading(names[0], names), names[0], Lead)
+
+    def value(self, count: int, stopped: int = 0) -> Price:
+        """Decide one value, under a leader if the protocol has one."""
+        rounds, _ = self.led(count, stopped)
+        if self.unasked:
+            return rounds.boot(node_ids(count)[0], self.done)
+        return rounds.request(node_ids(count)[0], self.ask(1), self.done)
+
+    def change(self, count: int) -> Price:
+        """Stop the leader after a value; the second node becomes leader and decides another one.
+
+        Counted from when the others notice. The request comes as soon as the second node leads.
+        """
+        assert self.leading is not None, "there is no leader to be lost"
+        first, second, *_ = names = node_ids(count)
+        rounds, _ = self.led(count)
+        rounds.request(first, self.ask(1), self.done)
+        rounds.stop(first)
+        led = rounds.fire(self.leading(second, names), second, Lead)
+        return led + rounds.request(second, self.ask(2), self.done)
+
+    def may_stop(self, count: int) -> int:
+        """Return the largest number of nodes that may be down while the others still decide.
+
+        Of those that may be Byzantine, no more than the protocol is designed for.
+        """
+        decided = [self.value(count, down).delays is not None for down in range(count)]
+        most = decided.index(False) - 1 if False in decided else count - 1
+        return min(most, self.make(node_ids(count)).tolerates or 0) if self.lies else most
+
+    @property
+    def lies(self) -> bool:
+        """Whether faulty nodes may be Byzantine."""
+        return self.fault == BYZANTINE
+
+    def faults(self, count: int) -> Faults:
+        """Return the faults of ``count`` nodes."""
+        return Faults(byzantine=count) if self.lies else Faults(stops=count)
+
+
+def _flexible(nodes: Nodes) -> MultiPaxos:
+    """Two votes decide, so all nodes but one must promise."""
+    first, second = Threshold(nodes, len(nodes) - 1), Threshold(nodes, 2)
+    return MultiPaxos(nodes=nodes, phase1=first, phase2=second)
+
+
+def _concepts(number: str, leader: str, place: str, quorums: str) -> Mapping[str, str]:
+    return {
+        "a leader's number": number,
+        "leader": leader,
+        "place in the log": place,
+        "quorums: to lead, to decide": quorums,
+    }
+
+
+ENTRIES: Mapping[str, Entry] = {
+    "Paxos": Entry(
+        make=lambda nodes: Paxos(nodes=nodes, phase1=majority(nodes), phase2=majority(nodes)),
+        done=Decide,
+        model=lambda count, ballots, faults: paxos(
+            nodes=count, ballots=ballots, value_count=1, faults=faults
+        ),
+        concepts=_concepts("ballot", "proposer", "none", "phase 1, phase 2"),
+    ),
+    "Multi-Paxos": Entry(
+        make=lambda nodes: MultiPaxos(nodes=nodes, phase1=majority(nodes), phase2=majority(nodes)),
+        done=Apply,
+        leading=lambda leader, _: {leader: MultiPaxosTimer.ELECTION},
+        model=lambda count, ballots, faults: multi_paxos(
+            nodes=count, ballots=ballots, slots=1, faults=faults
+        ),
+        concepts=_concepts("ballot", "distinguished proposer", "slot", "phase 1, phase 2"),
+    ),
+    "Flexible Multi-Paxos, n-1 and 2": Entry(
+        make=_flexible,
+        done=Apply,
+        leading=lambda leader, _: {leader: MultiPaxosTimer.ELECTION},
+        concepts=_concepts("ballot", "distinguished proposer", "slot", "phase 1, phase 2"),
+    ),
+    "Raft": Entry(
+        make=lambda nodes: Raft(nodes=nodes, quorum=majority(nodes)),
+        done=Apply,
+        leading=lambda leader, _: {leader: RaftTimer.ELECTION},
+        model=lambda count, terms, faults: raft(nodes=count, terms=terms, log=1, faults=faults),
+        concepts=_concepts("term", "leader", "index", "election, commitment"),
+    ),
+    "Viewstamped Replication": Entry(
+        make=lambda nodes: ViewstampedReplication(nodes=nodes, quorum=majority(nodes)),
+        done=Apply,
+        ask=lambda number: Request(Client("c"), number),
+        leading=lambda leader, _: {leader: VrTimer.VIEW_CHANGE},
+        first_leads=True,
+        model=lambda count, views, faults: vr(nodes=count, views=views, faults=faults),
+        concepts=_concepts("view-number", "primary", "op-number", "view change, commit"),
+    ),
+    "Zab": Entry(
+        make=lambda nodes: zab.Zab(nodes=nodes, quorum=majority(nodes)),
+        done=Apply,
+        leading=lambda leader, nodes: dict.fromkeys(nodes, zab.Trust(leader)),
+        model=lambda count, epochs, faults: zab_model(
+            nodes=count, epochs=epochs, elections=epochs, network=CLOSING, faults=faults
+        ),
+        concepts=_concepts("epoch", "leader (primary)", "zxid", "discovery, broadcast"),
+    ),
+    "PBFT": Entry(
+        make=lambda nodes: Pbft(
+            nodes=nodes, quorum=byzantine(nodes).first, weak=byzantine(nodes).shared
+        ),
+        done=Apply,
+        ask=lambda number: Request(Client("c"), number),
+        model=lambda count, views, faults: pbft(nodes=count, views=views, faults=faults),
+        fault=BYZANTINE,
+        concepts=_concepts("view number", "primary", "sequence number", "prepared, committed"),
+    ),
+    "HotStuff": Entry(
+        make=lambda nodes: HotStuff(
+            nodes=nodes, quorum=byzantine(nodes).first, leaders=nodes[:1], commands=values(1)
+        ),
+        done=Apply,
+        unasked=True,
+        model=lambda count, views, faults: hotstuff(
+            nodes=count, views=views, value_count=2, faults=faults
+        ),
+        fault=BYZANTINE,
+        concepts=_concepts("view number", "leader", "block", "certificates of three phases"),
+    ),
+}

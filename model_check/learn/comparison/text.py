@@ -1,0 +1,138 @@
+"""What ``paxiom compare`` and ``paxiom quorums`` print."""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from rich.text import Text
+
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.learn.comparison.fault_tolerance import StopsRecord
+from paxiom.model_check.learn.comparison.measure import SIZES, Cost, ProtocolRecord
+from paxiom.model_check.learn.comparison.quorums import QuorumFacts
+from paxiom.model_check.learn.comparison.reads import ReadRecord
+from paxiom.model_check.view.text.layout import HEAD, count, hang, table
+
+MEASURED = (
+    f"Measured with {SIZES[0]} to {SIZES[-1]} nodes, a message taking one delay. Delays: until the "
+    "node that took the request learns the decision; a client waits two more, for its request and "
+    "the reply. Messages: until none is in flight. Nodes: the fewest that decide a value when 1, 2 "
+    "or 3 of them are down from the start, and not when one more is; whether a decision stays "
+    "decided is for paxiom check to say. Byzantine nodes: the fewest for which the protocol is "
+    "designed, if they decide while those are down."
+)
+LEADERS = (
+    "Counted from when a node stands for leader, or the others notice that the leader is gone; "
+    "timeouts are up to the operator. Viewstamped Replication begins with a leader."
+)
+READS = (
+    "Delays: until the node that took the request can answer; a follower may have to wait for the "
+    "next heartbeat, if it does not know what is committed. Disks: the nodes that write. Leases "
+    "need clocks that do not drift too far."
+)
+EXPLORED = (
+    "A run to a decision was tried from every state visited, with at most that many nodes stopped. "
+    "Nodes do not restart, and no message is lost, except that Zab's channels may be closed, which "
+    "loses their messages. Where nodes may be Byzantine, the properties of the protocol were "
+    "checked with that many of them. Bounds: {}."
+)
+QUORUMS = (
+    "1/2: reads survive one stop, writes two. x: some quorums do not intersect as required. -: no "
+    "such system. Byzantine: f of 3f+1 nodes may lie, and any two quorums share more than f. "
+    "Read quorums are compared only with write quorums, as the two phases of Paxos require; "
+    "Raft's election quorums must also intersect each other."
+)
+
+
+def protocols_lines(protocols: Sequence[ProtocolRecord], width: int) -> Iterator[Text]:
+    """Print what was measured, and what the protocols call the same things."""
+    yield from table(
+        ("protocol", "faults", "nodes for 1, 2, 3", "delays", "messages"),
+        [
+            (
+                each.name,
+                each.fault,
+                ", ".join("more" if n is None else str(n) for n in each.nodes_for_faults),
+                *_cells(each.value),
+            )
+            for each in protocols
+        ],
+    )
+    yield Text()
+    yield from hang("", MEASURED, width)
+    yield Text()
+    yield from table(
+        ("a new leader", "delays", "messages", "leader lost to next value", "messages"),
+        [
+            (each.name, *_cells(each.leader), *_cells(each.change))
+            for each in protocols
+            if each.leader and each.change
+        ],
+    )
+    yield Text()
+    yield from hang("", LEADERS, width)
+    yield Text()
+    heads = ("protocol", *protocols[0].concepts)
+    yield from table(heads, [(each.name, *each.concepts.values()) for each in protocols])
+
+
+def _cells(cost: Cost) -> tuple[str, str]:
+    return ", ".join(map(str, cost.delays)), cost.messages
+
+
+def reads_lines(reads: Sequence[ReadRecord], width: int) -> Iterator[Text]:
+    """Print what a read costs."""
+    yield from table(
+        ("a read in Raft", "delays", "messages", "disks"),
+        [(each.name, *_cells(each.read), each.disks) for each in reads],
+    )
+    yield Text()
+    yield from hang("", READS, width)
+
+
+def stops_lines(explored: Mapping[str, Sequence[StopsRecord]], width: int) -> Iterator[Text]:
+    """Print a line for each search, red if it contradicts what was measured."""
+    found = [(name, each) for name, searches in explored.items() for each in searches]
+    yield from table(
+        ("explored", "nodes", "faults", "found"),
+        [(name, f"{each.nodes}", f"{each.stops}", _outcome(each)) for name, each in found],
+        [each.verdict is each.expected for _, each in found],
+    )
+    yield Text()
+    bounds = "; ".join(f"{name} {', '.join(each[0].bounds)}" for name, each in explored.items())
+    yield from hang("", EXPLORED.format(bounds), width)
+
+
+def _outcome(search: StopsRecord) -> str:
+    visited = count(search.states, "orbit" if search.symmetry > 1 else "state")
+    if search.verdict is Verdict.INCOMPLETE:
+        return f"unknown: {search.stopped} ({visited})"
+    if search.steps is None:
+        return f"{'safe in' if search.lies else 'a decision can follow from'} each of {visited}"
+    found = "unsafe" if search.lies else "no run to a decision was found"
+    return f"{found} after {count(search.steps, 'step')}"
+
+
+def quorums_lines(
+    systems: Mapping[str, Sequence[QuorumFacts | None]], width: int
+) -> Iterator[Text]:
+    """Print a table of quorum systems by number of nodes, and quorums that do not intersect."""
+    sizes = range(1, max(map(len, systems.values())) + 1)
+    yield Text("How many nodes may stop, whichever they are", HEAD)
+    heads = ("nodes", *map(str, sizes))
+    yield from table(heads, [(name, *map(_survived, facts)) for name, facts in systems.items()])
+    yield Text()
+    yield from hang("", QUORUMS, width)
+    for name, facts in systems.items():
+        for size, each in zip(sizes, facts, strict=True):
+            if each and each.apart:
+                one, other = ("{" + ", ".join(quorum) + "}" for quorum in each.apart)
+                yield from hang("", f"{name}, {size} nodes: {one} and {other}.", width)
+                break
+
+
+def _survived(facts: QuorumFacts | None) -> str:
+    if facts is None:
+        return "-"
+    if facts.apart:
+        return "x"
+    reads, writes = facts.reads_survive, facts.writes_survive
+    return f"{reads}" if reads == writes else f"{reads}/{writes}"

@@ -1,0 +1,1 @@
+"""The FLP impossibility result, shown on Ben-Or's protocol."""

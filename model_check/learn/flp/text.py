@@ -1,0 +1,80 @@
+"""What ``paxiom flp`` prints, and sentences about the steps of Ben-Or's protocol."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from rich.text import Text
+
+from paxiom.impl.ben_or import Awaited, Node, Proposal, Report
+from paxiom.model_check.explore.liveness.graph import Run
+from paxiom.model_check.learn.flp.valency import Map, mover
+from paxiom.model_check.semantics.global_state import link_of
+from paxiom.model_check.view.text.layout import HEAD, row, rows, table
+
+VERBS = {Awaited.REPORTS: "reports", Awaited.PROPOSALS: "proposes"}
+
+
+def says(node: Node) -> str:
+    """Say what a node has sent last."""
+    (own,) = (value for sender, value in node.heard if sender == node.id)
+    return f"{VERBS[node.awaits]} {own or 'nothing'}"
+
+
+def sentence(found: Map, state: int, kind: Any, to: int) -> str:
+    """Describe the delivery that leads from one state to another."""
+    messages = [each.message for each, _ in found.worlds[state].flight if link_of(each) == kind]
+    message: Report | Proposal = min(messages, key=lambda each: each.round)
+    verb = VERBS[Awaited.REPORTS if isinstance(message, Report) else Awaited.PROPOSALS]
+    (node,) = (each.state for each in found.worlds[to].locals if each.state.id == mover(kind))
+    does = f"decides {node.decided}" if node.decided else says(node)
+    return f"{node.id} hears that {kind[0]} {verb} {message.value or 'nothing'}, and {does}"
+
+
+def flp_lines(maps: list[Map], with_coin: Map, width: int) -> Iterator[Text]:
+    """Print the theorem on an example; ``maps`` has one for each choice of inputs."""
+    yield Text("Ben-Or's protocol without its coin, among n1, n2 and n3", HEAD)
+    yield Text()
+    yield from table(
+        ("inputs", "states", "can decide"),
+        [
+            (" ".join(each.inputs), f"{len(each.undecided):,}", " or ".join(each.possible[0]))
+            for each in maps
+        ],
+    )
+    for each in maps:
+        if run := each.endless_run():
+            yield from _endless_lines(each, run, width)
+    yield Text()
+    yield Text("With the coin", HEAD)
+    facts = {
+        "states": f"{len(with_coin.undecided):,}, with no node more than a round ahead",
+        "can decide": f"{len(with_coin.can_decide):,} of them",
+        "will decide": f"{len(with_coin.will_decide):,} of them, with probability 1, whatever the "
+        "order of messages",
+    }
+    yield from rows(facts.items(), width)
+
+
+def _endless_lines(found: Map, run: Run, width: int) -> Iterator[Text]:
+    """Print a run that never decides, and why there is always one."""
+    steps = run.stem + (run.loop or ())
+    ends = [*(state for state, _ in steps[1:]), run.end]
+    yield Text()
+    yield Text("Every message arrives, and nobody ever decides", HEAD)
+    begins = (f"{each.state.id} {says(each.state)}" for each in found.worlds[0].locals)
+    yield from row("start", ", ".join(begins), width)
+    for number, ((state, kind), to) in enumerate(zip(steps, ends, strict=True), start=1):
+        yield from row(str(number), sentence(found, state, kind, to), width)
+    yield from row("again", f"from step {len(run.stem) + 1} on, a round later", width)
+    yield Text()
+    yield Text("Why there is always such a run", HEAD)
+    kept = found.bivalent.intersection(*map(found.kept_open, found.nodes))
+    stuck = frozenset[int]().union(*map(found.stuck_without, found.nodes))
+    facts = {
+        "two suffice": f"in {len(found.undecided - stuck):,} of {len(found.undecided):,} states: "
+        "if one node is silent, the others can decide, so nobody may wait for all",
+        "open": f"{len(found.bivalent):,} states, from which either value can be decided",
+        "kept open": f"{len(kept):,} of them: whichever node must move next, others can go first, "
+        "so that either value can still be decided after its step",
+    }
+    yield from rows(facts.items(), width)

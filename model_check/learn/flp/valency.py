@@ -1,0 +1,196 @@
+"""Why no deterministic protocol always decides, shown on Ben-Or's without its coin.
+
+Source: Fischer, Lynch and Paterson, "Impossibility of Distributed Consensus with One Faulty
+Process", JACM 1985 (cited as FLP). A state is *bivalent* if both decisions can still follow. Some
+initial state is bivalent (lemma 2), and from a bivalent state, any message can be delivered so that
+the state after it is bivalent again (lemma 3). So every message can arrive, and nobody decides.
+
+There are three nodes, and runs are followed up to the first decision. Without the coin, no other
+bound is needed. With it, two nodes may toss for ever while the third is silent, so runs are not
+followed where a node is more than one round ahead.
+"""
+
+from collections.abc import Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
+
+from paxiom.impl.ben_or import VALUES, Awaited, BenOr, Node, Proposal, Report, WithoutCoin
+from paxiom.impl.names import NodeId, Value
+from paxiom.model_check.explore.liveness import graph as graphs
+from paxiom.model_check.explore.liveness.check import graph_of
+from paxiom.model_check.explore.liveness.graph import Graph, Run
+from paxiom.model_check.explore.unbounded_rounds import States
+from paxiom.model_check.model.model import Bound, Model, Rounds
+from paxiom.model_check.protocols.ben_or.model import ben_or
+from paxiom.model_check.semantics.environment import Ask, Fire
+from paxiom.model_check.semantics.global_state import World, initial_world, steps_at
+
+Inputs = tuple[Value, ...]
+ZERO, ONE = VALUES
+INPUTS = [(ZERO,) * (3 - ones) + (ONE,) * ones for ones in range(4)]  # up to the order of nodes
+
+
+@dataclass(frozen=True)
+class Map:
+    """All states that can follow ``inputs``, up to the first decision, and the steps between them.
+
+    The first state is the initial one.
+    """
+
+    inputs: Inputs
+    worlds: Sequence[World]
+    graph: Graph
+
+    @property
+    def nodes(self) -> list[NodeId]:
+        """The three nodes."""
+        return [local.state.id for local in self.worlds[0].locals]
+
+    @cached_property
+    def decisions(self) -> list[set[Value]]:
+        """The values decided in each state."""
+        found = [{local.state.decided for local in world.locals} for world in self.worlds]
+        return [{value for value in VALUES if value in decided} for decided in found]
+
+    @cached_property
+    def decided(self) -> frozenset[int]:
+        """The states in which a node has decided."""
+        return frozenset(state for state, values in enumerate(self.decisions) if values)
+
+    @property
+    def too_far(self) -> frozenset[int]:
+        """The states that were not followed, because a node is too far ahead."""
+        return self.graph.beyond - self.decided
+
+    @cached_property
+    def undecided(self) -> frozenset[int]:
+        """The other states whose steps are known."""
+        return frozenset(range(len(self.worlds))) - self.decided - self.graph.beyond
+
+    @cached_property
+    def possible(self) -> list[tuple[Value, ...]]:
+        """The valency of each state: the values that can still be decided."""
+        leading = {
+            value: graphs.leading_to(
+                self.graph, {state for state in self.decided if value in self.decisions[state]}
+            )
+            for value in VALUES
+        }
+        return [
+            tuple(value for value in VALUES if state in leading[value])
+            for state in range(len(self.worlds))
+        ]
+
+    @cached_property
+    def bivalent(self) -> frozenset[int]:
+        """The states from which either value can be decided."""
+        return frozenset(state for state in self.undecided if self.possible[state] == VALUES)
+
+    def kept_open(self, node: NodeId) -> frozenset[int]:
+        """Return the bivalent states after which ``node`` can move into another one.
+
+        Other nodes may move first. That delivers any message that ``node`` could receive at once
+        (FLP, lemma 3): either the node moves because of it, or it comes later and changes nothing.
+        """
+        before = {
+            state
+            for state, steps in enumerate(self.graph.steps)
+            if any(mover(kind) == node and to in self.bivalent for to, kind in steps)
+        }
+        return self.bivalent & graphs.leading_to(self._without(node), before)
+
+    def stuck_without(self, node: NodeId) -> frozenset[int]:
+        """Return the states from which the others can never decide if ``node`` is silent."""
+        return self.undecided - graphs.leading_to(self._without(node), self.decided)
+
+    def _without(self, node: NodeId) -> Graph:
+        """Return the steps of the other nodes, from every state."""
+        steps = [[step for step in steps if mover(step[1]) != node] for steps in self.graph.steps]
+        return replace(self.graph, steps=steps, initial=tuple(range(len(steps))))
+
+    def endless_run(self) -> Run | None:
+        """Return a shortest fair run that never decides, if there is one."""
+        return graphs.leads_to(self.graph, self.undecided, self.decided).run
+
+    @cached_property
+    def can_decide(self) -> frozenset[int]:
+        """The undecided states from which a decision can follow."""
+        return self.undecided & graphs.leading_to(self.graph, self.decided)
+
+    @cached_property
+    def will_decide(self) -> frozenset[int]:
+        """Those from which every fair schedule leads to a decision, with probability 1."""
+        endless = set[int]().union(*despite_luck(self.graph, self.undecided))
+        return self.undecided - graphs.leading_to(self.graph, endless)
+
+
+def mover(kind: Any) -> NodeId:
+    """Return the node that takes a step of this kind: (source, node, message) or (node, event)."""
+    found: NodeId = kind[1] if isinstance(kind[1], NodeId) else kind[0]
+    return found
+
+
+def despite_luck(graph: Graph, region: AbstractSet[int]) -> list[set[int]]:
+    """Return the components of ``region`` that fair schedules need never leave.
+
+    A schedule chooses who tosses a coin, but not what it shows. So a toss that may lead out of its
+    component is no way to stay there: such tosses are taken away until there are none. If nothing
+    is left, every fair schedule leaves the region with probability 1.
+    """
+    outside = len(graph.steps)
+    while True:
+        found = list(graphs.fair_components(graph, region))
+        place = {state: number for number, states in enumerate(found) for state in states}
+        steps = list(graph.steps)
+        for state, number in place.items():
+            risky = {
+                mover(kind)
+                for to, kind in steps[state]
+                if is_toss(kind) and place.get(to) != number
+            }
+            steps[state] = [
+                (outside if is_toss(kind) and mover(kind) in risky else to, kind)
+                for to, kind in steps[state]
+            ]
+        if steps == graph.steps:
+            return found
+        graph, region = replace(graph, steps=steps), place.keys()
+
+
+def is_toss(kind: Any) -> bool:
+    """Whether a step of this kind is the toss of a coin, whose outcome nobody chooses."""
+    return isinstance(kind[1], Fire)
+
+
+# --- exploring ---------------------------------------------------------------------------------
+
+
+def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, apart: int = 2) -> Map:
+    """Visit all states up to the first decision in which no node is more than ``apart`` ahead."""
+    model = until_decided(protocol, apart=apart)
+    start = initial_world(model)
+    for position, value in enumerate(inputs):
+        steps = steps_at(model, start, position)
+        start = next(step.world for step in steps if step.world and step.event == Ask(value))
+    states = States(replace(model, requests=None))
+    worlds = [states.begin(start)]
+    return Map(inputs, worlds, graph_of(states, worlds))
+
+
+def until_decided(protocol: type[BenOr], *, apart: int) -> Model:
+    """Return three nodes that go from round to round until one decides."""
+    return replace(
+        ben_or(protocol=protocol),
+        symmetry=(),
+        rounds=Rounds(last=lambda node: node.round, apart=apart, late=is_late),
+        bounds=(Bound("no decision yet", lambda node: node.decided is None),),
+    )
+
+
+def is_late(node: Node, message: Report | Proposal) -> bool:
+    """Whether ``node`` will always ignore ``message``, if it does so now: it is past its step."""
+    return message.round < node.round or (
+        message.round == node.round and node.awaits is not Awaited.REPORTS
+    )

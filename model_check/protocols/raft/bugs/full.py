@@ -1,0 +1,43 @@
+"""Mutants that take several extensions of Raft."""
+
+from paxiom.impl.raft import Server
+from paxiom.impl.raft.full import WholeRaft
+from paxiom.impl.raft.membership import Members
+from paxiom.model_check.model.model import Faults
+from paxiom.model_check.protocols.bug import Bugs
+from paxiom.model_check.protocols.raft.bugs.membership import SWAP
+from paxiom.model_check.protocols.raft.extensions.full import raft_whole
+
+bugs = Bugs(raft_whole)
+
+
+@bugs.add(
+    "S11",
+    breaks="goes by its log",
+    length=11,
+    shown={**SWAP, "terms": 1, "log": 3, "faults": Faults(crashes=1)},
+    hidden={"log": 2},
+    source="async-raft#133; moby/swarmkit#238; databendlabs/openraft#1808",
+    note="A server that was replaced restarts, and takes itself for the only one.",
+)
+class SnapshotWithoutMembers(WholeRaft):
+    """A snapshot does not contain the members."""
+
+    def members_for_snapshot(self, server: Server) -> Members | None:
+        return None
+
+
+@bugs.add(
+    "S12",
+    breaks="goes by its log",
+    length=16,
+    shown={"nodes": 2, "terms": 1, "log": 2},
+    hidden={"log": 1},
+    source="canonical/raft#250; ClickHouse/ClickHouse#105784",
+    note="If the entry with these members is replaced by another, the snapshot stays.",
+)
+class SnapshotWithLatestMembers(WholeRaft):
+    """A snapshot contains members that are not committed yet."""
+
+    def members_for_snapshot(self, server: Server) -> Members | None:
+        return self.members_of(server)

@@ -1,0 +1,99 @@
+"""Raft with all its extensions, in a bounded environment."""
+
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from paxiom.impl.protocol import SNAPSHOT
+from paxiom.impl.raft.full import WholeRaft
+from paxiom.impl.raft.transfer import HandOver
+from paxiom.impl.requests import Change
+from paxiom.impl.service import Copy
+from paxiom.model_check.model.model import Faults, Model, Network, extended, require_counts
+from paxiom.model_check.model.source import with_rules
+from paxiom.model_check.protocols.raft.extensions.membership import member, raft_membership, shown
+from paxiom.model_check.protocols.raft.extensions.membership_facts import (
+    MembershipFacts,
+    majorities,
+)
+from paxiom.model_check.protocols.raft.extensions.membership_facts import (
+    refinement as refinement_of,
+)
+from paxiom.model_check.protocols.raft.extensions.snapshots import (
+    Recorded,
+    SnapshotFacts,
+    halves,
+    joined,
+    whole,
+)
+from paxiom.model_check.protocols.raft.model import with_more
+from paxiom.model_check.protocols.replicas import of_server
+from paxiom.model_check.refinement.refinement import refined
+from paxiom.spec.properties import raft_members as spec
+from paxiom.spec.properties.raft import machine_has_applied
+from paxiom.spec.properties.services import Queue
+from paxiom.spec.property import Down
+
+
+def copy_of(protocol: WholeRaft, copy: Copy) -> spec.Copy | Down:
+    """Return the part of a server and its service that properties observe."""
+    first = frozenset(protocol.quorum.members)
+    seen = member(first, replace(copy.server, stable=whole(copy.server.stable)))
+    asks = majorities(protocol.members_of(copy.server))
+    return with_more(seen, spec.Copy, machine=tuple(map(shown, copy.machine)), asks=asks)
+
+
+def raft_whole(
+    *,
+    protocol: type[Any] = WholeRaft,
+    nodes: int = 2,
+    spare: int = 1,
+    add: int = 1,
+    remove: int = 0,
+    terms: int = 1,
+    log: int = 2,
+    every: int = 1,
+    keep: int = 0,
+    requests: int = 1,
+    network: Network = Network(lossy=True, capacity=1),
+    faults: Faults = Faults(),
+    refinement: bool = False,
+) -> Model:
+    """Raft with all its extensions, as clusters run it.
+
+    The requests are to change the members and to hand over. See raft-membership, raft-snapshots,
+    raft-pre-vote and raft-transfer. With ``refinement``, check instead that every step is a step of
+    the spec that is proved for any number of servers.
+    """
+    require_counts("raft-whole", 1, every=every)
+    require_counts("raft-whole", 0, keep=keep)
+    plain = raft_membership(
+        nodes=nodes,
+        spare=spare,
+        add=add,
+        remove=remove,
+        terms=terms,
+        log=log,
+        requests=requests,
+        network=network,
+        faults=faults,
+    )
+    commands = plain.requests.commands if plain.requests else ()
+    if plain.requests:
+        plain = replace(plain, requests=replace(plain.requests, commands=(*commands, HandOver())))
+    server = extended(plain, WholeRaft, every=every, keep=keep, cut=halves, join=joined).protocol
+    assert isinstance(server, WholeRaft)
+    model = replace(
+        plain,
+        name="raft-whole",
+        protocol=with_rules(Recorded(log=server, service=Queue()), protocol),
+        observe=partial(copy_of, server),
+        properties=(*plain.properties, machine_has_applied, spec.goes_by_its_log),
+        bounds=tuple(map(of_server, plain.bounds)),
+        steps=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive TimeoutNow"),
+    )
+    if not refinement:
+        return model
+    changes = tuple(each for each in commands if isinstance(each, Change))
+    facts = MembershipFacts(server, terms + 1, log + 1)
+    return refined(model, SnapshotFacts(facts), refinement_of(server, changes, terms + 1, log + 1))

@@ -1,0 +1,464 @@
+"""Global states and the steps between them, in plain Python.
+
+This is the reference semantics: the engine must agree with it, and every trace is replayed here.
+"""
+
+from collections import Counter
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass, replace
+from functools import cache
+from typing import Any, cast
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Send
+from paxiom.model_check.model.model import Delivery, Happening, Ignored, Model, ModelError, Status
+from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
+from paxiom.model_check.semantics.dependencies import describe, runs_user_code
+from paxiom.model_check.semantics.environment import (
+    Concurrent,
+    Deliver,
+    Envelope,
+    Event,
+    Local,
+    Lose,
+    Next,
+    OptionalEnvelope,
+    Outcome,
+    Seen,
+    boot_node,
+    duplicate_left,
+    found_once,
+    interleaved,
+    known_outcomes,
+    local_events,
+    the_same,
+    violated_bound,
+)
+from paxiom.model_check.semantics.partial_synchrony import after_turn, calm_events, is_patient
+from paxiom.model_check.semantics.purity import call_pure, call_user_code, evaluate, intern
+from paxiom.model_check.semantics.rounds import without_rounds
+from paxiom.model_check.semantics.values import HashedOnce
+from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
+
+# Messages in flight. Unordered: (envelope, copies) pairs. FIFO: (pair of nodes, queue) pairs.
+Flight = frozenset[tuple[Any, Any]]
+
+
+@dataclass(frozen=True, slots=True)
+class World(HashedOnce):
+    """A global state: all nodes, the messages in flight, the history and the budgets."""
+
+    __hash__ = HashedOnce.__hash__
+
+    locals: tuple[Local, ...]
+    flight: Flight
+    history: Hashable
+    budgets: Budgets
+
+
+@dataclass(frozen=True, slots=True)
+class Transition:
+    """One step of a node, or of the network delivering to it.
+
+    ``world`` is None if the handler raised. ``cut`` names the bound that the next state exceeds;
+    such a step is not counted.
+    """
+
+    node: NodeId
+    event: Event
+    outcome: Outcome
+    world: World | None
+    cut: str | None = None
+
+
+def initial_world(model: Model) -> World:
+    """Start all nodes and carry out their first effects."""
+    for command in model.requests.commands if model.requests else ():
+        intern(model.memory["command"], lambda: "the command", command)
+    boots = [boot_node(model, node) for node in model.nodes]
+    flight: Flight = frozenset()
+    history = initial_history(model)
+    for boot in boots:
+        flight = add_messages(model, flight, boot.sent)
+        history = extend_history(model, history, boot.seen)
+    if exceeds_capacity(model, flight):
+        raise ModelError(f"the initial state exceeds the bound {model.network.bound!r}")
+    return World(tuple(boot.local for boot in boots), flight, history, initial_budgets(model))
+
+
+def successors(model: Model, world: World) -> Iterator[Transition]:
+    """Yield every step that is possible in ``world``."""
+    for position in range(len(model.nodes)):
+        yield from steps_at(model, world, position)
+
+
+def steps_at(model: Model, world: World, position: int) -> Iterator[Transition]:
+    """Yield the possible steps of one node, and of the network that concern it."""
+    node, local = model.nodes[position], world.locals[position]
+    for event in events_at(model, world, position):
+        for outcome in known_outcomes(model, node, local, event):
+            budgets = world.budgets.spend(outcome.costs)
+            if budgets is not None:
+                if is_patient(model, event):
+                    budgets = after_turn(model, budgets, node)
+                yield transition(model, world, position, event, outcome, budgets)
+
+
+def events_at(model: Model, world: World, position: int) -> Iterator[Event]:
+    """Yield what may happen at a node; on a calm network, nothing comes before arrivals."""
+    node, local = model.nodes[position], world.locals[position]
+    if model.patient is None:
+        yield from local_events(model, local)
+        yield from network_events(model, world.flight, node)
+        return
+    receiver = _next_receiver(model, world)
+    if receiver is None:
+        if local.status is Status.UP and _is_restart_due(model, world):
+            return
+        nodes = dict(zip(model.nodes, world.locals, strict=True))
+        yield from calm_events(model, nodes, node, world.budgets)
+    elif model.network.delivery is not Delivery.ONCE or position == receiver:
+        yield from network_events(model, world.flight, node)
+
+
+def _is_restart_due(model: Model, world: World) -> bool:
+    """Whether a FIFO queue to a crashed node is longer than ``model.backlog``."""
+    if model.network.delivery is not Delivery.FIFO or model.backlog is None or not model.restarts:
+        return False
+    return any(
+        len(queue) > model.backlog and world.locals[model.nodes.index(to)].status is Status.DOWN
+        for (_, to), queue in world.flight
+    )
+
+
+def transition(
+    model: Model, world: World, position: int, event: Event, outcome: Outcome, budgets: Budgets
+) -> Transition:
+    """Apply an outcome of an event at a node to the global state."""
+    node = model.nodes[position]
+    if outcome.error:
+        return Transition(node, event, outcome, None)
+    if cut := violated_bound(model, outcome.local):
+        return Transition(node, event, outcome, None, cut)
+    after = _state_after(model, world, position, event, outcome, budgets)
+    if exceeds_capacity(model, after.flight):
+        return Transition(node, event, outcome, None, model.network.bound)
+    return Transition(node, event, outcome, after)
+
+
+def _state_after(
+    model: Model, world: World, position: int, event: Event, outcome: Outcome, budgets: Budgets
+) -> World:
+    is_calm = model.patient is not None and model.network.delivery is Delivery.ONCE
+    sent: tuple[Envelope | Next, ...] = outcome.sent
+    if model.patient is not None:
+        kept = _sent_after_gst(model, world, position, outcome)
+        sent = tuple(the_same(model, Next(each)) if is_calm else each for each in kept)
+    after = World(
+        (*world.locals[:position], outcome.local, *world.locals[position + 1 :]),
+        the_same(model, add_messages(model, consume(model, world.flight, event, outcome), sent)),
+        extend_history(model, world.history, outcome.seen),
+        budgets,
+    )
+    if model.rounds and (model.rounds.late or model.patient is None):
+        after = replace(after, flight=_without_ignored(model, after))
+    return _with_arrivals(model, after) if is_calm else after
+
+
+def _sent_after_gst(
+    model: Model, world: World, position: int, outcome: Outcome
+) -> Iterator[Envelope]:
+    """Leave out messages to stopped nodes, and retransmissions beyond ``model.backlog``."""
+    repeats = model.ignored is Ignored.KEPT and outcome.local == world.locals[position]
+    for each in outcome.sent:
+        receiver = world.locals[model.nodes.index(each.to)]
+        piles_up = (
+            repeats
+            and model.backlog
+            and dict(world.flight).get(each, 0) >= model.backlog
+            and not known_outcomes(model, each.to, receiver, Deliver(each))
+        )
+        if receiver.status is not Status.STOPPED and not piles_up:
+            yield each
+
+
+def _with_arrivals(model: Model, world: World) -> World:
+    """On a calm network, let the next messages arrive once all others have."""
+    if _next_receiver(model, world) is not None:
+        return world
+    arriving = Counter[Envelope]()
+    for each, copies in world.flight:
+        arriving[each.envelope if isinstance(each, Next) else each] += copies
+    world = replace(world, flight=the_same(model, frozenset(arriving.items())))
+    if model.keeps_all or _next_receiver(model, world) is not None:
+        return world
+    waiting = (
+        (each, 1 if model.ignored is Ignored.MERGED else copies)
+        for each, copies in world.flight
+        if world.locals[model.nodes.index(each.to)].status is not Status.STOPPED
+    )
+    return replace(world, flight=frozenset(() if model.ignored is Ignored.DISCARDED else waiting))
+
+
+def _next_receiver(model: Model, world: World) -> int | None:
+    """Return the first node that would handle a message which arrives now.
+
+    Messages that arrive at the same time at different nodes do not affect each other.
+    """
+    for position, (node, local) in enumerate(zip(model.nodes, world.locals, strict=True)):
+        for event in network_events(model, world.flight, node):
+            if known_outcomes(model, node, local, event):
+                return position
+    return None
+
+
+def _without_ignored(model: Model, world: World) -> Flight:
+    """Return the messages in flight, except those that their receivers ignore, perhaps for ever."""
+    nodes = dict(zip(model.nodes, world.locals, strict=True))
+
+    def is_kept(each: Envelope | Next) -> bool:
+        envelope = each.envelope if isinstance(each, Next) else each
+        return not is_gone(model, nodes[envelope.to], envelope)
+
+    return frozenset(each for each in world.flight if is_kept(each[0]))
+
+
+def is_gone(model: Model, local: Local, envelope: Envelope) -> bool:
+    """Whether a message is lost because its receiver ignores it, if there are rounds."""
+    assert model.rounds
+    late = model.rounds.late
+    if local.status is not Status.UP or (late and not late(local.state, envelope.message)):
+        return False
+    return not known_outcomes(model, envelope.to, local, Deliver(envelope))
+
+
+def beyond_bounds(model: Model, world: World, step: Transition) -> World:
+    """Return the state that a step would lead to if no bound cut it off."""
+    outcome, budgets = step.outcome, world.budgets.spend(step.outcome.costs)
+    assert step.cut
+    assert budgets is not None
+    position = model.nodes.index(step.node)
+    return _state_after(model, world, position, step.event, outcome, budgets)
+
+
+# --- messages in flight ------------------------------------------------------------------------
+
+
+@found_once
+def network_events(model: Model, flight: Flight, node: NodeId) -> Iterator[Event]:
+    """Yield what the network can do at ``node``: deliver or lose each message that is next."""
+    if model.network.delivery is Delivery.FIFO:
+        heads = [Envelope(source, to, queue[0]) for (source, to), queue in flight if to == node]
+    else:
+        heads = [each for each, _ in flight if isinstance(each, Envelope) and each.to == node]
+    for envelope in sorted(heads, key=_message_key):
+        yield Deliver(envelope)
+        if model.network.lossy:
+            yield Lose(envelope)
+
+
+@cache
+def _message_key(envelope: Envelope) -> tuple[str, str, bool]:
+    """Sort messages in the same order under every hash seed."""
+    return str(envelope.source), repr(envelope.message), isinstance(envelope, OptionalEnvelope)
+
+
+def add_messages(model: Model, flight: Flight, envelopes: tuple[Any, ...]) -> Flight:
+    """Return the messages in flight after ``envelopes`` were sent."""
+    match model.network.delivery:
+        case _ if model.keeps_newest:
+            newest = {link_of(each): each for each in (*(old for old, _ in flight), *envelopes)}
+            return frozenset((envelope, 1) for envelope in newest.values())
+        case Delivery.ONCE:
+            return frozenset((Counter(dict(flight)) + Counter(envelopes)).items())
+        case Delivery.DUPLICATING:
+            return flight | {(envelope, 1) for envelope in envelopes}
+        case Delivery.FIFO:
+            queues = dict(flight)
+            for each in envelopes:
+                pair = (each.source, each.to)
+                queues[pair] = (*queues.get(pair, ()), each.message)
+            return frozenset(queues.items())
+
+
+def link_of(envelope: Envelope) -> tuple[NodeId, NodeId, Hashable]:
+    """Return what messages have in common that differ only in their rounds."""
+    return envelope.source, envelope.to, without_rounds(envelope.message)
+
+
+def exceeds_capacity(model: Model, flight: Flight) -> bool:
+    """Whether more messages are in flight to one node than the network's capacity."""
+    return model.network.capacity is not None and longest_inbox(flight) > model.network.capacity
+
+
+def longest_inbox(flight: Flight) -> int:
+    """Return the largest number of messages in flight to one node."""
+    waiting = Counter[NodeId]()
+    for what, held in flight:
+        if isinstance(what, Envelope):
+            waiting[what.to] += held
+        elif isinstance(what, Next):
+            waiting[what.envelope.to] += held
+        else:
+            waiting[what[1]] += len(held)
+    return max(waiting.values(), default=0)
+
+
+def consume(model: Model, flight: Flight, event: Event, outcome: Outcome) -> Flight:
+    """Return the messages in flight after ``event``, which may deliver or lose one of them."""
+    if isinstance(event, Deliver) and (duplicate := duplicate_left(model, event, outcome)):
+        return add_messages(model, remove_message(model, flight, event.envelope), (duplicate,))
+    if isinstance(event, Lose) or (
+        isinstance(event, Deliver) and model.network.delivery is not Delivery.DUPLICATING
+    ):
+        return remove_message(model, flight, event.envelope)
+    return flight
+
+
+def most_copies(flight: Flight) -> int:
+    """Return the most copies of a message in flight; on a FIFO network, the longest queue."""
+    return max((held if isinstance(held, int) else len(held) for _, held in flight), default=0)
+
+
+def remove_message(model: Model, flight: Flight, envelope: Envelope) -> Flight:
+    """Remove one copy of ``envelope``, which is the head of its queue if the network is FIFO."""
+    if model.network.delivery is not Delivery.FIFO:
+        return frozenset((Counter(dict(flight)) - Counter([envelope])).items())
+    queues = dict(flight)
+    queues[envelope.source, envelope.to] = queues[envelope.source, envelope.to][1:]
+    return frozenset((pair, queue) for pair, queue in queues.items() if queue)
+
+
+def initial_history(model: Model) -> Hashable:
+    """Return the history before the first step."""
+    history = call_user_code(lambda: "the monitor's initial()", model.monitor.initial)
+    return intern(model.memory["history"], lambda: "the monitor's history", history)
+
+
+def extend_history(model: Model, history: Hashable, happenings: Seen) -> Hashable:
+    """Return the history after ``happenings``."""
+    for happening in happenings:
+        if isinstance(happening, frozenset):
+            history = _record_concurrent(model, history, happening)
+            continue
+        before, record = history, model.monitor.record
+
+        def where(happening: Happening = happening) -> str:
+            return f"the monitor's record of {happening!r}"
+
+        history = call_user_code(where, call_pure, where, record, before, happening)
+        if history is None and before is not None:
+            raise ModelError(f"{where()} is None; is there a return?")
+        history = intern(model.memory["history"], lambda: "the monitor's history", history)
+    return history
+
+
+def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Hashable:
+    """Record messages that leave in no particular order; reject a monitor that sees an order."""
+    channels = sorted(sends, key=lambda each: model.nodes.index(cast("Send", each[0].effect).to))
+    after = extend_history(model, history, interleaved(channels))
+    for first in range(len(channels)) if runs_user_code(model.monitor.record) else ():
+        order = sum((*channels[first:], *channels[:first]), ())
+        if (other := extend_history(model, history, order)) != after:
+            raise ModelError(
+                f"{describe(model.monitor.record)} depends on the order of consecutive messages "
+                "to different nodes, which is undefined with symmetry=, in built-in protocols and "
+                "in a loop over a set: record them in a set, or for each receiver.\n"
+                f"  first:  {after!r}\n  second: {other!r}"
+            )
+    return after
+
+
+def calmed(model: Model, world: World) -> World:
+    """Return the initial state of ``model.calm`` if GST occurs in ``world``."""
+    assert model.calm
+    known = {cost for cost, _ in initial_budgets(model.calm).left}
+    left = frozenset(each for each in world.budgets.left if each[0] in known)
+    history = world.history if model.calm.has_monitor else None
+    due = (each for each in world.flight if not isinstance(each[0], OptionalEnvelope))
+    flight = frozenset(() if model.empty_at_gst else due)
+    calm = World(world.locals, flight, history, replace(world.budgets, left=left))
+    if model.calm.keeps_all:
+        return replace(calm, flight=_without_ignored(model.calm, calm))
+    return calm
+
+
+def reconnected(model: Model, world: World) -> World:
+    """Return the state from which a trace continues at GST.
+
+    Messages dropped at GST simply never arrive, except that they would block a FIFO queue.
+    """
+    blocked = model.empty_at_gst and model.network.delivery is Delivery.FIFO
+    return replace(world, flight=frozenset()) if blocked else world
+
+
+# --- properties of whole states ----------------------------------------------------------------
+
+
+def observation(model: Model, local: Local) -> Hashable:
+    """Return the observation of a node; ``observe`` is called once for each state."""
+    if local.status is not Status.UP:
+        return DOWN
+    # By the identity of the state, which is kept alive beside its observation.
+    known: dict[int, tuple[Any, Hashable]] = model.memory["shown"]
+    if id(local.state) not in known:
+        # Symmetry may have renamed the state.
+        intern(model.memory["state"], lambda: "the state", local.state)
+
+        def where() -> str:
+            return f"observe({local.state!r})"
+
+        seen = call_user_code(where, call_pure, where, model.observe, local.state)
+        seen = intern(model.memory["observation"], lambda: "the result of observe=", seen)
+        known[id(local.state)] = local.state, seen
+    return known[id(local.state)][1]
+
+
+def evaluate_property(prop: Property, *observed: Any) -> bool:
+    """Evaluate a property on observations."""
+    return evaluate(lambda: f"property {prop.name!r}", prop.predicate, *map(visible, observed))
+
+
+def satisfied(model: Model, world: World, prop: Property) -> bool:
+    """Whether a state property holds in ``world``: everywhere, or somewhere if it is reachable."""
+    nodes = tuple(observation(model, local) for local in world.locals)
+    results = (
+        evaluate_property(prop, *arguments)
+        for group in prop.subject.groups(len(nodes))
+        for arguments in prop.subject.arguments(tuple(nodes[at] for at in group), world.history)
+    )
+    return any(results) if prop.kind is Kind.REACHABLE else all(results)
+
+
+def violated_by_state(model: Model, world: World) -> list[Property]:
+    """Return the properties that ``world`` violates."""
+    return [
+        prop
+        for prop in model.properties
+        if prop.kind is Kind.ALWAYS and not satisfied(model, world, prop)
+    ]
+
+
+def violated_by_step(model: Model, before: World, transition: Transition) -> list[Property]:
+    """Return the properties that a step violates."""
+    after = transition.world
+    if after is None:
+        return []
+    position = model.nodes.index(transition.node)
+
+    def pair(subject: Subject) -> tuple[Any, Any]:
+        if subject is Subject.HISTORY:
+            return before.history, after.history
+        first, second = (
+            tuple(visible(observation(model, local)) for local in world.locals)
+            if subject is Subject.NODES
+            else observation(model, world.locals[position])
+            for world in (before, after)
+        )
+        return first, second
+
+    return [
+        prop
+        for prop in model.properties
+        if prop.kind is Kind.STEP and not evaluate_property(prop, *pair(prop.subject))
+    ]

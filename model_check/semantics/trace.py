@@ -1,0 +1,134 @@
+"""Traces: steps from the initial state, replayed through the real handlers."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.semantics.environment import Deliver, Lose
+from paxiom.model_check.semantics.global_state import (
+    Transition,
+    World,
+    calmed,
+    initial_world,
+    steps_at,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Trace:
+    """A run: an initial state and the steps taken from it.
+
+    The steps from number ``loop`` on, counted from 0, are repeated for ever. If there are none, the
+    run stays in its last state. From step number ``calm`` on, the network is calm.
+    """
+
+    initial: World
+    steps: tuple[Transition, ...]
+    loop: int | None = None
+    calm: int | None = None
+
+    def __len__(self) -> int:
+        return len(self.steps)
+
+    @property
+    def end(self) -> World:
+        """The last state; if a handler raised, the one before."""
+        return next((each.world for each in reversed(self.steps) if each.world), self.initial)
+
+
+def last_part(model: Model, trace: Trace) -> tuple[Model, Trace]:
+    """Return the part of a run in which the network is calm, and the model that describes it.
+
+    If the network never becomes calm, that is the whole run.
+    """
+    if trace.calm is None:
+        return model, trace
+    assert model.calm
+    start = calmed(model, Trace(trace.initial, trace.steps[: trace.calm]).end)
+    steps = retaken(model.calm, start, trace.steps[trace.calm :])
+    return model.calm, Trace(start, steps, None if trace.loop is None else trace.loop - trace.calm)
+
+
+class ReplayError(Exception):
+    """The handlers do not reproduce the engine's result: a bug in paxiom."""
+
+
+Goal = Callable[[World, Transition], bool]
+
+
+def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> Trace:
+    """Replay a run from the initial state, taking at each step the first that meets its goal.
+
+    With ``lengths``, so many steps of one node lead to each goal, and the last one meets it.
+    """
+    world = initial = initial_world(model)
+    steps: list[Transition] = []
+    for number, goal in enumerate(goals, start=1):
+        taken = _steps_to(model, world, goal, lengths[number - 1] if lengths else 1)
+        if not taken or (taken[-1].world is None and number < len(goals)):
+            raise ReplayError(
+                f"{model.name}: no step {number} of {len(goals)} leads where the search went"
+            )
+        steps += taken
+        world = taken[-1].world or world
+    return Trace(initial, tuple(steps))
+
+
+def retaken(model: Model, start: World, steps: Sequence[Transition]) -> tuple[Transition, ...]:
+    """Take from ``start`` the same steps in ``model`` without its bounds."""
+    free, here, taken = unbounded(model, len(steps)), start, list[Transition]()
+    for step in steps:
+        same = same_step(free, here, step)
+        if same is None:
+            raise ReplayError(f"{model.name}: {step.outcome.action} at {step.node} is not possible")
+        taken.append(same)
+        here = same.world or here
+    return tuple(taken)
+
+
+def same_step(model: Model, here: World, wanted: Transition) -> Transition | None:
+    """Return the step with the event and outcome of another, if it is possible ``here``."""
+
+    def identity(step: Transition) -> tuple[object, ...]:
+        if isinstance(step.event, Deliver):  # a duplicate may stand in for the original
+            return step.event.envelope.source, step.event.envelope.message, step.outcome.local
+        return step.event, step.outcome.local
+
+    possible = steps_at(model, here, model.nodes.index(wanted.node))
+    return next((each for each in possible if identity(each) == identity(wanted)), None)
+
+
+def _steps_to(model: Model, world: World, goal: Goal, length: int) -> tuple[Transition, ...]:
+    """Return so many steps that the search took as one; the last meets the goal.
+
+    The others concern only the same node, or lose messages of any node to make room.
+    """
+    everywhere = range(len(model.nodes))
+    for position in everywhere:
+        places = everywhere if model.network.overwrites else (position,)
+        reached: dict[World, tuple[Transition, ...]] = {world: ()}
+        for _ in range(length - 1):
+            reached = {
+                step.world: (*before, step)
+                for here, before in reached.items()
+                for place in places
+                for step in steps_at(model, here, place)
+                if step.world and _is_taken_with_next(model, here, step)
+            }
+        for here, before in reached.items():
+            for step in steps_at(model, here, position):
+                if not step.cut and goal(here, step):
+                    return (*before, step)
+    return ()
+
+
+def _is_taken_with_next(model: Model, here: World, step: Transition) -> bool:
+    """Whether a step makes room, or changes neither history, budgets nor what others receive."""
+    if model.network.overwrites:
+        return isinstance(step.event, Lose)
+    return (
+        step.world is not None
+        and (step.world.history, step.world.budgets) == (here.history, here.budgets)
+        and all(each.to == step.node for each in step.outcome.sent)
+    )

@@ -1,0 +1,99 @@
+"""Clusters in a simulated world whose members change all the time: nothing is lost."""
+
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+import pytest
+
+from paxiom.impl.names import node_ids
+from paxiom.impl.quorum import majority
+from paxiom.impl.raft.full import WholeRaft
+from paxiom.impl.raft.membership import Membership
+from paxiom.impl.raft.transfer import HandOver
+from paxiom.impl.requests import Change
+from paxiom.impl.runtime import driver
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.services.kv import KeyValueStore
+from paxiom.model_check.chaos.simulated.cluster import Simulation
+from paxiom.model_check.chaos.simulated.schedules import Run, Strike, run, schedule
+from paxiom.model_check.protocols.raft.bugs.full import SnapshotWithoutMembers
+from paxiom.model_check.protocols.raft.bugs.membership import WaitsForApplication
+
+NODES = node_ids(5)
+
+
+class Restless(Simulation):
+    """Changes up to four of the members, or their leader, every half second or so."""
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self.changes = 0
+        self.world.call_at(1, self.go_on)
+
+    def go_on(self) -> None:
+        for machine in self.machines.values():
+            machine.do(self.change)
+        self.world.call_at(self.world.now + self.world.random.uniform(0.1, 1), self.go_on)
+
+    def change(self, server: Server) -> None:
+        if server.leader != server.node:
+            return
+        random = self.world.random
+        members = [node for node, _ in server.driver.members]
+        others = [node for node in NODES if node not in members]
+        new = frozenset(random.sample(others, random.randint(0, min(2, len(others)))))
+        old = frozenset(random.sample(members, random.randint(0, min(2, len(members)))))
+        what = random.random()
+        if what < 0.2:
+            server.driver.add(driver.Request(HandOver()))
+        else:
+            change = Change(learners=new) if what < 0.4 else Change(add=new, remove=old)
+            self.request(change, server)
+
+    def request(self, change: Change, server: Server) -> None:
+        """The leader objects until it has heard from the new voters: ask again, as clients do."""
+        begun = server.change(change)
+        self.changes += begun.leader == server.node and begun.objection is None
+        if begun.objection and begun.objection.passes and change in server.changes:
+            server.clock.call_at(server.clock.now() + 0.1, partial(self.request, change, server))
+
+
+def kv(protocol: type[Membership] = WholeRaft) -> Cluster:
+    """Return a cluster that begins with three of five nodes."""
+    made = cluster(KeyValueStore(), "kv", NODES, without=("a rule", protocol))
+    assert isinstance(made.log, WholeRaft)
+    return replace(made, log=replace(made.log, quorum=majority(NODES[:3])))
+
+
+def restless(seed: int, protocol: type[Membership] = WholeRaft) -> Run:
+    """Without restores: in the configuration of an old copy, the node alone may be a quorum."""
+    drawn = schedule(KeyValueStore(), seed)
+    given = (each for each in drawn if not (isinstance(each, Strike) and each.fault == "restore"))
+    return run(kv(protocol), seed, tuple(given), kind=Restless)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", range(8))
+def test_every_call_is_answered_as_if_nothing_changed(seed: int) -> None:
+    ran = restless(seed)
+
+    assert not ran.is_wrong
+    assert isinstance(ran.simulation, Restless)
+    assert ran.simulation.changes > 5
+
+
+@pytest.mark.slow
+def test_300_schedules() -> None:
+    assert not [seed for seed in range(300) if restless(seed).is_wrong]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("protocol", "seed"), [(WaitsForApplication, 1), (SnapshotWithoutMembers, 0)]
+)
+def test_it_is_noticed_when_a_rule_is_missing(protocol: type[Membership], seed: int) -> None:
+    """J06 and S11."""
+    assert restless(seed, protocol).is_wrong

@@ -1,0 +1,75 @@
+"""Real processes under real faults: what clients see is linearizable."""
+
+import asyncio
+from dataclasses import replace
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+
+from paxiom.impl.names import node_ids
+from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.impl.runtime.disk.journal import Journal
+from paxiom.impl.services.kv import Get, KeyValueStore
+from paxiom.model_check.chaos.live.cluster import Chaos, Outcome
+from paxiom.model_check.chaos.live.flight_recorder import flight
+from paxiom.model_check.chaos.workloads import calls_of
+from paxiom.model_check.explore.result import Verdict
+from paxiom.spec.properties.linearizability import Returned
+from support.still_world import StillWorld
+
+
+def chaos(folder: Path, seconds: float) -> tuple[Chaos, Outcome]:
+    service, random = KeyValueStore(), Random(2)  # noqa: S311 - the same calls every time
+    running = cluster(service, "kv", node_ids(3))
+    chaos = Chaos(running, ["kv"], folder, seed=2, tell=print)
+    return chaos, asyncio.run(chaos.run(seconds, calls_of(service, random)))
+
+
+@pytest.mark.thorough
+def test_answers_can_be_explained(tmp_path: Path) -> None:
+    running, found = chaos(tmp_path, 5)
+
+    assert found.answered > 0
+    assert found.verdict is not Verdict.VIOLATED
+    nodes_can_be_taken_through_their_steps_again(running)
+    a_wrong_answer_becomes_a_trace(running)
+
+
+def nodes_can_be_taken_through_their_steps_again(running: Chaos) -> None:
+    """They end in the state of the snapshot that a clean stop leaves on their disks."""
+    moments = flight(running.cluster, running.processes.data, [])
+    for node in running.addresses:
+        content = (running.processes.data / node / "journal").read_bytes()
+        journal = Journal(StillWorld(content=content), running.cluster.codec, Random(1))  # noqa: S311 - not needed
+        state: Any = [each.local.state for each in moments if each.node == node][-1]
+        assert journal.record.log.snapshot.machine == state.machine
+        assert (journal.record.term, len(journal.record.log)) == (
+            state.server.term,
+            len(state.server.log),
+        )
+
+
+def a_wrong_answer_becomes_a_trace(running: Chaos) -> None:
+    """A client claims to have read what nobody has written."""
+    calls = running.outcome.recorder.calls
+    last = max(
+        number for number, call in calls.items() if call.result and isinstance(call.operation, Get)
+    )
+    calls[last] = replace(calls[last], result=Returned("never written"))
+
+    document = running.trace()
+
+    assert document.steps[-1].violates == ["linearizability"]
+    assert document.steps[-1].number > 100
+    assert not any(step.violates for step in document.steps[:-1])
+
+
+@pytest.mark.slow
+def test_a_minute_of_ten_faults_of_five_kinds(tmp_path: Path) -> None:
+    _, found = chaos(tmp_path, 60)
+
+    assert len(found.faults) >= 10
+    assert len({kind for _, kind, _ in found.faults}) >= 5
+    assert found.verdict is Verdict.PASSED

@@ -1,0 +1,88 @@
+"""Services in several groups, in a simulated world: each goes on when another has no leader."""
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import pytest
+
+from paxiom.impl.names import node_ids
+from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.impl.runtime.disk.shared_journal import SharedJournal
+from paxiom.impl.runtime.groups import group_of
+from paxiom.impl.services.kv import KeyValueStore, Put
+from paxiom.model_check.chaos.histories.history import SECOND
+from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
+from paxiom.model_check.chaos.simulated.schedules import run
+from paxiom.model_check.chaos.workloads import KEYS
+from paxiom.spec.properties.histories import Judgement
+
+GROUPS = 4
+STORE = cluster(KeyValueStore(), "kv", node_ids(3), groups=GROUPS)
+KEY_OF = {group_of(STORE.service, Put(key, ""), GROUPS): key for key in KEYS}
+
+
+class Busy(Simulation):
+    """For four seconds, each group has a client that writes all the time."""
+
+    def __init__(self, seed: int) -> None:
+        super().__init__(STORE, seed, clients=GROUPS)
+        self.elect()
+        self.end = self.world.now + 4
+        for group in range(GROUPS):
+            self.write(group)
+
+    def write(self, group: int) -> None:
+        if self.is_free(group):
+            self.call(group, Put(KEY_OF[group], str(self.world.now)))
+        if self.world.now < self.end:
+            self.world.call_at(self.world.now + 0.01, partial(self.write, group))
+
+    def next_answer(self, group: int, since: float) -> float:
+        """Return when the first call since then was answered."""
+        events = self.recorder.events
+        return min(
+            (events[int(call.returned)].time or 0) / SECOND
+            for number, call in self.recorder.calls.items()
+            if call.client == group and (events[number].time or 0) / SECOND > since and call.result
+        )
+
+
+@pytest.mark.parametrize("fault", [Machine.cut_power, Machine.isolate])
+def test_the_others_write_while_one_group_has_no_leader(fault: Callable[[Machine], None]) -> None:
+    simulation = Busy(seed=0)
+    simulation.world.run(1)
+    lost, since = simulation.leader_of(0), simulation.world.now
+    others = [group for group in range(GROUPS) if simulation.leader_of(group) is not lost]
+    fault(lost)
+    simulation.world.run(3)
+
+    elected = next(each.time for each in simulation.elections if each.time > since)
+    assert others == [1, 2, 3]
+    assert all(simulation.next_answer(group, since) < elected for group in others)
+    assert elected < simulation.next_answer(0, since)
+    simulation.heal()
+    simulation.recorder.require_linearizable()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", range(4))
+def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
+    """Under all faults; each group loses its leader at least once, as all machines do."""
+    ran = run(STORE, seed)
+
+    assert ran.judgement == Judgement()
+    assert ran.simulation.failures == []
+    assert ran.is_telling
+
+
+@pytest.mark.thorough
+def test_an_answer_before_the_shared_write_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
+    write = SharedJournal.write
+
+    def answer_first(shared: SharedJournal, group: int, record: Any, done: Any) -> None:
+        write(shared, group, record, lambda _: None)
+        shared.clock.call_at(shared.clock.now(), partial(done, None))
+
+    monkeypatch.setattr(SharedJournal, "write", answer_first)
+    assert run(STORE, 8).is_wrong

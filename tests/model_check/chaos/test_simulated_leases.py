@@ -1,0 +1,73 @@
+"""Reads under leases in a simulated world: they are old only if clocks drift too far."""
+
+from dataclasses import replace
+from functools import partial
+
+import pytest
+
+from paxiom.impl.names import node_ids
+from paxiom.impl.runtime import client_core
+from paxiom.impl.runtime.deploy.presets import LEASE, cluster
+from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
+from paxiom.model_check.protocols.raft.bugs.pre_vote import LeadsNobody
+
+SAFE = (LEASE["term"] - 1) / (LEASE["term"] - LEASE["margin"])  # times as fast as another clock
+
+
+class Skewed(Simulation):
+    """One client reads at a leader that the others do not reach, and one writes elsewhere.
+
+    The leader does not notice, so that only its lease keeps it from reading old values, and others
+    stand for election as soon as they may. Their clocks run ``ratio`` times as fast as its own.
+    """
+
+    def __init__(self, seed: int, ratio: float) -> None:
+        careless = cluster(
+            KeyValueStore(), "kv", node_ids(3), "raft-leases", without=("a rule", LeadsNobody)
+        )
+        impatient = replace(careless.timing, interval=0.01, patience=(0.02, 0.04))
+        super().__init__(replace(careless, timing=impatient), seed, clients=2)
+        self.elect()
+        leader, self.end = self.leader, self.world.now + 1.5
+        _, other = sorted(self.machines.values(), key=lambda each: each is not leader)[:2]
+        for machine in self.machines.values():
+            assert machine.process
+            machine.process.set_rate(1 if machine is leader else ratio)
+        self.go_on(0, leader)
+        self.go_on(1, other)
+        self.world.run(0.5)
+        leader.isolate()
+        self.world.run(1)
+        self.heal()
+
+    def go_on(self, client: int, machine: Machine) -> None:
+        """Call this machine again and again."""
+        if self.is_free(client):
+            self.clients[client][0].core.best = machine.name
+            self.call(client, Put("x", str(self.world.now)) if client else Get("x"))
+        if self.world.now < self.end:
+            self.world.call_at(self.world.now + 0.002, partial(self.go_on, client, machine))
+
+
+@pytest.fixture
+def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let clients wait for hardly anything."""
+    monkeypatch.setattr(client_core, "ATTEMPT", 0.02)
+    monkeypatch.setattr(client_core, "PAUSE", 0.002)
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.usefixtures("hasty")
+def test_reads_are_up_to_date_while_clocks_drift_within_the_bound(seed: int) -> None:
+    assert Skewed(seed, SAFE).recorder.judge().unexplained is None
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("hasty")
+def test_an_old_value_is_read_if_clocks_drift_further() -> None:
+    found = Skewed(4, 2 * SAFE).recorder.judge().unexplained
+
+    assert found
+    assert isinstance(found.impossible.operation, Get)

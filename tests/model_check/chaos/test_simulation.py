@@ -1,0 +1,260 @@
+"""Clusters in a simulated world: nothing is lost, and without some of the rules that is noticed."""
+
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Hashable
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from hypothesis import Phase, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import run_state_machine_as_test
+
+from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.protocol import Persist
+from paxiom.impl.raft.core import Stable
+from paxiom.impl.raft.snapshots import SnapshotRaft, short
+from paxiom.impl.raft.transfer import HandOver
+from paxiom.impl.requests import Request
+from paxiom.impl.runtime import driver
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.presets import PROTOCOLS, AnyProtocol, cluster
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.service import Answer
+from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
+from paxiom.model_check.chaos.histories.recorder import NotLinearizableError
+from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
+from paxiom.model_check.chaos.simulated.schedules import REST, SECONDS, Call, run
+from paxiom.model_check.chaos.simulated.stateful import simulated
+from paxiom.model_check.chaos.workloads import KEYS
+from paxiom.model_check.protocols.raft.bugs.elections import AnswersBeforeDisk
+from paxiom.model_check.protocols.raft.bugs.logs import AppliesBeforeDisk
+from paxiom.model_check.protocols.raft.bugs.pre_vote import LeadsNobody
+from paxiom.model_check.protocols.raft.bugs.sessions import AppliesAgain
+from paxiom.spec.properties.histories import Judgement
+from support.command import Run
+
+
+def kv(nodes: int = 3, protocol: AnyProtocol | None = None, **options: Any) -> Cluster:
+    without = ("a rule", protocol) if protocol else None
+    return cluster(KeyValueStore(), "kv", node_ids(nodes), without=without, **options)
+
+
+class ReadsItsOwnState(Server):
+    """A node that leads, or thinks so, answers reads by itself."""
+
+    def request(self, request: Request, connection: Any, size: int = 0) -> None:
+        if isinstance(request.operation, Get) and self.leader == self.node:
+            value = self.peek(request.operation)
+            self.tell(connection, Answer(request.client, request.number, value))
+        else:
+            super().request(request, connection, size)
+
+
+# --- schedules ----------------------------------------------------------------------------------
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("protocol", "seed"),
+    [(name, seed) for name in PROTOCOLS for seed in range(8 if name == "raft" else 3)],
+)
+def test_every_call_is_answered_as_if_there_were_one_store(protocol: str, seed: int) -> None:
+    """Each schedule has 200 calls and 7 faults, and ends with a read of every key."""
+    ran = run(cluster(KeyValueStore(), "kv", node_ids(3), protocol), seed)
+
+    assert ran.judgement == Judgement()
+    assert ran.simulation.failures == []
+    assert {call.operation for call in ran.final if call.result} == set(map(Get, KEYS))
+    if protocol != "vr":  # which is spared a crash while another node is down
+        assert ran.is_telling
+        assert len(ran.faults) == 7
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_many_schedules(protocol: str, paxiom: Run) -> None:
+    runs = "1000" if protocol == "raft" else "200"
+
+    assert paxiom("chaos", "kv", "--simulate", runs, "--protocol", protocol).code == 0
+
+
+class IgnoresReads(Server):
+    """No read is ever answered, so none is wrong."""
+
+    def request(self, request: Request, connection: Any, size: int = 0) -> None:
+        if not isinstance(request.operation, Get):
+            super().request(request, connection, size)
+
+
+def test_a_run_fails_if_a_final_read_is_not_answered() -> None:
+    calls = Call(SECONDS + REST, 0, Put("x", "a")), Call(SECONDS + REST, 1, Get("x"))
+    ran = run(kv(nodes=1), 0, calls, IgnoresReads)
+
+    assert ran.judgement == Judgement()
+    assert ran.is_wrong
+
+
+RUN_ONCE = """
+from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.impl.names import node_ids
+from paxiom.impl.protocol import Persist
+from paxiom.impl.raft.core import Stable
+from paxiom.impl.raft.snapshots import SnapshotRaft, short
+from paxiom.impl.services.kv import KeyValueStore
+from paxiom.model_check.chaos.simulated.schedules import run
+
+print(run(cluster(KeyValueStore(), "kv", node_ids(3)), 7).simulation.recorder.events)
+"""
+
+
+@pytest.mark.thorough
+def test_a_seed_gives_the_same_run_in_every_process() -> None:
+    """Also in one that orders sets differently."""
+    runs = [
+        subprocess.run(  # noqa: S603 - our own code
+            [sys.executable, "-c", RUN_ONCE],
+            env=os.environ | {"PYTHONHASHSEED": order},
+            capture_output=True,
+            check=True,
+        ).stdout
+        for order in ("1", "2")
+    ]
+
+    assert len(runs[0]) > 10_000
+    assert runs[0] == runs[1]
+
+
+class SavesItsSnapshotLater(SnapshotRaft):
+    """A server discards entries on disk, and saves the snapshot with the next change.
+
+    The bug S14 of the zoo does both in one step, of which a driver writes only the end.
+    """
+
+    def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
+        if short(after.log).snapshot != short(before.log).snapshot:
+            log = replace(short(after.log), snapshot=short(before.log).snapshot)
+            after = replace(after, log=log)  # type: ignore[arg-type]  # the core uses it like a tuple
+        return super().persist(before, after)
+
+
+WITHOUT_A_RULE: dict[str, tuple[Cluster, type[Server]]] = {
+    "R13": (kv(protocol=AnswersBeforeDisk), Server),
+    "R29": (kv(nodes=1, protocol=AppliesBeforeDisk), Server),
+    "S14": (kv(protocol=SavesItsSnapshotLater), Server),
+    "X01": (replace(kv(), sessions=AppliesAgain), Server),
+    "reads": (kv(), ReadsItsOwnState),
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("rule", WITHOUT_A_RULE)
+def test_a_missing_rule_is_noticed(rule: str) -> None:
+    """Of the first 200 schedules, some show what it is for."""
+    running, server = WITHOUT_A_RULE[rule]
+
+    assert any(run(running, seed, server=server).is_wrong for seed in range(200))
+
+
+# --- by hand and by Hypothesis ------------------------------------------------------------------
+
+
+def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
+    """Its Recovery messages must not reset the backups' timers: it waits for a new primary."""
+    simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
+    simulation.elect()
+    old = simulation.leader
+    old.cut_power()
+    old.start()
+    simulation.world.run(5)
+
+    assert simulation.leader is not old
+    assert old.keeps_log
+
+
+def test_a_stale_read_is_shown() -> None:
+    """The others do not reach the old leader, which does not know that there is a new one."""
+    simulation = Simulation(kv(protocol=LeadsNobody), seed=1, clients=2, server=ReadsItsOwnState)
+    simulation.world.run(3)
+    simulation.call(0, Put("x", "a"))
+    simulation.call(1, Put("x", "b"))
+    simulation.world.run(1)
+    simulation.leader.isolate()
+    simulation.world.run(3)
+    simulation.call(0, Put("x", "c"))
+    simulation.world.run(3)
+    simulation.call(1, Get("x"))
+    simulation.world.run(3)
+
+    with pytest.raises(NotLinearizableError) as found:
+        simulation.recorder.require_linearizable()
+
+    shown = " ".join(re.sub(r"[\d.]+-[\d.]+ s", "later", str(found.value)).split())
+    assert shown == (
+        "No order of these calls on x explains what they returned "
+        "before the value is {x: c} "
+        "later process 1: Get(x) returns a, which is impossible"
+    )
+
+
+class OnTheWire(Machine):
+    """Its messages are written as on a real network."""
+
+    def send(self, to: NodeId, message: Hashable, group: int) -> None:
+        cluster = self.simulation.cluster
+        sent = cluster.codec.encode(message)
+        super().send(to, cluster.codec.decoder(cluster.message)(sent), group)
+
+
+class OverWires(Simulation):
+    """Machines that write their messages."""
+
+    machine = OnTheWire
+
+
+def test_a_leader_that_is_to_stop_is_replaced_before_anybody_times_out() -> None:
+    simulation = OverWires(kv(), seed=1)
+    simulation.world.run(3)
+    old = simulation.leader
+    old.do(lambda server: server.driver.add(driver.Request(HandOver())))
+    simulation.world.run(simulation.cluster.timing.patience[0] / 2)
+
+    assert simulation.leader is not old
+    assert simulation.leader.servers[0].leader == simulation.leader.name
+
+
+keys, values = st.sampled_from("xy"), st.sampled_from("ab")
+operations = (
+    st.builds(Get, keys) | st.builds(Put, keys, values) | st.builds(Cas, keys, values, values)
+)
+
+
+@pytest.mark.thorough
+class TestStore(simulated(KeyValueStore(), operations).TestCase):  # type: ignore[misc]  # made at run time
+    """Hypothesis chooses what clients call, and what goes wrong."""
+
+
+class ReadsNothing(Server):
+    """Every read finds no value."""
+
+    def request(self, request: Request, connection: Any, size: int = 0) -> None:
+        if isinstance(request.operation, Get):
+            self.tell(connection, Answer(request.client, request.number, None))
+        else:
+            super().request(request, connection, size)
+
+
+@pytest.mark.thorough
+def test_hypothesis_finds_a_wrong_read() -> None:
+    """It takes a write, some time, and a read: one of a few examples has them."""
+    machine = simulated(KeyValueStore(), operations, server=ReadsNothing)
+
+    with pytest.raises(
+        NotLinearizableError, match=r"Get\(.\) returns nothing, which is impossible"
+    ):
+        run_state_machine_as_test(
+            machine, settings=settings(phases=[Phase.generate], max_examples=200)
+        )

@@ -1,0 +1,99 @@
+"""Searches on a cluster of Ray, with two simulated machines."""
+
+import os
+from collections.abc import Iterator
+from dataclasses import replace
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any
+
+import psutil
+import pytest
+
+from paxiom.impl.paxos import Paxos, Proposer
+from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.model.model import UserError
+from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.protocols.raft.model import raft
+from support.command import refused, spawn
+from support.parts import comparable
+from support.tools import missing
+
+pytestmark = pytest.mark.thorough
+
+
+class Forgetful(Paxos):
+    """A proposer that ignores earlier votes; the machines get it with the model."""
+
+    def value_to_propose(self, proposer: Proposer) -> Any:
+        return proposer.value
+
+
+@pytest.fixture(scope="module")
+def cluster() -> Iterator[Any]:
+    """Start two machines on this one."""
+    os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # else it leaves 127.0.0.1, and hangs
+    os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
+    try:
+        import ray  # noqa: PLC0415 - an extra
+        from ray.cluster_utils import Cluster  # noqa: PLC0415 - as above
+    except ModuleNotFoundError:
+        missing("Ray is not installed")
+    from paxiom.model_check.explore.distributed import on_ray as cluster  # noqa: PLC0415 - as above
+
+    machine = {"num_cpus": 1, "object_store_memory": 100_000_000}
+    machines = Cluster(initialize_head=True, head_node_args={**machine, "include_dashboard": False})
+    machines.add_node(**machine)
+    ray.init(machines.address, log_to_driver=False)
+    yield cluster
+    ray.shutdown()
+    machines.shutdown()
+
+
+@pytest.mark.parametrize(
+    "model", [raft(), paxos(protocol=Forgetful, nodes=2, ballots=2)], ids=["holds", "violated"]
+)
+def test_a_cluster_has_the_result_of_one_machine(cluster: Any, model: Any) -> None:
+    """Counts, traces and warnings."""
+    result = cluster.explore(model, workers=1)
+
+    assert result.machines == 2
+    assert comparable(result) == comparable(explore(model))
+
+
+def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
+    cluster: Any, tmp_path: Path
+) -> None:
+    """One of the two processes is killed in the middle of the search."""
+    model, phases = paxos(ballots=2), list[str]()
+
+    def watch(progress: Progress) -> None:
+        phases.append(progress.phase)
+        if progress.states > 1_000 and not any("lost" in phase for phase in phases):
+            parts = [
+                each for each in psutil.Process().children(recursive=True) if "Part" in each.name()
+            ]
+            parts[-1].kill()
+
+    how = {"whole": True, "checkpoint": tmp_path / "saved", "checkpoint_seconds": 0}
+    result = cluster.explore(model, watch=watch, **how)
+
+    assert any("lost" in phase for phase in phases)
+    alone = comparable(explore(model, whole=True))
+    assert replace(comparable(result), handler_calls=alone.handler_calls) == alone
+
+
+def test_questions_about_whole_runs_are_refused(cluster: Any) -> None:
+    """They need all states on one machine."""
+    with pytest.raises(UserError, match="leave out --cluster"):
+        cluster.explore(raft(calm=True))
+
+
+def test_an_address_that_does_not_answer_is_refused() -> None:
+    """Without Ray's own patience of two minutes."""
+    if not find_spec("ray"):
+        missing("Ray is not installed")
+    ran = spawn("check", "paxos", "--cluster", "127.0.0.1:1", cwd=Path())
+
+    assert "no Ray cluster answers at 127.0.0.1:1" in refused(ran)

@@ -1,0 +1,124 @@
+"""The claims: each verdict is what its evidence shows, and the evidence could have failed."""
+
+import re
+from collections import Counter
+from collections.abc import Mapping
+from pathlib import Path
+
+import pytest
+
+from paxiom.model_check.learn.claims import Claim, ClaimError, read, topics
+from paxiom.model_check.protocols import zoo
+from paxiom.model_check.view.text.bugs import bug_lines
+from paxiom.model_check.view.text.layout import count
+from support import claims_page
+from support.checkout import SOURCE
+from support.command import Run
+
+CLAIMS = [claim for topic in topics() for claim in topic.claims]
+
+TOLD: dict[str, str] = {}  # many claims share a command: each runs once
+
+
+def searched(claim: Claim) -> dict[str, str]:
+    """What the tests of the zoo search for: a bug, and the same bounds with the rule."""
+    found = {}
+    for command in (claim.run, claim.unlike):
+        if command.startswith("bugs "):
+            bug = zoo.bug(command.split()[1])
+            broken = f'"{bug.breaks}"' if " " in bug.breaks else bug.breaks
+            found[command] = f"{broken}: {count(bug.length, 'step')}"
+            *_, rule = bug_lines(bug, width=1_000)
+            check = rule.plain.split(" paxiom ")[1]
+            found[check] = f"HOLDS {check.split()[1]}"
+    return found
+
+
+def told(paxiom: Run, command: str) -> str:
+    """What a command prints, in one line."""
+    if command not in TOLD:
+        ran = paxiom(*command.replace("examples/", f"{SOURCE}/examples/").split())
+        assert ran.code in {0, 1}, f"not settled: {ran.err}"
+        TOLD[command] = " ".join(ran.out.split())
+    return TOLD[command]
+
+
+def assert_shown(paxiom: Run, claim: Claim, known: Mapping[str, str]) -> None:
+    """The evidence shows what it should, and what differs from it does not."""
+    shown = known.get(claim.run) or told(paxiom, claim.run)
+    unlike = known.get(claim.unlike) or told(paxiom, claim.unlike) if claim.unlike else ""
+
+    assert claim.shows in shown
+    assert claim.shows not in unlike
+    assert claim.instead in (unlike or shown)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: str(claim.number))
+def test_the_evidence_shows_the_verdict_and_could_have_shown_the_opposite(
+    paxiom: Run, claim: Claim
+) -> None:
+    """Searches that tests of the zoo make are not made again."""
+    assert_shown(paxiom, claim, searched(claim))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: str(claim.number))
+def test_the_command_itself_shows_it(paxiom: Run, claim: Claim) -> None:
+    """With the searches of the zoo."""
+    assert_shown(paxiom, claim, {})
+
+
+@pytest.mark.parametrize("protocol", ["paxos", "raft", "zab", "pbft", "zyzzyva"])
+def test_a_claim_about_one_protocol_is_not_shown_on_another(protocol: str) -> None:
+    """A claim is about the protocol that it names, or else about that of its topic."""
+    names = re.compile(r"\b(paxos|raft|zab|pbft|hotstuff|zyzzyva|viewstamped)\b")
+    elsewhere = {
+        claim.number
+        for topic in topics()
+        for claim in topic.claims
+        if {*(names.findall(claim.says.lower()) or names.findall(topic.title.lower()))}
+        == {protocol}
+        for command, target in re.findall(r"(check|bugs) (\S+)", f"{claim.run} {claim.unlike}")
+        if protocol not in (zoo.bug(target).model.__name__ if command == "bugs" else target)
+    }
+
+    # 111 runs Raft inside many_groups.py; 119 says that it abstracts a group to one node.
+    assert elsewhere <= {111, 119}
+
+
+def test_numbers_are_unique() -> None:
+    times = Counter(claim.number for claim in CLAIMS)
+
+    assert [number for number in times if times[number] > 1] == []
+
+
+def test_a_claim_is_in_the_tutorial_or_has_a_source() -> None:
+    assert [claim.number for claim in CLAIMS if not (claim.tutorial or claim.source)] == []
+
+
+@pytest.mark.parametrize(
+    ("what", "numbers"),
+    [
+        ("question", {f"{n}{at}" for n in range(1, 8) for at in ("", ".1", ".1.1", ".2", ".2.1")}),
+        ("pitfall", {str(n) for n in range(1, 8)}),
+        ("practice", {str(n) for n in range(1, 11)}),
+    ],
+)
+def test_each_part_of_the_tutorial_has_a_claim(what: str, numbers: set[str]) -> None:
+    places = [each for claim in CLAIMS for each in claim.tutorial.lower().split("; ")]
+    named = [re.findall(r"[\d.]+", each) for each in places if each.startswith(what)]
+
+    assert {number for each in named for number in each} == numbers
+
+
+def test_a_claim_without_a_verdict_is_refused_by_file_and_row(tmp_path: Path) -> None:
+    path = tmp_path / "wrong.toml"
+    path.write_text('title = "Wrong"\n[[claims]]\nnumber = 1\nsays = "Never."\n')
+
+    with pytest.raises(ClaimError, match=r"wrong.toml: .* `verdict` - at `\$.claims\[0\]`"):
+        read(path)
+
+
+def test_the_page_is_up_to_date() -> None:
+    assert claims_page.written() == "".join(claims_page.tables()), "make it again: make claims"

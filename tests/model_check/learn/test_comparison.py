@@ -1,0 +1,167 @@
+"""Delays and messages, measured; expected figures are counted by hand from the papers' figures."""
+
+import json
+from collections.abc import Callable, Mapping
+from itertools import count
+
+import pytest
+
+from paxiom.impl.byzantine.pbft import Pbft
+from paxiom.impl.names import Value, node_ids
+from paxiom.impl.protocol import Decide, Reply
+from paxiom.model_check.learn.comparison.measure import SIZES, polynomial
+from paxiom.model_check.learn.comparison.protocols import ENTRIES
+from paxiom.model_check.learn.comparison.reads import WAYS
+from paxiom.model_check.learn.comparison.rounds import Price, Rounds
+from support.command import Run
+
+pytestmark = pytest.mark.thorough
+
+# Of a value: delays, and messages among n nodes, without those to oneself. Paxos: two round trips.
+# Multi-Paxos, Zab: one, and a message about the decision. Raft, VR: one; the next message has it.
+# PBFT: a proposal, then twice from all to all; with request and reply, five delays for a client.
+# HotStuff: four round trips, of which the first leads to the proposal and the last only informs.
+VALUE: Mapping[str, tuple[int, Callable[[int], int]]] = {
+    "Paxos": (4, lambda n: 4 * (n - 1)),
+    "Multi-Paxos": (2, lambda n: 3 * (n - 1)),
+    "Flexible Multi-Paxos, n-1 and 2": (2, lambda n: 3 * (n - 1)),
+    "Raft": (2, lambda n: 2 * (n - 1)),
+    "Viewstamped Replication": (2, lambda n: 2 * (n - 1)),
+    "Zab": (2, lambda n: 3 * (n - 1)),
+    "PBFT": (3, lambda n: 2 * n * (n - 1)),
+    "HotStuff": (7, lambda n: 8 * (n - 1)),
+}
+
+# When the leader is gone: delays, and messages, to the n - 2 others that run or to all n - 1.
+# Multi-Paxos: phase 1, then a value and its decision. Raft: votes, the no-op, the value.
+# VR: each gives up and says so to all; with three nodes, the first word makes a quorum. Then the
+# logs, the new view and what each has of it, and the value.
+# Zab: six messages with each follower until it has joined, and three for the value.
+CHANGE: Mapping[str, tuple[Callable[[int], int], Callable[[int], int]]] = {
+    "Multi-Paxos": (lambda _: 4, lambda n: 3 * (n - 1) + 2 * (n - 2)),
+    "Flexible Multi-Paxos, n-1 and 2": (lambda _: 4, lambda n: 3 * (n - 1) + 2 * (n - 2)),
+    "Raft": (lambda _: 4, lambda n: 3 * (n - 1) + 3 * (n - 2)),
+    "Viewstamped Replication": (
+        lambda n: 4 if n == 3 else 5,
+        lambda n: (n - 1) ** 2 + 2 * (n - 1) + 3 * (n - 2),
+    ),
+    "Zab": (lambda _: 7, lambda n: 9 * (n - 2)),
+}
+
+
+@pytest.mark.parametrize(
+    ("name", "count"),
+    [(name, count) for name, entry in ENTRIES.items() for count in SIZES[entry.lies :]],
+)
+def test_what_a_value_costs(name: str, count: int) -> None:
+    delays, messages = VALUE[name]
+
+    assert ENTRIES[name].value(count) == Price(delays, messages(count))
+
+
+@pytest.mark.parametrize("count", SIZES)
+@pytest.mark.parametrize("name", CHANGE)
+def test_what_it_costs_to_lose_a_leader(name: str, count: int) -> None:
+    delays, messages = CHANGE[name]
+
+    assert ENTRIES[name].change(count) == Price(delays(count), messages(count))
+
+
+@pytest.mark.parametrize("name", ["Multi-Paxos", "Flexible Multi-Paxos, n-1 and 2", "Raft"])
+def test_a_leader_takes_a_round_trip(name: str) -> None:
+    assert {ENTRIES[name].led(count)[1].delays for count in SIZES} == {2}
+    assert ENTRIES["Multi-Paxos"].led(5)[1].messages == 8
+
+
+def test_a_leader_of_zab_takes_two_round_trips_and_a_half() -> None:
+    """Which epochs were promised, the new one and the histories, the history and who has it."""
+    assert ENTRIES["Zab"].led(5)[1] == Price(5, 6 * 4)
+
+
+@pytest.mark.parametrize("size", [4, 7])
+def test_a_client_of_pbft_waits_for_five_delays(size: int) -> None:
+    """Its request, three among the replicas, and the replies: it needs that of an honest one."""
+    nodes = node_ids(size)
+    protocol = ENTRIES["PBFT"].make(nodes)
+    assert isinstance(protocol, Pbft)
+    command = ENTRIES["PBFT"].ask(1)
+    answered = {
+        node: Rounds.booted(protocol).request(nodes[0], command, Reply, at=node).delays
+        for node in nodes
+    }
+    first = next(
+        delay
+        for delay in count()
+        if protocol.accept_result(frozenset(node for node in nodes if answered[node] == delay))
+    )
+
+    assert 1 + first + 1 == 5
+
+
+@pytest.mark.parametrize("count", SIZES)
+def test_what_a_read_costs(count: int) -> None:
+    """An entry of the log, a question to all, the same for a follower that asks first, nothing."""
+    others = count - 1
+
+    assert {name: way.measure(count) for name, way in WAYS.items()} == {
+        "through the log": (Price(2, 2 * others), count),
+        "ReadIndex, from the leader": (Price(2, 2 * others), 0),
+        "ReadIndex, from a follower": (Price(4, 2 * others + 2), 0),
+        "from the leader, under a lease": (Price(0, 0), 0),
+    }
+
+
+def test_every_protocol_has_expected_figures() -> None:
+    assert list(ENTRIES) == list(VALUE)
+    assert [name for name, entry in ENTRIES.items() if entry.leading] == list(CHANGE)
+
+
+@pytest.mark.parametrize("name", ["Paxos", "Multi-Paxos", "Raft", "Viewstamped Replication", "Zab"])
+@pytest.mark.parametrize("faults", [1, 2, 3])
+def test_2f_plus_1_nodes_survive_f_stops(name: str, faults: int) -> None:
+    """And 2f do not."""
+    assert ENTRIES[name].may_stop(2 * faults + 1) == faults
+    assert ENTRIES[name].may_stop(2 * faults) == faults - 1
+
+
+def test_small_phase_2_quorums_survive_one_stop() -> None:
+    """All but one must promise, however many there are."""
+    assert [ENTRIES["Flexible Multi-Paxos, n-1 and 2"].may_stop(n) for n in (3, 5, 7)] == [1, 1, 1]
+
+
+def test_a_run_without_a_decision_has_no_delay() -> None:
+    protocol = ENTRIES["Paxos"].make(node_ids(3))
+    rounds = Rounds.booted(protocol, node_ids(3)[1:])
+
+    assert rounds.request(node_ids(3)[0], Value("a"), Decide) == Price(None, 2)
+
+
+@pytest.mark.parametrize(
+    ("points", "text"),
+    [
+        ({3: 8, 4: 12, 5: 16, 6: 20}, "4n-4"),
+        ({3: 11, 4: 21, 5: 33, 6: 47}, "n²+3n-7"),
+        ({2: 1, 4: 6, 6: 15, 7: 21}, "0.5n²-0.5n"),
+        ({1: -2, 2: -6, 3: -12, 4: -20}, "-n²-n"),
+        ({1: 11, 2: 22, 3: 33}, "11n"),
+        ({1: 0, 2: 0, 3: 0}, "0"),
+        ({3: 8, 4: 12, 5: 16, 6: 21}, "irregular"),
+    ],
+)
+def test_a_polynomial_goes_through_all_points_or_is_irregular(
+    points: Mapping[int, int], text: str
+) -> None:
+    assert polynomial(points) == text
+
+
+def test_the_command_prints_the_measurements(paxiom: Run) -> None:
+    ran = paxiom("compare", "--json")
+    text = paxiom("compare")
+    found = {each["name"]: each for each in json.loads(ran.out)["protocols"]}
+
+    assert ran.code == text.code == 0
+    assert found["Paxos"]["value"]["messages"] == "4n-4"
+    assert found["Raft"]["nodes_for_faults"] == [3, 5, 7]
+    assert found["Paxos"]["change"] is None
+    assert found["Viewstamped Replication"]["change"]["messages"] == "n²+3n-7"
+    assert "3n-3" in text.out

@@ -1,0 +1,45 @@
+"""HotStuff decides once its network is calm; with two phases it need not."""
+
+from typing import Any
+
+import pytest
+
+from paxiom.impl.byzantine.hotstuff import GENESIS, Block
+from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.protocols.hotstuff.liveness import Replicas, hotstuff_calm, pruned
+from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize("bounds", [{"wild": 0}, {"wild": 2}, {"nodes": 5}, {"nodes": 7}])
+def test_three_phases_decide(bounds: dict[str, Any]) -> None:
+    result = reference.explore(hotstuff_calm(**bounds))
+
+    assert result.verdict is Verdict.HOLDS
+    assert not result.cuts
+
+
+def test_with_two_phases_a_lock_stays_hidden_for_ever() -> None:
+    """Each leader alone sees its certificate, and only two honest replicas vote in time."""
+    violation = reference.explore(hotstuff_calm(protocol=TwoPhases)).violation
+    assert violation is not None
+    run = violation.trace
+    assert run.loop is not None
+    last = run.steps[-1].world
+    assert last is not None
+    replicas = last.locals[0].state
+
+    assert run.loop < len(run)
+    assert isinstance(replicas, Replicas)
+    _, before, leader = replicas.states  # those who led last come last
+    assert not leader.locked.extends(before.locked)
+    assert all(each.decided == GENESIS for each in replicas.states)
+
+
+def test_a_branch_keeps_the_blocks_that_are_held() -> None:
+    one = Block(1, parent=GENESIS)
+    three = Block(3, parent=Block(2, parent=one))
+
+    assert pruned(three, {three, one}) == Block(3, parent=one)
+    assert pruned(three, {three}) == Block(3, parent=GENESIS)

@@ -1,0 +1,141 @@
+"""Raft with all its extensions: they go together, and none works without the others' rules."""
+
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+import pytest
+
+from paxiom.impl.quorum import majority
+from paxiom.impl.raft.full import WholeLeaseRaft, WholeRaft
+from paxiom.impl.raft.transfer import HandOver
+from paxiom.impl.requests import Change
+from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.model.model import Faults, Model, Network
+from paxiom.model_check.protocols.raft.extensions.full import raft_whole
+from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
+from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
+from paxiom.model_check.protocols.raft.extensions.snapshots import copy_of, raft_snapshots
+from paxiom.spec.property import DOWN
+from support.agreement import both_hold
+from support.mutants import assert_holds
+
+
+@pytest.mark.thorough
+def test_a_server_joins_another() -> None:
+    assert_holds(raft_whole(nodes=1))
+
+
+@pytest.mark.thorough
+def test_a_server_joins_by_a_snapshot() -> None:
+    assert_holds(raft_whole())
+
+
+def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
+    """The whole with a variable: to write, to read, to hand over, to add or remove a server."""
+    whole: Any = partial(WholeRaft, every=1, keep=0)
+    made: Any = raft_reads(protocol=whole, nodes=nodes, requests=2, **bounds)
+    first, new = made.nodes[:members], frozenset(made.nodes[members:])
+    change = Change(add=new) if new else Change(remove=frozenset(first[-1:]))
+    log = replace(made.protocol.log, quorum=majority(first))
+    asked = replace(made.requests, commands=(*made.requests.commands, HandOver(), change))
+    return replace(made, protocol=replace(made.protocol, log=log), requests=asked, symmetry=())
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("members", "bounds"),
+    [
+        pytest.param(1, {"terms": 1, "log": 3}, id="one joins"),
+        pytest.param(2, {"terms": 1, "log": 2}, id="one leaves", marks=pytest.mark.slow),
+        pytest.param(1, {"terms": 2, "log": 3}, id="one joins and leads", marks=pytest.mark.slow),
+        pytest.param(2, {"terms": 2, "log": 2}, id="leader leaves", marks=pytest.mark.slow),
+    ],
+)
+def test_reads_of_the_whole_are_linearizable(members: int, bounds: dict[str, Any]) -> None:
+    assert_holds(with_reads(members, nodes=2, **bounds))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("walks", [10, pytest.param(3_000, marks=pytest.mark.slow)])
+def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
+    """Three servers, of which one may crash, and a fourth; several terms and snapshots."""
+    large: dict[str, Any] = {"nodes": 3, "terms": 3, "log": 5, "requests": 2}
+    for model in (
+        raft_whole(**large, faults=Faults(crashes=1)),
+        with_reads(members=3, nodes=4, terms=3, log=5),
+    ):
+        found = simulate(model, walks=walks, depth=120)
+        assert found.violation is None
+        assert found.witnesses
+
+
+@pytest.mark.thorough
+def test_engine_and_oracle_agree() -> None:
+    both_hold(raft_whole(nodes=1, log=3))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "model",
+    [
+        raft_reads(protocol=WholeRaft, nodes=2, log=1, noop=False),
+        raft_leases(protocol=WholeLeaseRaft, nodes=2, requests=1),
+    ],
+    ids=["ReadIndex", "leases"],
+)
+def test_reads_are_linearizable_at_leaders_and_followers(model: Model) -> None:
+    assert_holds(model)
+
+
+@pytest.mark.thorough
+def test_the_whole_holds_with_a_witness() -> None:
+    """Properties do not look at it, as in raft-witness."""
+    one_at_a_time = Network(lossy=True, capacity=1)
+    plain = raft_snapshots(
+        protocol=WholeRaft, terms=2, log=1, requests=1, noop=False, network=one_at_a_time
+    )
+    protocol: Any = plain.protocol
+    *others, last = plain.nodes
+    assert_holds(
+        replace(
+            plain,
+            protocol=replace(protocol, log=replace(protocol.log, witnesses=(last,))),
+            observe=lambda copy: DOWN if copy.server.id == last else copy_of(copy),
+            symmetry=(tuple(others), *plain.symmetry[1:]),
+        )
+    )
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("nodes", "terms"), [pytest.param(3, 1, marks=pytest.mark.slow), (2, 2)])
+def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, terms: int) -> None:
+    one_at_a_time = Network(lossy=True, capacity=1)
+    assert_holds(
+        raft_snapshots(
+            protocol=WholeRaft,
+            nodes=nodes,
+            terms=terms,
+            log=1,
+            network=one_at_a_time,
+            refinement=True,
+        )
+    )
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "bounds",
+    [
+        pytest.param({"nodes": 1}, id="one joins another"),
+        pytest.param({"nodes": 2}, id="one joins two", marks=pytest.mark.slow),
+        pytest.param({"nodes": 1, "terms": 2, "log": 3}, id="two terms", marks=pytest.mark.slow),
+    ],
+)
+def test_the_whole_refines_the_spec_of_changing_members(bounds: dict[str, Any]) -> None:
+    assert_holds(raft_whole(refinement=True, **bounds))
+
+
+@pytest.mark.slow
+def test_the_whole_holds_though_a_server_crashes() -> None:
+    assert_holds(raft_whole(terms=2, faults=Faults(crashes=1)))
