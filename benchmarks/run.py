@@ -128,7 +128,7 @@ def reduced() -> None:
     )
     models = {f"Paxos, {p} ballots, {v} values": model(p, v) for p, v in ((2, 2), (3, 1), (3, 2))}
     models |= {"Raft": raft(), "Viewstamped Replication": vr(), "Multi-Paxos": multi_paxos()}
-    models |= {"Zab": zab(), "VR, a lost disk": vr(faults=Faults(amnesias=1))}
+    models |= {"Zab": zab(), "VR, a lost disk": vr(faults=Faults(disk_losses=1))}
     for name, each in models.items():
         shown.add_row(name, *compared(each, each))
     lossy = Network(delivery=Delivery.DUPLICATING, lossy=True)

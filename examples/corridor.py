@@ -11,7 +11,7 @@ from paxiom import (
     Step,
     Subject,
     always_eventually,
-    at_dead_ends,
+    at_terminal_states,
     broadcast,
     eventually_always,
     leads_to,
@@ -68,7 +68,7 @@ def there_is_hope(sides: tuple[str, str]) -> bool:
     return not face_to_face(sides)
 
 
-@at_dead_ends(Subject.NODES)
+@at_terminal_states(Subject.NODES)
 def nobody_gives_up(sides: tuple[str, str]) -> bool:
     """When nothing more can happen, they are on different sides."""
     return not face_to_face(sides)

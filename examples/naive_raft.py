@@ -22,15 +22,15 @@ from paxiom import (
     Persist,
     Protocol,
     Round,
-    Rounds,
     Send,
     Step,
     Subject,
+    UnboundedRounds,
+    after_gst,
     always,
     broadcast,
     eventually,
     node_ids,
-    once_calm,
     reachable,
     step,
 )
@@ -404,5 +404,5 @@ def model(
     )
     if not liveness:
         return safety
-    rounds = Rounds(last=lambda server: server.term, apart=terms + 1)
-    return once_calm(safety, election_ends, patient=("election",), rounds=rounds)
+    rounds = UnboundedRounds(last=lambda server: server.term, apart=terms + 1)
+    return after_gst(safety, election_ends, patient=("election",), rounds=rounds)

@@ -52,7 +52,7 @@ class Broadcast(Protocol[Listener, Message]):
                 return Step(after, (Decide(value),) if enough else ())
         return None
 
-    def signable(self, node: NodeId) -> list[Message]:
+    def byzantine_messages(self, node: NodeId) -> list[Message]:
         kinds = ("say", "echo") if node == SENDER else ("echo",)
         return [(kind, value) for kind in kinds for value in ("a", "b")]
 

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import ClassVar, Final, Generic, TypeVar
 
 from paxiom.impl.names import NodeId, Round
-from paxiom.impl.requests import Change, Members, Objection
+from paxiom.impl.requests import ConfChange, Members, Rejection
 
 State = TypeVar("State", bound=Hashable)
 Message = TypeVar("Message", bound=Hashable)
@@ -102,7 +102,9 @@ class Protocol(ABC, Generic[State, Message]):
     """
 
     nodes: tuple[NodeId, ...]
-    to_all: ClassVar[tuple[type, ...]] = ()  # messages that are always sent to all other nodes
+    broadcast_types: ClassVar[
+        tuple[type, ...]
+    ] = ()  # messages that are always sent to all other nodes
 
     @property
     def tolerates(self) -> int | None:
@@ -154,9 +156,9 @@ class Protocol(ABC, Generic[State, Message]):
         """Return the nodes that take part, as ``state`` has it, and where they are if it knows."""
         return tuple((node, "") for node in self.nodes)
 
-    def objection(self, state: State, change: Change) -> Objection | None:
+    def objection(self, state: State, change: ConfChange) -> Rejection | None:
         """Return why a leader does not begin a ``change`` of the members, if so."""
-        return Objection("the protocol of this cluster cannot change its nodes")
+        return Rejection("the protocol of this cluster cannot change its nodes")
 
     def leader_hint(self, state: State) -> NodeId | None:
         """Return the leader, if this node knows it, so that clients can be redirected."""
@@ -173,7 +175,7 @@ class Protocol(ABC, Generic[State, Message]):
         """
         raise NotImplementedError
 
-    def signable(self, node: NodeId) -> Iterable[Message]:
+    def byzantine_messages(self, node: NodeId) -> Iterable[Message]:
         """Return all that a faulty ``node`` can sign by itself, in models with Byzantine faults.
 
         It sends all of this to every other node. That covers each choice of what to send to whom,
@@ -188,7 +190,7 @@ class Protocol(ABC, Generic[State, Message]):
 
         Only protocols with certificates, which are made of the signatures of others, need this.
         ``collected`` is the state of the last such step, None at first. A faulty node forwards
-        messages in any case; those in ``to_all`` only to their signer.
+        messages in any case; those in ``broadcast_types`` only to their signer.
         """
         return None
 

@@ -123,7 +123,7 @@ class EachLine:
 
 
 @dataclass(frozen=True, slots=True)
-class Both:
+class Joint:
     """A set that contains a quorum of ``one`` and a quorum of ``other`` is a quorum."""
 
     one: QuorumSystem
@@ -162,7 +162,7 @@ class QuorumPair:
     @property
     def members(self) -> Nodes:
         """The members of both."""
-        return Both(self.first, self.second).members
+        return Joint(self.first, self.second).members
 
     def misfit(self) -> tuple[frozenset[NodeId], frozenset[NodeId]] | None:
         """Return the smallest two quorums that do not intersect as required, or None."""
@@ -207,7 +207,7 @@ def row_and_column(rows: tuple[Nodes, ...]) -> QuorumPair:
 def grid_protocol(rows: tuple[Nodes, ...]) -> QuorumPair:
     """Return the grid protocol: read a node of each column; write also a column (Cheung 1990)."""
     cover, column = EachLine(columns(rows)), WholeLine(columns(rows))
-    return QuorumPair(cover, Both(cover, column), Threshold(_all(rows), 1))
+    return QuorumPair(cover, Joint(cover, column), Threshold(_all(rows), 1))
 
 
 def weighted_majorities(weights: tuple[tuple[NodeId, int], ...]) -> QuorumPair:
@@ -222,7 +222,7 @@ def with_witnesses(data: Nodes, witnesses: Nodes) -> QuorumPair:
     Any two quorums must share a data node, so that one has what was written to the other. If they
     do not, a protocol must wait for more than a quorum.
     """
-    system = Both(majority((*data, *witnesses)), Threshold(data, 1))
+    system = Joint(majority((*data, *witnesses)), Threshold(data, 1))
     return QuorumPair(system, system, Threshold(data, 1))
 
 

@@ -34,7 +34,7 @@ Members = tuple[tuple[NodeId, str], ...]  # with their addresses, where known
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class ConfChange:
     """A request to ``add`` voters, to add ``learners``, and to ``remove`` any of them.
 
     ``addresses`` says where new ones are.
@@ -47,14 +47,14 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class Objection:
+class Rejection:
     """Why a change does not begin; some objections pass by themselves."""
 
     reason: str
     passes: bool = False
 
 
-DONE = Objection("these are the members already")
+DONE = Rejection("these are the members already")
 
 
 # --- the log ------------------------------------------------------------------------------------
@@ -79,4 +79,4 @@ class Write:
 class Read:
     """A client's request to read."""
 
-    only_reads: ClassVar = True
+    read_only: ClassVar = True

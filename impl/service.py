@@ -21,7 +21,7 @@ from typing import Protocol as Interface
 from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import SNAPSHOT, Apply, Effect, Protocol, Reply, Restore, Step
-from paxiom.impl.requests import Change, Client, Members, Objection, Request
+from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 
 MAX_REASON = 1_000  # characters
 MAX_SESSIONS = 10_000
@@ -65,7 +65,7 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
     """Apply ``operation``; if that fails, the state stays as it is, and the answer says why."""
     try:
         after, answer = service.apply(state, operation)
-        if not getattr(operation, "only_reads", False):
+        if not getattr(operation, "read_only", False):
             return after, answer
         if after is state or after == state:
             return state, answer
@@ -123,11 +123,11 @@ class OwnReply(Reply):
     """An answer that only this node gives: no entry of the log has asked for it."""
 
 
-def only_reads(command: Any) -> bool:
+def read_only(command: Any) -> bool:
     """Return whether all operations in a command say that they only read."""
     operations = operations_in(command)
     return bool(operations) and all(
-        getattr(each.operation if isinstance(each, Request) else each, "only_reads", False)
+        getattr(each.operation if isinstance(each, Request) else each, "read_only", False)
         for each in operations
     )
 
@@ -136,7 +136,7 @@ def only_reads(command: Any) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class Copy:
+class Replica:
     """A node: its ``server`` keeps the log; its ``machine`` has applied it up to ``applied``."""
 
     server: Any
@@ -145,11 +145,11 @@ class Copy:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Replicated(Protocol[Copy, Any]):
+class Replicated(Protocol[Replica, Any]):
     """A ``service`` whose operations are the commands in the log of another protocol.
 
     Every node answers every operation that it applies, since the client may wait at any of them.
-    The answer itself says to whom it is: see :class:`Answer`.
+    The answer itself says to whom it is: see :class:`Response`.
     """
 
     log: Protocol[Any, Any]
@@ -160,40 +160,40 @@ class Replicated(Protocol[Copy, Any]):
         """The nodes that keep the log."""
         return self.log.nodes
 
-    def start(self, node: NodeId) -> Step[Copy]:
+    def start(self, node: NodeId) -> Step[Replica]:
         """Boot with the initial state of the service."""
-        return self.follow(Copy(None, self.service.initial), self.log.start(node))
+        return self.follow(Replica(None, self.service.initial), self.log.start(node))
 
-    def recover(self, node: NodeId, record: Hashable) -> Step[Copy]:
+    def recover(self, node: NodeId, record: Hashable) -> Step[Replica]:
         """Restart with the initial state: the log will be applied again."""
-        return self.follow(Copy(None, self.service.initial), self.log.recover(node, record))
+        return self.follow(Replica(None, self.service.initial), self.log.recover(node, record))
 
-    def receive(self, state: Copy, source: NodeId, message: Hashable) -> Step[Copy] | None:
+    def receive(self, state: Replica, source: NodeId, message: Hashable) -> Step[Replica] | None:
         """Handle a message about the log."""
         step = self.log.receive(state.server, source, message)
         return step and self.follow(state, step)
 
-    def timers(self, state: Copy) -> Iterable[Hashable]:
+    def timers(self, state: Replica) -> Iterable[Hashable]:
         """Return the timers of the log."""
         return self.log.timers(state.server)
 
-    def fire(self, state: Copy, timer: Hashable) -> Step[Copy]:
+    def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
         """Handle a timer of the log, or give it a snapshot."""
         if timer == SNAPSHOT:
             return self.follow(state, self.log.compact(state.server, self.snapshot(state)))
         return self.follow(state, self.log.fire(state.server, timer))
 
-    def snapshot(self, copy: Copy) -> Any:
+    def snapshot(self, copy: Replica) -> Any:
         """A snapshot has the whole state: with sessions, their answers too."""
         return copy.machine
 
-    def request(self, state: Copy, command: Hashable) -> Step[Copy] | None:
+    def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
         """Put a client's operation into the log, unless it only reads and that is not needed."""
-        handle = self.log.read if only_reads(command) else self.log.request
+        handle = self.log.read if read_only(command) else self.log.request
         step = handle(state.server, command)
         return step and self.follow(state, step)
 
-    def tick(self, state: Copy) -> Step[Copy]:
+    def tick(self, state: Replica) -> Step[Replica]:
         """Handle a tick of the clock."""
         return self.follow(state, self.log.tick(state.server))
 
@@ -201,19 +201,19 @@ class Replicated(Protocol[Copy, Any]):
         """Return the operation in an entry of the log, or None if there is none."""
         return self.log.command(entry)
 
-    def members(self, state: Copy) -> Members:
+    def members(self, state: Replica) -> Members:
         """Return the nodes that keep the log."""
         return self.log.members(state.server)
 
-    def objection(self, state: Copy, change: Change) -> Objection | None:
+    def objection(self, state: Replica, change: ConfChange) -> Rejection | None:
         """Return why the log does not change its nodes."""
         return self.log.objection(state.server, change)
 
-    def leader_hint(self, state: Copy) -> NodeId | None:
+    def leader_hint(self, state: Replica) -> NodeId | None:
         """Return the leader, if this node knows it, so that clients can be redirected."""
         return self.log.leader_hint(state.server)
 
-    def follow(self, copy: Copy, step: Step[Any]) -> Step[Copy]:
+    def follow(self, copy: Replica, step: Step[Any]) -> Step[Replica]:
         """Apply what a step of the log commits, and answer."""
         machine, applied = copy.machine, copy.applied
         effects: list[Effect] = []
@@ -238,7 +238,7 @@ class Replicated(Protocol[Copy, Any]):
                     )
                 case _:
                     effects.append(effect)
-        return Step(Copy(step.state, machine, applied), tuple(effects))
+        return Step(Replica(step.state, machine, applied), tuple(effects))
 
     def after_entry(self, index: int, machine: Any) -> tuple[Effect, ...]:
         """Return further effects once the entry at ``index`` is applied: none by default."""
@@ -253,7 +253,7 @@ class Replicated(Protocol[Copy, Any]):
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class Response:
     """The answer to the ``number``-th request of a client."""
 
     client: Client
@@ -275,7 +275,7 @@ class Close:
 
 
 @dataclass(frozen=True, slots=True)
-class Forgotten:
+class SessionExpired:
     """The value of an answer that no longer exists: the request may have been applied or not.
 
     The session has expired, or its client has gone on to a later request.
@@ -294,7 +294,7 @@ def time_is(now: int) -> Request:
 class Session:
     """What is known of a client: its last answer, and when it was last heard of."""
 
-    last: Answer
+    last: Response
     used: int
 
 
@@ -336,35 +336,35 @@ class Sessions:
         """Apply a request only if it is later than the client's last (OD §6.3)."""
         return request.number <= session.last.number
 
-    def answer_again(self, session: Session, request: Request) -> Answer:
+    def answer_again(self, session: Session, request: Request) -> Response:
         """Repeat the last answer; nobody waits for an earlier one (OD §6.3)."""
         if request.number == session.last.number:
             return session.last
-        return Answer(request.client, request.number, Forgotten())
+        return Response(request.client, request.number, SessionExpired())
 
     # Requests.
 
-    def apply(self, state: Table, operation: Request) -> tuple[Table, Answer]:
+    def apply(self, state: Table, operation: Request) -> tuple[Table, Response]:
         """Handle a request."""
         client, number = operation.client, operation.number
         if client == CLOCK:
-            return self.expire(state, number), Answer(client, number, None)
+            return self.expire(state, number), Response(client, number, None)
         if isinstance(operation.operation, Open):
             return self.open(state, operation)
         if isinstance(operation.operation, Close):
             closed = replace(state, sessions=state.sessions.discard(client))
-            return closed, Answer(client, number, None)
+            return closed, Response(client, number, None)
         session = self.session_of(state, client)
         if session is None:
-            return state, Answer(client, number, Forgotten())
+            return state, Response(client, number, SessionExpired())
         if self.is_repeated(session, operation):
             return state, self.answer_again(session, operation)
         machine, value = attempt(self.service, state.machine, operation.operation)
-        answer = Answer(client, number, value)
+        answer = Response(client, number, value)
         sessions = state.sessions.insert(client, Session(answer, state.time))
         return Table(machine, sessions, state.opened, state.time), answer
 
-    def open(self, table: Table, request: Request) -> tuple[Table, Answer]:
+    def open(self, table: Table, request: Request) -> tuple[Table, Response]:
         """Open a session under a name that no client has had (OD §6.3).
 
         The counter makes it unique in this log, and the token also after a restore from a backup.
@@ -375,9 +375,9 @@ class Sessions:
             by_age = sorted(sessions.items(), key=lambda item: item[1].used)
             sessions = Map(by_age[MAX_SESSIONS // 2 :])
         client = Client(f"{request.client}{opened}")
-        session = Session(Answer(client, 0, None), table.time)
+        session = Session(Response(client, 0, None), table.time)
         table = replace(table, sessions=sessions.insert(client, session), opened=opened)
-        return table, Answer(request.client, request.number, client)
+        return table, Response(request.client, request.number, client)
 
     def expire(self, table: Table, now: int) -> Table:
         """Forget unused sessions, by the time in the log (OD §6.3); it never goes back."""

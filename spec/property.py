@@ -27,14 +27,14 @@ class Kind(Enum):
     DEAD_END = "dead end"  # in every terminal state
 
     @property
-    def of_runs(self) -> bool:
+    def is_temporal(self) -> bool:
         """Whether it takes all that can follow a state to judge the state."""
         return self not in (Kind.ALWAYS, Kind.STEP, Kind.REACHABLE)
 
     @property
     def is_liveness(self) -> bool:
         """Whether the property is required of fair behaviours only."""
-        return self.of_runs and self not in (Kind.STAYS_REACHABLE, Kind.DEAD_END)
+        return self.is_temporal and self not in (Kind.STAYS_REACHABLE, Kind.DEAD_END)
 
 
 class Down(Enum):
@@ -110,7 +110,7 @@ def visible(seen: Hashable) -> Hashable:
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class Explanation:
     """Why a predicate is false: a sentence that names the witnesses.
 
     ``parts`` are the conflicting parts of the history, so that the steps that recorded them can be
@@ -135,7 +135,7 @@ class Property:
     kind: Kind
     subject: Subject
     predicate: Callable[..., bool]
-    explain: Callable[..., Finding] | None = None
+    explain: Callable[..., Explanation] | None = None
     after: Callable[..., bool] | None = None
 
     def __post_init__(self) -> None:
@@ -167,7 +167,7 @@ def truth(value: object) -> bool:
     return bool(value)
 
 
-Explain = Callable[..., Finding] | None
+Explain = Callable[..., Explanation] | None
 Premise = Callable[..., bool] | None
 
 
@@ -175,7 +175,7 @@ def _decorator(
     kind: Kind, subject: Subject, explain: Explain = None, after: Premise = None
 ) -> Callable[[Callable[..., bool]], Property]:
     if not isinstance(subject, Subject):
-        name = "at_dead_ends" if kind is Kind.DEAD_END else kind.name.lower()
+        name = "at_terminal_states" if kind is Kind.DEAD_END else kind.name.lower()
         raise TypeError(f"name the subject, for example @{name}(Subject.NODES)")
 
     def decorate(predicate: Callable[..., bool]) -> Property:
@@ -288,7 +288,7 @@ def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Propert
     return _decorator(Kind.STAYS_REACHABLE, subject)
 
 
-def at_dead_ends(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
+def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
     """Declare a predicate that must hold in every terminal state; otherwise it is a deadlock.
 
     A state is terminal if no fair step and no client request changes it. Faults, message loss and

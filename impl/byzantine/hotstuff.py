@@ -318,7 +318,7 @@ class HotStuff(Protocol[Replica, Message]):
 
     # Lies.
 
-    def signable(self, node: NodeId) -> Iterator[Message]:
+    def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
         """Propose several blocks, and claim to know of no prepared one."""
         yield from (NewView(view, GENESIS) for view, _ in enumerate(self.leaders, start=1))
         yield from self.proposals(GENESIS)

@@ -44,7 +44,7 @@ class General:
 class OralMessages(Protocol[General, Command | Report]):
     """OM(1) among ``nodes``, of which the first commands. Three are too few to bear a traitor."""
 
-    to_all = (Command, Report)
+    broadcast_types = (Command, Report)
 
     nodes: tuple[NodeId, ...]
 
@@ -97,6 +97,6 @@ class OralMessages(Protocol[General, Command | Report]):
             return Step(after, effects)
         return Step(replace(after, obeys=True), (*effects, Decide(self.order_of(after))))
 
-    def signable(self, node: NodeId) -> Iterable[Command | Report]:
+    def byzantine_messages(self, node: NodeId) -> Iterable[Command | Report]:
         """Either order."""
         return [kind(order) for kind in (Command, Report) for order in Order]

@@ -137,7 +137,7 @@ class Zyzzyva(Protocol[Replica, Message]):
     the first ``views`` views, and of ``requests``.
     """
 
-    to_all = (OrderRequest, Answer, ViewChange)
+    broadcast_types = (OrderRequest, Answer, ViewChange)
 
     nodes: tuple[NodeId, ...]
     quorum: QuorumSystem
@@ -311,7 +311,7 @@ class Zyzzyva(Protocol[Replica, Message]):
 
     # Faulty replicas.
 
-    def signable(self, node: NodeId) -> Iterator[Message]:
+    def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
         """Return all orders, answers and reports without signatures of others."""
         yield from (ViewChange(view) for view in range(1, self.views))
         for view in range(self.views):

@@ -73,17 +73,17 @@ Message = core.Message | Progress | News
 
 
 @dataclass(frozen=True, slots=True)
-class ShortStable(Stable):
+class CompactedStable(Stable):
     """The state that survives a crash: the snapshot too."""
 
     snapshot: Snapshot = Snapshot()
 
 
 @dataclass(frozen=True, slots=True)
-class ShortServer(Server):
+class CompactedServer(Server):
     """One node, which knows of the slots after its snapshot what a node of the core does."""
 
-    stable: ShortStable = ShortStable()
+    stable: CompactedStable = CompactedStable()
 
     @property
     def forgotten(self) -> int:
@@ -111,15 +111,15 @@ class SnapshotPaxos(MultiPaxos):
 
     # Rules.
 
-    def has_all_votes(self, server: ShortServer, prepare: Prepare) -> bool:
+    def has_all_votes(self, server: CompactedServer, prepare: Prepare) -> bool:
         """Promise only if no vote that the candidate asks for is forgotten (PMMC §4.2)."""
         return prepare.first > server.forgotten
 
-    def may_forget(self, server: ShortServer) -> int:
+    def may_forget(self, server: CompactedServer) -> int:
         """Forget only slots that the machine has applied (PMMC §4.2)."""
         return server.applied
 
-    def is_needed(self, server: ShortServer, snapshot: Snapshot) -> bool:
+    def is_needed(self, server: CompactedServer, snapshot: Snapshot) -> bool:
         """A snapshot is of no use to a machine that has applied as much."""
         return snapshot.slot > server.applied
 
@@ -127,29 +127,29 @@ class SnapshotPaxos(MultiPaxos):
 
     def start(self, node: NodeId) -> Step[Server]:
         """Boot without promises, as in Multi-Paxos."""
-        return Step(ShortServer(node), (Persist(ShortStable()),))
+        return Step(CompactedServer(node), (Persist(CompactedStable()),))
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
         """Restart from the persisted state, with the machine as it is in the snapshot."""
-        if not isinstance(record, ShortStable):
+        if not isinstance(record, CompactedStable):
             return Step(self.after_disk_loss(node))
         snapshot = record.snapshot
         restore = (Restore(snapshot.slot, snapshot.machine),) if snapshot.slot else ()
-        return Step(ShortServer(node, record, applied=snapshot.slot), restore)
+        return Step(CompactedServer(node, record, applied=snapshot.slot), restore)
 
     def after_disk_loss(self, node: NodeId) -> Server:
         """Stop participating, as in Multi-Paxos."""
-        return ShortServer(node, role=Retired())
+        return CompactedServer(node, role=Retired())
 
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Take a snapshot whenever there is enough to forget."""
-        assert isinstance(state, ShortServer)
+        assert isinstance(state, CompactedServer)
         due = self.may_forget(state) >= state.forgotten + self.every
         return (*super().timers(state), *((SNAPSHOT,) if due else ()))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
         """Replace what is known of applied slots by the state of the machine (PMMC §4.2)."""
-        assert isinstance(state, ShortServer)
+        assert isinstance(state, CompactedServer)
         after = self.with_snapshot(state, Snapshot(self.may_forget(state), machine))
         return self.finish_step(state, Step(after))
 
@@ -159,7 +159,7 @@ class SnapshotPaxos(MultiPaxos):
 
     def dispatch(self, server: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Call the handler of a message, unless it is about a slot that is forgotten."""
-        assert isinstance(server, ShortServer)
+        assert isinstance(server, CompactedServer)
         match message:
             case Progress(slot):
                 return self.on_progress(server, source, slot)
@@ -174,7 +174,7 @@ class SnapshotPaxos(MultiPaxos):
             case _:
                 return super().dispatch(server, source, message)
 
-    def with_snapshot(self, server: ShortServer, snapshot: Snapshot) -> ShortServer:
+    def with_snapshot(self, server: CompactedServer, snapshot: Snapshot) -> CompactedServer:
         """Replace all that is known of the slots in ``snapshot``."""
         acceptor = server.acceptor
         votes = frozenset(vote for vote in acceptor.votes if vote.slot > snapshot.slot)
@@ -190,7 +190,7 @@ class SnapshotPaxos(MultiPaxos):
 
     def slots_to_fill(self, server: Server, candidate: Candidate) -> set[int]:
         """Propose as in Multi-Paxos, but not in slots that were applied and forgotten since."""
-        assert isinstance(server, ShortServer)
+        assert isinstance(server, CompactedServer)
         return {s for s in super().slots_to_fill(server, candidate) if s > server.forgotten}
 
     # Catching up.
@@ -203,7 +203,9 @@ class SnapshotPaxos(MultiPaxos):
         again = tuple(send for accept in accepts for send in broadcast(self.nodes, accept))
         return (*again, *broadcast(self.others(server.id), Progress(server.applied)))
 
-    def on_progress(self, server: ShortServer, source: NodeId, slot: int) -> Step[Server] | None:
+    def on_progress(
+        self, server: CompactedServer, source: NodeId, slot: int
+    ) -> Step[Server] | None:
         """Send what the other node lacks, or tell it that something is lacking here."""
         if slot == server.applied:
             return None
@@ -211,14 +213,14 @@ class SnapshotPaxos(MultiPaxos):
         answer = self.news_for(server, slot) if behind else Progress(server.applied)
         return Step(server, (Send(source, answer),))
 
-    def news_for(self, server: ShortServer, applied: int) -> News:
+    def news_for(self, server: CompactedServer, applied: int) -> News:
         """Return what a node lacks that has applied all slots up to ``applied``."""
         if applied < server.forgotten:
             return News(frozenset(), server.stable.snapshot)
         following = range(applied + 1, applied + 1 + self.window)
         return News(frozenset(vote for vote in server.decided if vote.slot in following))
 
-    def on_news(self, server: ShortServer, news: News) -> Step[Server] | None:
+    def on_news(self, server: CompactedServer, news: News) -> Step[Server] | None:
         """Install the snapshot, and learn the decisions."""
         if news.snapshot and self.is_needed(server, news.snapshot):
             return self.install(server, news.snapshot)
@@ -230,7 +232,7 @@ class SnapshotPaxos(MultiPaxos):
                 effects += step.effects
         return Step(after, tuple(effects)) if after != server else None
 
-    def install(self, server: ShortServer, snapshot: Snapshot) -> Step[Server]:
+    def install(self, server: CompactedServer, snapshot: Snapshot) -> Step[Server]:
         """Replace the machine; a node that was so far behind does not lead (PMMC §4.2)."""
         after = replace(
             self.with_snapshot(server, snapshot), applied=snapshot.slot, role=Follower()

@@ -22,7 +22,7 @@ CONFLICTS: Final = (
         "Membership",
         "a lease is granted by a quorum of the old members, and new ones may elect another leader "
         "before it ends",
-        remedy="WholeLeaseRaft",
+        remedy="FullLeaseRaft",
     ),
     Conflict(
         "LeaseRaft",
@@ -34,14 +34,14 @@ CONFLICTS: Final = (
         "WitnessedRaft",
         "TransferRaft",
         "a leader may hand over to a witness, which has no commands to send",
-        remedy="WholeRaft",
+        remedy="FullRaft",
     ),
     Conflict(
         "WitnessedRaft",
         "Membership",
         "each has its own rule about who stands for election, so that a witness may lead, or a "
         "server that was removed",
-        remedy="WholeRaft",
+        remedy="FullRaft",
     ),
 )
 

@@ -69,7 +69,7 @@ class RequestVote:
 
 
 @dataclass(frozen=True, slots=True)
-class Vote:
+class RequestVoteResponse:
     """The answer to RequestVote, with the voter's term."""
 
     term: Round
@@ -88,7 +88,7 @@ class AppendEntries:
 
 
 @dataclass(frozen=True, slots=True)
-class Appended:
+class AppendEntriesResponse:
     """The answer to AppendEntries: the logs match up to ``index``, or it is a conflict hint."""
 
     term: Round
@@ -96,7 +96,7 @@ class Appended:
     index: int
 
 
-Message = RequestVote | Vote | AppendEntries | Appended
+Message = RequestVote | RequestVoteResponse | AppendEntries | AppendEntriesResponse
 
 
 class Timer(Enum):
@@ -249,7 +249,7 @@ class Raft(Protocol[Server, Message]):
         own = term_at(log, len(log)), len(log)
         return (request.last_term, request.last_index) >= own
 
-    def is_current_vote(self, server: Server, vote: Vote) -> bool:
+    def is_current_vote(self, server: Server, vote: RequestVoteResponse) -> bool:
         """Count only votes from the current term (RAFT §5.2)."""
         return vote.granted and vote.term == server.term
 
@@ -433,11 +433,11 @@ class Raft(Protocol[Server, Message]):
         match message:
             case RequestVote():
                 return self.on_request_vote(server, source, message)
-            case Vote():
+            case RequestVoteResponse():
                 return self.on_vote(server, source, message)
             case AppendEntries():
                 return self.on_append_entries(server, source, message)
-            case Appended():
+            case AppendEntriesResponse():
                 return self.on_appended(server, source, message)
         assert_never(message)
 
@@ -479,12 +479,14 @@ class Raft(Protocol[Server, Message]):
         if self.may_grant_vote(server, source, request):
             stable = replace(server.stable, vote=source)
             granted = replace(server, stable=stable)
-            return Step(granted, (Send(source, Vote(server.term, granted=True)),))
+            return Step(granted, (Send(source, RequestVoteResponse(server.term, granted=True)),))
         if request.term < server.term:
-            return Step(server, (Send(source, Vote(server.term, granted=False)),))
+            return Step(server, (Send(source, RequestVoteResponse(server.term, granted=False)),))
         return None
 
-    def on_vote(self, server: Server, source: NodeId, vote: Vote) -> Step[Server] | None:
+    def on_vote(
+        self, server: Server, source: NodeId, vote: RequestVoteResponse
+    ) -> Step[Server] | None:
         """Count the vote; become leader with a quorum."""
         if not isinstance(server.role, Candidate) or not self.is_current_vote(server, vote):
             return None
@@ -527,20 +529,26 @@ class Raft(Protocol[Server, Message]):
     ) -> Step[Server] | None:
         """Accept the leader's entries if the logs match before them (RAFT Figure 2)."""
         if not self.is_current_leader(server, append):
-            return Step(server, (Send(source, Appended(server.term, success=False, index=0)),))
+            return Step(
+                server, (Send(source, AppendEntriesResponse(server.term, success=False, index=0)),)
+            )
         if isinstance(server.role, Leader):
             return None
         server = self.follow(server, source)
         if not self.has_previous_entry(server.log, append):
             hint = self.conflict_hint(server, append)
-            rejection = Appended(server.term, success=False, index=hint)
+            rejection = AppendEntriesResponse(server.term, success=False, index=hint)
             return Step(server, (Send(source, rejection),))
         server = with_log(server, self.merge(server.log, append))
         server = replace(server, commit=self.follower_commit_index(server, append))
         index = self.acknowledged_index(server.log, append)
-        return Step(server, (Send(source, Appended(server.term, success=True, index=index)),))
+        return Step(
+            server, (Send(source, AppendEntriesResponse(server.term, success=True, index=index)),)
+        )
 
-    def on_appended(self, server: Server, source: NodeId, answer: Appended) -> Step[Server] | None:
+    def on_appended(
+        self, server: Server, source: NodeId, answer: AppendEntriesResponse
+    ) -> Step[Server] | None:
         """Update the peer's indexes, commit what a quorum stores, send what is missing (§5.3)."""
         if not isinstance(server.role, Leader) or answer.term != server.term:
             return None

@@ -10,32 +10,32 @@ from paxiom.impl.protocol import Send, Step
 from paxiom.impl.raft import reads, snapshots, transfer
 from paxiom.impl.raft.core import AppendEntries, Peer, Server
 from paxiom.impl.raft.lease import LeaseServer, LeaseTransferRaft, LeaseTransferServer, leased
-from paxiom.impl.raft.membership import Members, MemberServer, Membership
-from paxiom.impl.raft.reads import AskIndex, FollowerReadRaft, MustSee, ReadServer
+from paxiom.impl.raft.membership import Configuration, MemberServer, Membership
+from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndex, ReadIndexResponse, ReadServer
 from paxiom.impl.raft.snapshots import SnapshotServer, short
 from paxiom.impl.raft.transfer import TransferRaft, TransferServer
 from paxiom.impl.raft.witness import WitnessSnapshotRaft
-from paxiom.impl.requests import Change, Objection
+from paxiom.impl.requests import ConfChange, Rejection
 
-Message = reads.Message | AskIndex | MustSee | snapshots.Message | transfer.Message
+Message = reads.Message | ReadIndex | ReadIndexResponse | snapshots.Message | transfer.Message
 
 TRAILING_BATCHES = 16  # full batches that a snapshot leaves in the log, at most
 
 
 @dataclass(frozen=True)
-class WholeServer(SnapshotServer, MemberServer, ReadServer, TransferServer):
+class FullServer(SnapshotServer, MemberServer, ReadServer, TransferServer):
     """One server, with the state of all extensions."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class WholeRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
+class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
     """Raft with snapshots, membership changes, pre-vote, check-quorum, transfer and ReadIndex.
 
     There may be witnesses; what they cannot do for lack of data is here. A message carries one
     entry, and more as long as the ``size`` of their commands adds up to at most ``batch_bytes``.
     """
 
-    state: ClassVar[type[Server]] = WholeServer
+    state: ClassVar[type[Server]] = FullServer
     witnesses: tuple[NodeId, ...] = ()
     size: Callable[[Hashable], int] | None = None
     batch_bytes: int = 0
@@ -58,7 +58,7 @@ class WholeRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft)
         trailing = state.log[max(short(state.log).gone, index - self.keep) : index]
         totals = accumulate(self.size(entry.command) for entry in reversed(trailing))
         keep = sum(total <= TRAILING_BATCHES * self.batch_bytes for total in totals)
-        return super(WholeRaft, replace(self, keep=keep)).compact(state, machine)
+        return super(FullRaft, replace(self, keep=keep)).compact(state, machine)
 
     def may_stand(self, server: Server) -> bool:
         """Only voters that have the data stand for elections."""
@@ -72,11 +72,11 @@ class WholeRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft)
         """A witness cannot answer."""
         return None if state.id in self.witnesses else super().read(state, command)
 
-    def objection(self, state: Server, change: Change) -> Objection | None:
+    def objection(self, state: Server, change: ConfChange) -> Rejection | None:
         """Return why a leader does not begin a change: also, somebody must have the data."""
         objection = super().objection(state, change)
         if not objection and self.members_of(state).after(change).voters <= {*self.witnesses}:
-            return Objection("only witnesses would be left, which have no data")
+            return Rejection("only witnesses would be left, which have no data")
         return objection
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
@@ -85,15 +85,15 @@ class WholeRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft)
 
 
 @dataclass(frozen=True)
-class WholeLeaseServer(WholeServer, LeaseTransferServer):
+class FullLeaseServer(FullServer, LeaseTransferServer):
     """One server, with a lease too."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class WholeLeaseRaft(WholeRaft, LeaseTransferRaft):
+class FullLeaseRaft(FullRaft, LeaseTransferRaft):
     """The same Raft, whose leaders read under leases."""
 
-    state: ClassVar[type[Server]] = WholeLeaseServer
+    state: ClassVar[type[Server]] = FullLeaseServer
 
     def lease_after_change(self, server: LeaseServer) -> LeaseServer:
         """New members have granted nothing: two changes later, they may elect another leader."""
@@ -101,6 +101,6 @@ class WholeLeaseRaft(WholeRaft, LeaseTransferRaft):
 
     def append(self, server: Server, command: Hashable) -> Step[Server]:
         """Give up the lease when the members change."""
-        if isinstance(command, Members):
+        if isinstance(command, Configuration):
             server = self.lease_after_change(leased(server))
         return super().append(server, command)

@@ -23,7 +23,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Reply, Step
 from paxiom.impl.raft import reads, transfer
 from paxiom.impl.raft.core import Leader, RequestVote, Server, Stable, Timer
-from paxiom.impl.raft.reads import Confirm, Confirmed, ReadIndexRaft, Reading, ReadServer
+from paxiom.impl.raft.reads import Confirm, Confirmed, PendingRead, ReadIndexRaft, ReadServer
 from paxiom.impl.raft.transfer import PermittedRequestVote, TransferRaft, TransferServer
 
 
@@ -96,7 +96,7 @@ class LeaseRaft(ReadIndexRaft):
 
     def read(self, state: Server, command: Hashable) -> Step[Server] | None:
         """Leader: answer at once under a lease; otherwise begin a round, which renews it."""
-        now = Reading(command, 0, self.read_index(state))
+        now = PendingRead(command, 0, self.read_index(state))
         if self.holds_lease(leased(state)) and self.is_applied(state, now):
             return Step(state, (Reply(command),))
         return super().read(state, command)
@@ -131,7 +131,7 @@ class LeaseRaft(ReadIndexRaft):
         granted = {
             (number, left)
             for number, left in after.requested
-            if self.is_confirmed(after, Reading(None, number))
+            if self.is_confirmed(after, PendingRead(None, number))
         }
         lease = max((after.lease, *(left for _, left in granted)))
         return Step(replace(after, requested=after.requested - granted, lease=lease), step.effects)

@@ -30,7 +30,7 @@ from typing import ClassVar
 from paxiom.impl import requests
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
-from paxiom.impl.quorum import Both, QuorumSystem, majority
+from paxiom.impl.quorum import Joint, QuorumSystem, majority
 from paxiom.impl.raft.core import (
     Entry,
     Leader,
@@ -43,11 +43,11 @@ from paxiom.impl.raft.core import (
     extended,
     term_at,
 )
-from paxiom.impl.requests import DONE, Change, Nodes, Objection
+from paxiom.impl.requests import DONE, ConfChange, Nodes, Rejection
 
 
 @dataclass(frozen=True, slots=True)
-class Members:
+class Configuration:
     """The command of an entry that changes the members.
 
     During joint consensus, ``outgoing`` are the voters before the change. ``removed`` are those who
@@ -70,7 +70,7 @@ class Members:
         """Return whether ``node`` has a vote."""
         return node in self.voters or node in self.outgoing
 
-    def after(self, change: Change) -> "Members":
+    def after(self, change: ConfChange) -> "Configuration":
         """Return the members after a change."""
         voters = (self.voters | change.add) - change.remove
         learners = (self.learners | change.learners) - change.remove - voters
@@ -78,7 +78,7 @@ class Members:
         known = dict((*self.addresses, *change.addresses))
         reached = voters | learners | removed
         addresses = tuple((node, known[node]) for node in sorted(known) if node in reached)
-        return Members(voters, learners=learners, removed=removed, addresses=addresses)
+        return Configuration(voters, learners=learners, removed=removed, addresses=addresses)
 
 
 @dataclass(frozen=True)
@@ -88,7 +88,7 @@ class MemberServer(Server):
     None are those that the cluster began with.
     """
 
-    members: Members | None = None
+    members: Configuration | None = None
 
 
 @dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
@@ -98,22 +98,22 @@ class Membership(Raft):
     state: ClassVar[type[Server]] = MemberServer
 
     @cached_property
-    def first(self) -> Members:
+    def first(self) -> Configuration:
         """The members that the cluster began with."""
-        return Members(frozenset(self.quorum.members))
+        return Configuration(frozenset(self.quorum.members))
 
     # Rules: who takes part.
 
-    def members_of(self, server: Server) -> Members:
+    def members_of(self, server: Server) -> Configuration:
         """Go by the latest members in the log, whether committed or not (RAFT §6)."""
         return latest(server.log, server.applied, server.last_index) or self.settled_members(server)
 
-    def settled_members(self, server: Server) -> Members:
+    def settled_members(self, server: Server) -> Configuration:
         """The members as of the last entry applied."""
         assert isinstance(server, MemberServer)
         return server.members or self.first
 
-    def members_for_snapshot(self, server: Server) -> Members | None:
+    def members_for_snapshot(self, server: Server) -> Configuration | None:
         """A snapshot contains the latest members that it has applied, no others (OD §5.1)."""
         return self.settled_members(server)
 
@@ -173,32 +173,32 @@ class Membership(Raft):
     def command(self, entry: Hashable) -> Hashable:
         """Return the command of an entry for the service, which members are not."""
         command = super().command(entry)
-        return None if isinstance(command, Members) else command
+        return None if isinstance(command, Configuration) else command
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
         """Leader: change the members, unless there is an objection."""
-        if isinstance(command, Change):
+        if isinstance(command, ConfChange):
             if not isinstance(state.role, Leader) or self.objection(state, command):
                 return None
             command = self.next_members(state, command)
         return super().request(state, command)
 
-    def objection(self, state: Server, change: Change) -> Objection | None:
+    def objection(self, state: Server, change: ConfChange) -> Rejection | None:
         """Return why a leader does not begin a change, if so."""
         now = self.members_of(state)
         then = now.after(change)
         if not then.voters:
-            return Objection("the last voter cannot be removed: add another one first")
+            return Rejection("the last voter cannot be removed: add another one first")
         if not self.is_settled(state):
-            return Objection("another change of the members is not committed yet", passes=True)
+            return Rejection("another change of the members is not committed yet", passes=True)
         has_moved = not {*change.addresses} <= {*now.addresses}
         if (then.voters, then.learners) == (now.voters, now.learners) and not has_moved:
             return DONE
         if not self.has_committed(state):
-            return Objection("the leader has not committed anything in its term yet", passes=True)
+            return Rejection("the leader has not committed anything in its term yet", passes=True)
         return None
 
-    def next_members(self, server: Server, change: Change) -> Members:
+    def next_members(self, server: Server, change: ConfChange) -> Configuration:
         """Return the new members, for a time together with the old ones if need be (RAFT §6)."""
         now = self.members_of(server)
         then = now.after(change)
@@ -211,12 +211,12 @@ class Membership(Raft):
 
         This is for a majority that is lost for good. If it is not, there are two histories.
         """
-        entry = Entry(stable.term + 1, Members(frozenset({node})))
+        entry = Entry(stable.term + 1, Configuration(frozenset({node})))
         return replace(stable, term=entry.term, vote=None, log=extended(stable.log, entry))
 
     def append(self, server: Server, command: Hashable) -> Step[Server]:
         """Send the log to new members too."""
-        if isinstance(command, Members):
+        if isinstance(command, Configuration):
             assert isinstance(server.role, Leader), f"{server.id} does not lead"
             known = {server.id, *(peer.node for peer in server.role.peers)}
             new = (Peer(node, server.last_index + 1) for node in command.present - known)
@@ -239,27 +239,27 @@ class Membership(Raft):
     def with_members(self, server: Server, members: Hashable) -> Server:
         """Remember the members as of the last entry applied."""
         assert isinstance(server, MemberServer)
-        assert isinstance(members, Members | None)
+        assert isinstance(members, Configuration | None)
         return replace(server, members=members)
 
 
 @cache  # this is asked for every message
-def quorums(members: Members) -> QuorumSystem:
+def quorums(members: Configuration) -> QuorumSystem:
     """Return the sets of servers that can decide."""
     voters = majority(tuple(members.voters))
-    return Both(majority(tuple(members.outgoing)), voters) if members.outgoing else voters
+    return Joint(majority(tuple(members.outgoing)), voters) if members.outgoing else voters
 
 
-def latest(log: Log, after: int, until: int) -> Members | None:
+def latest(log: Log, after: int, until: int) -> Configuration | None:
     """Return the last members in the entries ``after`` an index and ``until`` another."""
     if after < until:
         for each in reversed(log[after:until]):
-            if isinstance(each.command, Members):
+            if isinstance(each.command, Configuration):
                 return each.command
     return None
 
 
-def after_joint(members: Members) -> Members:
+def after_joint(members: Configuration) -> Configuration:
     """Return the members without those that were there only before the change."""
     removed = members.removed | members.outgoing - members.voters - members.learners
     return replace(members, outgoing=frozenset(), removed=removed)

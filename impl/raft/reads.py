@@ -46,7 +46,7 @@ class Confirmed:
 
 
 @dataclass(frozen=True, slots=True)
-class AskIndex:
+class ReadIndex:
     """Follower to leader: the question what its read ``number`` has to see."""
 
     term: Round
@@ -54,8 +54,8 @@ class AskIndex:
 
 
 @dataclass(frozen=True, slots=True)
-class MustSee:
-    """The answer to AskIndex: all up to ``index``."""
+class ReadIndexResponse:
+    """The answer to ReadIndex: all up to ``index``."""
 
     term: Round
     number: int
@@ -69,7 +69,7 @@ Message = core.Message | Confirm | Confirmed
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class PendingRead:
     """A read to be answered when round ``number`` is confirmed, and all up to ``index`` applied.
 
     A follower does not know the index at first.
@@ -89,7 +89,7 @@ class ReadServer(Server):
 
     rounds: int = 0
     confirmed: frozenset[tuple[NodeId, int]] = frozenset()
-    reads: tuple[Reading, ...] = ()
+    reads: tuple[PendingRead, ...] = ()
 
 
 # --- the protocol -----------------------------------------------------------------------------
@@ -108,12 +108,12 @@ class ReadIndexRaft(Raft):
         committed = self.is_of_current_term(server, server.commit)
         return server.commit if committed else server.last_index
 
-    def is_confirmed(self, server: ReadServer, read: Reading) -> bool:
+    def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         """A quorum has confirmed this round, or a later one, since the read was asked (OD §6.4)."""
         loyal = {node for node, number in server.confirmed if number >= read.number}
         return self.quorum_of(server).is_quorum({server.id, *loyal})
 
-    def is_applied(self, server: Server, read: Reading) -> bool:
+    def is_applied(self, server: Server, read: PendingRead) -> bool:
         """The state machine has applied all that the read must see (OD §6.4)."""
         return read.index is not None and server.applied >= read.index
 
@@ -164,7 +164,7 @@ class ReadIndexRaft(Raft):
         answers = tuple(self.answer(server, each) for each in ready)
         return Step(replace(server, reads=waiting), (*step.effects, *answers))
 
-    def answer(self, server: Server, read: Reading) -> Effect:
+    def answer(self, server: Server, read: PendingRead) -> Effect:
         """Have the state machine answer."""
         return Reply(read.command)
 
@@ -222,31 +222,31 @@ class FollowerReadRaft(ReadIndexRaft):
         if leader in (None, state.id):
             return super().read(state, command)
         server = with_read(state, command, None)
-        return Step(server, (Send(leader, AskIndex(server.term, server.rounds)),))
+        return Step(server, (Send(leader, ReadIndex(server.term, server.rounds)),))
 
-    def is_confirmed(self, server: ReadServer, read: Reading) -> bool:
+    def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         """The leader has confirmed what it tells a follower."""
         return not isinstance(server.role, Leader) or super().is_confirmed(server, read)
 
-    def is_told(self, read: Reading, answer: MustSee) -> bool:
+    def is_told(self, read: PendingRead, answer: ReadIndexResponse) -> bool:
         """An answer counts for all reads that were asked before its question."""
         return read.index is None and read.number <= answer.number
 
     def receive(
-        self, state: Server, source: NodeId, message: Message | AskIndex | MustSee
+        self, state: Server, source: NodeId, message: Message | ReadIndex | ReadIndexResponse
     ) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
         return super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
 
     def dispatch(self, server: Server, source: NodeId, message: Any) -> Step[Server] | None:
         """Call the handler of a message."""
-        if not isinstance(message, AskIndex | MustSee):
+        if not isinstance(message, ReadIndex | ReadIndexResponse):
             return super().dispatch(server, source, message)
-        if message.term != server.term or isinstance(message, AskIndex) != isinstance(
+        if message.term != server.term or isinstance(message, ReadIndex) != isinstance(
             server.role, Leader
         ):
             return None
-        if isinstance(message, AskIndex):
+        if isinstance(message, ReadIndex):
             question = Question(source, message.number)
             return self.begin(server, question, self.read_index(server))
         reads = tuple(
@@ -255,13 +255,13 @@ class FollowerReadRaft(ReadIndexRaft):
         )
         return Step(replace(reading(server), reads=reads))
 
-    def answer(self, server: Server, read: Reading) -> Effect:
+    def answer(self, server: Server, read: PendingRead) -> Effect:
         """Answer the client, or the server that has asked."""
         if not isinstance(read.command, Question):
             return super().answer(server, read)
         assert read.index is not None
         source, number = read.command.source, read.command.number
-        return Send(source, MustSee(server.term, number, read.index))
+        return Send(source, ReadIndexResponse(server.term, number, read.index))
 
     def start_election(
         self, server: Server, request: type[RequestVote] = RequestVote
@@ -273,7 +273,7 @@ class FollowerReadRaft(ReadIndexRaft):
 def with_read(server: Server, command: Hashable, index: int | None) -> ReadServer:
     """Return ``server`` with one more read that waits, in a round of its own."""
     before = reading(server)
-    read = Reading(command, before.rounds + 1, index)
+    read = PendingRead(command, before.rounds + 1, index)
     return replace(before, rounds=read.number, reads=(*before.reads, read))
 
 

@@ -29,8 +29,8 @@ from paxiom.impl.names import NodeId, Round
 from paxiom.impl.protocol import SNAPSHOT, Restore, Send, Step
 from paxiom.impl.raft import core
 from paxiom.impl.raft.core import (
-    Appended,
     AppendEntries,
+    AppendEntriesResponse,
     Entry,
     Leader,
     Log,
@@ -85,7 +85,7 @@ class Snapshot:
 
 
 @dataclass(frozen=True, slots=True)
-class ShortLog:
+class CompactedLog:
     """A log without its first entries. It counts as the core's tuple does: from the first of all.
 
     ``term`` is that of the last entry ``gone``. ``log[:n]`` is again such a log; ``log[m:n]`` are
@@ -100,14 +100,14 @@ class ShortLog:
     def __len__(self) -> int:
         return self.gone + len(self.entries)
 
-    def __add__(self, entries: Log) -> "ShortLog":
+    def __add__(self, entries: Log) -> "CompactedLog":
         return replace(self, entries=self.entries + entries)
 
     @overload
     def __getitem__(self, at: int) -> Entry: ...
     @overload
-    def __getitem__(self, at: slice) -> "Log | ShortLog": ...
-    def __getitem__(self, at: int | slice) -> "Entry | Log | ShortLog":
+    def __getitem__(self, at: slice) -> "Log | CompactedLog": ...
+    def __getitem__(self, at: int | slice) -> "Entry | Log | CompactedLog":
         if isinstance(at, slice):
             found = self.entries[max(0, (at.start or 0) - self.gone) : max(0, at.stop - self.gone)]
             return replace(self, entries=found) if at.start is None else found
@@ -117,10 +117,10 @@ class ShortLog:
 
 
 @dataclass(frozen=True, slots=True)
-class ShortStable(Stable):
+class CompactedStable(Stable):
     """The state that survives a crash: the snapshot too."""
 
-    log: ShortLog = ShortLog()  # type: ignore[assignment]  # the core uses it like a tuple
+    log: CompactedLog = CompactedLog()  # type: ignore[assignment]  # the core uses it like a tuple
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +136,7 @@ class Part:
 class SnapshotServer(Server):
     """One server, which may have received a part of a snapshot."""
 
-    stable: ShortStable = ShortStable()
+    stable: CompactedStable = CompactedStable()
     part: Part | None = None
 
 
@@ -145,9 +145,9 @@ def one_chunk(machine: Any) -> tuple[Any, ...]:
     return (machine,)
 
 
-def short(log: Any) -> ShortLog:
+def short(log: Any) -> CompactedLog:
     """Narrow the type of ``log``."""
-    assert isinstance(log, ShortLog), f"{log!r} is no ShortLog"
+    assert isinstance(log, CompactedLog), f"{log!r} is no CompactedLog"
     return log
 
 
@@ -201,13 +201,13 @@ class SnapshotRaft(Raft):
         """Put chunks together only if one leader sent them: others may cut the state otherwise."""
         return (part.term, part.index) == (install.term, install.index)
 
-    def log_after_install(self, log: Log, snapshot: Snapshot) -> ShortLog:
+    def log_after_install(self, log: Log, snapshot: Snapshot) -> CompactedLog:
         """Keep the entries after the snapshot if its last entry is in the log (RAFT Figure 13)."""
         is_there = snapshot.index <= len(log) and log[snapshot.index - 1].term == snapshot.term
         rest = log[snapshot.index : len(log)] if is_there else ()
-        return ShortLog(snapshot.index, snapshot.term, rest, snapshot)
+        return CompactedLog(snapshot.index, snapshot.term, rest, snapshot)
 
-    def stable_after_install(self, stable: ShortStable, log: ShortLog) -> ShortStable:
+    def stable_after_install(self, stable: CompactedStable, log: CompactedLog) -> CompactedStable:
         """The term of a snapshot is that of its last entry: keep the current one, and the vote."""
         return replace(stable, log=log)
 
@@ -243,7 +243,7 @@ class SnapshotRaft(Raft):
         members = self.members_for_snapshot(state)
         snapshot = Snapshot(index, core.term_at(log, index), machine, members)
         gone = max(state.stable.log.gone, index - self.keep)
-        left = ShortLog(gone, core.term_at(log, gone), log[gone : len(log)], snapshot)
+        left = CompactedLog(gone, core.term_at(log, gone), log[gone : len(log)], snapshot)
         return self.finish_step(state, Step(replace(state, stable=replace(state.stable, log=left))))
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
@@ -299,7 +299,7 @@ class SnapshotRaft(Raft):
         server = self.follow(server, source)
         assert isinstance(server, SnapshotServer)
         if not self.is_needed(server, install):
-            answer = Appended(server.term, success=True, index=server.commit)
+            answer = AppendEntriesResponse(server.term, success=True, index=server.commit)
             return Step(server, (Send(source, answer),))
         return self.take_chunk(server, source, install)
 
@@ -332,6 +332,6 @@ class SnapshotRaft(Raft):
             server.stable, self.log_after_install(server.log, snapshot)
         )
         server = replace(server, stable=stable, commit=index, applied=index, part=None)
-        answer = Appended(server.term, success=True, index=index)
+        answer = AppendEntriesResponse(server.term, success=True, index=index)
         installed = self.with_members(server, snapshot.members)
         return Step(installed, (Restore(index, snapshot.machine), Send(source, answer)))

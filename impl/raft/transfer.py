@@ -19,12 +19,12 @@ from typing import Any, ClassVar
 from paxiom.impl.names import NodeId, Round
 from paxiom.impl.protocol import Send, Step
 from paxiom.impl.raft import pre_vote
-from paxiom.impl.raft.core import Appended, Follower, Leader, Peer, RequestVote, Server
+from paxiom.impl.raft.core import AppendEntriesResponse, Follower, Leader, Peer, RequestVote, Server
 from paxiom.impl.raft.pre_vote import ContactServer, PreVoteRaft
 
 
 @dataclass(frozen=True, slots=True)
-class HandOver:
+class TransferLeadership:
     """A request to the leader: have another server take over."""
 
 
@@ -87,7 +87,7 @@ class TransferRaft(PreVoteRaft):
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
         """Leader: prepare to leave, or handle a client's command as long as it stays."""
         server = transferring(state)
-        if not isinstance(command, HandOver):
+        if not isinstance(command, TransferLeadership):
             return super().request(state, command) if self.accepts_requests(server) else None
         if isinstance(server.role, Leader) and server.role.peers:
             return Step(replace(server, leaving=True), self.replicate(server))
@@ -104,7 +104,9 @@ class TransferRaft(PreVoteRaft):
         stands = message.term == server.term and isinstance(server.role, Follower)
         return self.take_over(server) if stands else None
 
-    def on_appended(self, server: Server, source: NodeId, answer: Appended) -> Step[Server] | None:
+    def on_appended(
+        self, server: Server, source: NodeId, answer: AppendEntriesResponse
+    ) -> Step[Server] | None:
         """Leader: tell the first server that has the whole log to take over, again if need be."""
         step = super().on_appended(server, source, answer)
         after = transferring(step.state if step else server)

@@ -15,7 +15,7 @@ from selectors import PollSelector
 from typing import Any, Self
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.requests import DONE, Change
+from paxiom.impl.requests import DONE, ConfChange
 from paxiom.impl.runtime.client_core import PAUSE, Call, ClientCore, Done
 from paxiom.impl.runtime.cluster import codec_of_clients, hints_of
 from paxiom.impl.runtime.disk.data_dir import RefusedError
@@ -24,13 +24,13 @@ from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.messages import (
     MAX_ANSWER,
     MAX_OPERATION,
-    Begun,
+    ConfChangeResponse,
     Greeting,
     Hello,
-    Inquiry,
     OtherGroup,
     Refusal,
     Status,
+    StatusRequest,
     ToClient,
     Welcome,
 )
@@ -125,7 +125,7 @@ class Channel:
             self.core.cancel(call)
             raise
 
-    async def query(self, address: str, message: Inquiry | Change, seconds: float) -> Any:
+    async def query(self, address: str, message: StatusRequest | ConfChange, seconds: float) -> Any:
         """Return one node's response, or raise ConnectionError."""
         return await self.wait(partial(self.core.query, address, message, seconds))
 
@@ -224,7 +224,7 @@ class AsyncClient:
         for address in channel.core.nodes:
             if channel.core.welcome is None:
                 try:
-                    await channel.query(address, Inquiry(), self.timeout)
+                    await channel.query(address, StatusRequest(), self.timeout)
                 except ConnectionError as error:
                     problem = error
         if channel.core.welcome is None:
@@ -241,19 +241,19 @@ class AsyncClient:
         """Return the status of the node at ``address``, if it responds promptly."""
         channel = self.channel(group)
         try:
-            status: Status = await channel.query(address, Inquiry(), channel.core.patience)
+            status: Status = await channel.query(address, StatusRequest(), channel.core.patience)
         except ConnectionError:
             return None
         return status
 
-    async def change(self, change: Change, group: int = 0) -> None:
+    async def change(self, change: ConfChange, group: int = 0) -> None:
         """Change the members, and return when that is committed; else raise RefusedError."""
         channel, problem = self.channel(group), "there is no leader"
         core = channel.core
         with suppress(TimeoutError):
             async with asyncio.timeout(self.timeout):
                 while True:
-                    address, begun = core.best, Begun(None, None)
+                    address, begun = core.best, ConfChangeResponse(None, None)
                     with suppress(ConnectionError):
                         begun = await channel.query(address, change, core.patience)
                     if begun.objection == DONE:

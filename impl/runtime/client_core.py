@@ -14,11 +14,19 @@ from itertools import count
 from typing import Any, Protocol
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.requests import Change, Client, Request
+from paxiom.impl.requests import Client, ConfChange, Request
 from paxiom.impl.runtime.cluster import LIFETIME
-from paxiom.impl.runtime.messages import Begun, Elsewhere, Inquiry, Peek, Seen, Status, Welcome
+from paxiom.impl.runtime.messages import (
+    ConfChangeResponse,
+    NotLeader,
+    StaleRead,
+    StaleReadResponse,
+    Status,
+    StatusRequest,
+    Welcome,
+)
 from paxiom.impl.runtime.ports import Clock
-from paxiom.impl.service import Answer, Close, Forgotten, Open, only_reads
+from paxiom.impl.service import Close, Open, Response, SessionExpired, read_only
 
 ATTEMPT = 1.0  # seconds until another node is tried, on a fast network
 BACKOFF = 1.5  # by which that time grows with each attempt
@@ -84,9 +92,9 @@ class Call:
 def key_of(message: Any) -> tuple[Client, int] | int | None:
     """Return what a request or a stale read has in common with its response."""
     match message:
-        case Request(client, number) | Answer(client, number) | Elsewhere(client, number):
+        case Request(client, number) | Response(client, number) | NotLeader(client, number):
             return client, number
-        case Peek(number) | Seen(number):
+        case StaleRead(number) | StaleReadResponse(number):
             return number
         case _:
             return None
@@ -140,7 +148,7 @@ class ClientCore:
         """
         call = Call(done, timeout, self.clock.now() + timeout)
         if stale:
-            peek = Peek(next(self.numbers), operation)
+            peek = StaleRead(next(self.numbers), operation)
             self.ask(call, peek, self.best, lambda seen: self.finish(call, seen.value))
         else:
             self.execute(call, operation)
@@ -157,28 +165,30 @@ class ClientCore:
             return
         session = call.session = self.idle.pop()
         session.number, session.used = session.number + 1, now
-        is_spread = self.spread and only_reads(operation)
+        is_spread = self.spread and read_only(operation)
         address = self.nodes[next(self.numbers) % len(self.nodes)] if is_spread else self.best
         request = Request(session.client, session.number, operation)
         self.ask(call, request, address, partial(self.answered, call, operation))
 
-    def opened(self, call: Call, operation: Any, answer: Answer) -> None:
+    def opened(self, call: Call, operation: Any, answer: Response) -> None:
         """Continue a call in its new session."""
         self.idle.append(Session(answer.value, self.clock.now()))
         self.execute(call, operation)
 
-    def answered(self, call: Call, operation: Any, answer: Answer) -> None:
+    def answered(self, call: Call, operation: Any, answer: Response) -> None:
         """Finish a call; if its session has expired, repeat it only if it cannot have executed."""
-        if not isinstance(answer.value, Forgotten):
+        if not isinstance(answer.value, SessionExpired):
             self.finish(call, answer.value)
             return
         call.session = None
-        if call.sends == 1 or only_reads(operation):
+        if call.sends == 1 or read_only(operation):
             self.execute(call, operation)
         else:
             self.finish(call, error=UnknownOutcome("the session expired before the answer came"))
 
-    def query(self, address: str, message: Inquiry | Change, timeout: float, done: Done) -> Call:
+    def query(
+        self, address: str, message: StatusRequest | ConfChange, timeout: float, done: Done
+    ) -> Call:
         """Send ``message`` once, to one node; the error is a ConnectionError."""
         call = Call(done, timeout, self.clock.now() + timeout, pinned=True)
         self.ask(call, message, address, partial(self.finish, call))
@@ -286,12 +296,12 @@ class ClientCore:
         match message:
             case Welcome():
                 self.welcomed(address, message)
-            case Elsewhere(_, _, leader):
+            case NotLeader(_, _, leader):
                 call = self.calls.get(key_of(message))
                 if call and call.is_sent and call.address == address:
                     self.retry(call, leader)
-            case Status() | Begun():
-                asked = Inquiry if isinstance(message, Status) else Change
+            case Status() | ConfChangeResponse():
+                asked = StatusRequest if isinstance(message, Status) else ConfChange
                 for call in self.calls_at(address):
                     if isinstance(call.message, asked):
                         call.respond(message)

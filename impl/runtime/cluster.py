@@ -26,10 +26,10 @@ from paxiom.impl.service import (
     Batch,
     Close,
     Failure,
-    Forgotten,
     Open,
     Replicated,
     Service,
+    SessionExpired,
     Sessions,
 )
 
@@ -87,7 +87,14 @@ class Cluster:
     def codec(self) -> Codec:
         """For what nodes store, and send to each other."""
         state = type(self.log.start(self.log.nodes[0]).state)
-        sessions = *get_type_hints(Sessions.apply).values(), Batch, Open, Close, Failure, Forgotten
+        sessions = (
+            *get_type_hints(Sessions.apply).values(),
+            Batch,
+            Open,
+            Close,
+            Failure,
+            SessionExpired,
+        )
         own = self.message, state, *sessions, Difference, Greeting
         return Codec(*own, unchecked=hints_of(self.service))
 
@@ -138,5 +145,5 @@ def hints_of(service: Service) -> tuple[Any, ...]:
 
 def codec_of_clients(*hints: Any) -> Codec:
     """Return a codec for the messages between nodes and the clients of a service."""
-    own = Open, Close, Failure, Forgotten, OtherGroup, Greeting, ToNode, ToClient
+    own = Open, Close, Failure, SessionExpired, OtherGroup, Greeting, ToNode, ToClient
     return Codec(*own, unchecked=hints)

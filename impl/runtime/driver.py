@@ -77,7 +77,7 @@ class Follow(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class Meet(Effect):
+class MembersChanged(Effect):
     """These are the nodes that take part from now on."""
 
     members: Members
@@ -182,7 +182,7 @@ class Driver(Generic[State]):
         members = self.protocol.members(self.state)
         if members != self.members:
             self.members = members
-            self.perform(Meet(members))  # before anything is sent to them
+            self.perform(MembersChanged(members))  # before anything is sent to them
         self.write()
         self.carry_out()
         self.set_timers()

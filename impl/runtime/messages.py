@@ -4,9 +4,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.requests import Change, Client, Members, Objection, Request
+from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime.encoding.codec import Schema
-from paxiom.impl.service import Answer
+from paxiom.impl.service import Response
 
 VERSION = 2  # of the wire format
 MAX_OPERATION, MAX_ANSWER = 1 << 20, 1 << 23  # bytes, encoded
@@ -100,7 +100,7 @@ class ProbeReply:
 
 
 @dataclass(frozen=True, slots=True)
-class Elsewhere:
+class NotLeader:
     """Retry the request, at ``leader`` if that is known; it may have been executed."""
 
     client: Client
@@ -116,15 +116,15 @@ class OtherGroup:
 
 
 @dataclass(frozen=True, slots=True)
-class Peek:
-    """A stale read, which one node answers from its own state, with :class:`Seen`."""
+class StaleRead:
+    """A stale read, which one node answers from its own state, with :class:`StaleReadResponse`."""
 
     number: int
     operation: Any
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class StaleReadResponse:
     """The response to Peek."""
 
     number: int
@@ -132,15 +132,15 @@ class Seen:
 
 
 @dataclass(frozen=True, slots=True)
-class Begun:
+class ConfChangeResponse:
     """The response to a Change: the leader, and its objection if the change does not begin."""
 
     leader: NodeId | None
-    objection: Objection | None
+    objection: Rejection | None
 
 
 @dataclass(frozen=True, slots=True)
-class Inquiry:
+class StatusRequest:
     """A request for the node's status."""
 
 
@@ -168,5 +168,5 @@ class Status:
 
 Greeting = Hello | Refusal | Welcome
 ToPeer = Ping | RolledBack | Probe | ProbeReply
-ToNode = Request | Peek | Inquiry | Change
-ToClient = Answer | Elsewhere | Seen | Status | Begun
+ToNode = Request | StaleRead | StatusRequest | ConfChange
+ToClient = Response | NotLeader | StaleReadResponse | Status | ConfChangeResponse

@@ -13,7 +13,7 @@ from random import Random
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.cluster import Cluster
-from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError
+from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError
 from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import Part, journals_of
@@ -21,7 +21,7 @@ from paxiom.impl.runtime.driver import Request
 from paxiom.impl.runtime.messages import VERSION, Hello, Status
 from paxiom.impl.runtime.metrics import exposition
 from paxiom.impl.runtime.network.addresses import Certificates, parse
-from paxiom.impl.runtime.network.handlers import Desk, Reception
+from paxiom.impl.runtime.network.handlers import Gateway, GroupHandler
 from paxiom.impl.runtime.network.links import SOON, Link, Links
 from paxiom.impl.runtime.network.listener import Listener, Scrape
 from paxiom.impl.runtime.peers import RolledBackError
@@ -84,7 +84,7 @@ class LoopClock:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Place:
+class NodeConfig:
     """Where a node runs.
 
     Attributes:
@@ -113,7 +113,7 @@ class Node:
         RefusedError: It cannot run there.
     """
 
-    def __init__(self, cluster: Cluster, place: Place, *, upgrade: bool = False) -> None:
+    def __init__(self, cluster: Cluster, place: NodeConfig, *, upgrade: bool = False) -> None:
         self.cluster, self.place, self.name = cluster, place, place.node
         self.loop = asyncio.get_running_loop()
         self.clock, random = LoopClock(self.loop, self.fail), Random()  # noqa: S311 - for timeouts
@@ -121,7 +121,7 @@ class Node:
         self.is_listening, self.has_ended = asyncio.Event(), asyncio.Event()
         code = cluster.code  # an invalid service leaves no directory behind
         with ExitStack() as resources:
-            self.folder = Folder(place.data, str(cluster), self.name, cluster.log.nodes)
+            self.folder = DataDirectory(place.data, str(cluster), self.name, cluster.log.nodes)
             resources.callback(self.folder.close)
             owner = self.folder.owner
             if owner.rolled_back:
@@ -136,13 +136,13 @@ class Node:
             self.links = [self.links_of(group, random) for group in range(cluster.groups)]
             self.started = self.clock.now()
             self.logged: dict[NodeId, str] | None = None  # the addresses in the log
-            self.desks: list[Desk] = []
+            self.desks: list[GroupHandler] = []
             for group, journal in enumerate(journals_of(self.journal, self.clock, cluster.groups)):
                 self.desks.append(self.desk_of(group, journal, random))
             self.logged = {node: at for each in self.servers for node, at in each.driver.members}
             self.resources = resources.pop_all()
         self.listener = Listener()
-        self.reception = Reception(
+        self.reception = Gateway(
             cluster,
             self.name,
             self.folder,
@@ -163,7 +163,7 @@ class Node:
         connect = partial(Link, hello=hello, random=random, certificates=self.place.certificates)
         return Links(connect, self.addresses, self.cluster.codec)
 
-    def desk_of(self, group: int, journal: Journal | Part, random: Random) -> Desk:
+    def desk_of(self, group: int, journal: Journal | Part, random: Random) -> GroupHandler:
         """Run this node in a group."""
         server = Server(
             self.cluster.replicated,
@@ -177,7 +177,7 @@ class Node:
             meet=self.meet,
             vouch=self.vouch,
         )
-        return Desk(self.cluster, group, server, partial(self.status, group))
+        return GroupHandler(self.cluster, group, server, partial(self.status, group))
 
     # Addresses: the latest information wins, but a peer's word never overrides the operator's.
 

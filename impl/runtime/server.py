@@ -11,15 +11,15 @@ from typing import Any, NamedTuple
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Lead, Reply, Restore
 from paxiom.impl.quorum import majority
-from paxiom.impl.requests import Change, Client, Members, Objection, Request
+from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime import driver
 from paxiom.impl.runtime.digests import Checkpoint, Digest, Digests
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import Part
-from paxiom.impl.runtime.driver import Driver, Follow, Ignored, Meet
+from paxiom.impl.runtime.driver import Driver, Follow, Ignored, MembersChanged
 from paxiom.impl.runtime.messages import (
-    Begun,
-    Elsewhere,
+    ConfChangeResponse,
+    NotLeader,
     Ping,
     Probe,
     ProbeReply,
@@ -30,13 +30,13 @@ from paxiom.impl.runtime.peers import Peers
 from paxiom.impl.runtime.ports import Clock, Network, Random
 from paxiom.impl.runtime.timing import Timing
 from paxiom.impl.service import (
-    Answer,
     Batch,
     Failure,
     OwnReply,
     Replicated,
+    Response,
     attempt,
-    only_reads,
+    read_only,
     time_is,
 )
 
@@ -47,7 +47,7 @@ RETRY, MAX_WAIT = 0.5, 5.0  # seconds until a request is proposed again, and unt
 FEW, MOST = 16, 10_000  # requests that may wait, at first and ever
 MAX_WAITING_BYTES, BATCH_BYTES = 1 << 24, 1 << 18
 
-Tell = Callable[[Any, Answer | Elsewhere], object]
+Tell = Callable[[Any, Response | NotLeader], object]
 
 
 class Pending(NamedTuple):
@@ -89,7 +89,7 @@ class Server:
         self.waiting: dict[tuple[Client, int], Pending] = {}
         self.waiting_bytes = 0
         self.arrived: list[tuple[Request, int]] = []  # with their sizes
-        self.changes: dict[Change, float] = {}  # when each was first requested
+        self.changes: dict[ConfChange, float] = {}  # when each was first requested
         self.name, self.batches = Client(f"{node}-{random.uniform(0, 1)}"), 0
         self.leader: NodeId | None = None
         self.term = self.applied = self.answered = self.elections_won = self.leader_changes = 0
@@ -119,7 +119,7 @@ class Server:
         key, now = (request.client, request.number), self.clock.now()
         known = self.waiting.get(key)
         if known and known.connection != connection:  # or it would count as unanswered forever
-            self.tell(known.connection, Elsewhere(*key, self.leader))
+            self.tell(known.connection, NotLeader(*key, self.leader))
         if known and now < known.time + RETRY:
             self.waiting[key] = known._replace(connection=connection)
             return
@@ -138,7 +138,7 @@ class Server:
         reads: list[tuple[Request, int]] = []
         writes: list[tuple[Request, int]] = []
         for each in self.arrived:
-            (reads if only_reads(each[0]) else writes).append(each)
+            (reads if read_only(each[0]) else writes).append(each)
         self.arrived.clear()
         date = self.clock.date()
         if writes and (self.leader != self.node or date > self.dated + MINUTE):
@@ -148,18 +148,18 @@ class Server:
             self.batches += 1
             self.driver.add(driver.Request(Request(self.name, self.batches, batch)))
 
-    def change(self, change: Change) -> Begun:
+    def change(self, change: ConfChange) -> ConfChangeResponse:
         """Change the members, if this node leads and has no objection."""
         if self.leader != self.node:
-            return Begun(self.leader, None)
+            return ConfChangeResponse(self.leader, None)
         objection = self.cluster.objection(self.driver.state, change) or self.loses_quorum(change)
         if not (objection and objection.passes):
             self.changes.pop(change, None)
         if objection is None:
             self.driver.add(driver.Request(change))
-        return Begun(self.leader, objection)
+        return ConfChangeResponse(self.leader, objection)
 
-    def loses_quorum(self, change: Change) -> Objection | None:
+    def loses_quorum(self, change: ConfChange) -> Rejection | None:
         """Object until a majority of the new voters has been heard from since the first request."""
         log: Any = self.cluster.log  # one without membership changes has objected already
         voters = log.members_of(self.driver.state.server).after(change).voters
@@ -168,7 +168,7 @@ class Server:
         alive = {self.node, *(node for node, time in self.peers.heard.items() if time > since)}
         if majority(tuple(voters)).is_quorum(alive):
             return None
-        return Objection(
+        return Rejection(
             f"the cluster would lose its quorum: its voters would be {', '.join(sorted(voters))}, "
             f"and there is no response from {', '.join(sorted(voters - alive))}",
             passes=now < since + self.timing.patience[1] + PING,
@@ -215,7 +215,7 @@ class Server:
             if node != self.node:
                 self.peers.send(node, ping)
         for key in [key for key, each in self.waiting.items() if each.time + MAX_WAIT < now]:
-            self.answer(Elsewhere(*key, self.leader))
+            self.answer(NotLeader(*key, self.leader))
         self.changes = {each: at for each, at in self.changes.items() if now < at + MAX_WAIT}
         self.clock.call_at(now + PING, self.ping)
 
@@ -236,15 +236,15 @@ class Server:
             case Restore(index, table):
                 self.applied = index
                 self.digests.restore(getattr(table, "machine", None))  # a witness has none
-            case OwnReply(Answer() as answer):
+            case OwnReply(Response() as answer):
                 self.answer(answer)
-            case Reply(Answer() as answer):
+            case Reply(Response() as answer):
                 self.digests.add(answer.value)
                 self.answer(answer)
             case Ignored(Request(_, _, Batch(requests))):
                 for each in requests:
-                    self.answer(Elsewhere(each.client, each.number, self.leader))
-            case Meet(members):
+                    self.answer(NotLeader(each.client, each.number, self.leader))
+            case MembersChanged(members):
                 self.digests.replicas = self.replicas(dict(members))
                 log.info("%s: the nodes are now %s", self.node, ", ".join(dict(members)))
                 self.meet(members)
@@ -264,7 +264,7 @@ class Server:
         self.leader_changes += 1
         if leader != self.node:
             for client, number in list(self.waiting):
-                self.answer(Elsewhere(client, number, leader))
+                self.answer(NotLeader(client, number, leader))
 
     def publish(self, digest: Digest) -> None:
         """Tell all nodes how this one has answered."""
@@ -273,7 +273,7 @@ class Server:
             if node != self.node:
                 self.peers.send(node, digest)
 
-    def answer(self, answer: Answer | Elsewhere) -> None:
+    def answer(self, answer: Response | NotLeader) -> None:
         """Tell the client, if it waits here."""
         self.answered += 1
         if pending := self.waiting.pop((answer.client, answer.number), None):

@@ -13,7 +13,7 @@ from typing import Any
 from paxiom.impl.protocol import SNAPSHOT, Persist, Protocol
 from paxiom.impl.requests import Request
 from paxiom.impl.runtime.cluster import Cluster
-from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError
+from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError
 from paxiom.impl.runtime.disk.journal import DamagedJournalError, Journal
 from paxiom.impl.runtime.driver import Driver
 from paxiom.impl.runtime.encoding.changes import children
@@ -28,7 +28,7 @@ STOP_CLEANLY = (
 
 
 def open_journal(
-    cluster: Cluster, folder: Folder, disk: Disk, random: Random, *, upgrade: bool = False
+    cluster: Cluster, folder: DataDirectory, disk: Disk, random: Random, *, upgrade: bool = False
 ) -> Journal:
     """Read a node's journal, or raise RefusedError if ``cluster`` cannot safely run on it."""
     owner, path = folder.owner, folder.path

@@ -11,7 +11,7 @@ class Get:
     """Return the value of ``key``, or None if it has none."""
 
     key: str
-    only_reads: ClassVar = True
+    read_only: ClassVar = True
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,14 +5,14 @@ from dataclasses import replace
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import World, initial_world
+from paxiom.model_check.semantics.global_state import GlobalState, initial_world
 from paxiom.model_check.targets.search import SearchOptions
 from paxiom.spec.property import Kind, Property
 
 MAX_SECONDS = 30.0
 
 
-def nearest(model: Model, prop: Property | None, start: World) -> Result:
+def nearest(model: Model, prop: Property | None, start: GlobalState) -> Result:
     """Search from ``start``; what is found is a violation. Without ``prop``, a handler must raise.
 
     The engine searches from the initial state, the slower reference explorer from all others.

@@ -13,7 +13,7 @@ from typing import Any
 from paxiom.model_check.explore.rerun import violation_at_end
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import World, successors
+from paxiom.model_check.semantics.global_state import GlobalState, successors
 from paxiom.model_check.semantics.trace import Trace
 
 STATES_MAX = 20_000
@@ -60,12 +60,12 @@ class _Graph:
         import networkx as nx  # noqa: PLC0415 - takes half a second
 
         self.model, self.name, self.limit = model, name, limit
-        self.numbers: dict[World, int] = {}
+        self.numbers: dict[GlobalState, int] = {}
         self.edges: Any = nx.DiGraph()
         self.ancestors = nx.ancestors
         self.visited = 0
 
-    def is_doomed(self, start: World) -> bool | None:
+    def is_doomed(self, start: GlobalState) -> bool | None:
         """Whether all that can be reached from ``start`` can reach a violation; None: unknown.
 
         The states are visited depth first. Whether one of them is a way out is examined each time
@@ -82,7 +82,7 @@ class _Graph:
                 next_check = self.visited + self.visited // 5 + 1
         return True
 
-    def _found(self, world: World) -> list[World]:
+    def _found(self, world: GlobalState) -> list[GlobalState]:
         """Add a state; return it if it is new."""
         if world in self.numbers:
             return []
@@ -90,10 +90,10 @@ class _Graph:
         self.edges.add_edge(self.numbers[world], VIOLATION)
         return [world]
 
-    def _visit(self, world: World) -> list[World]:
+    def _visit(self, world: GlobalState) -> list[GlobalState]:
         """Add the steps from a state; return the new states."""
         self.visited += 1
-        here, new = self.numbers[world], list[World]()
+        here, new = self.numbers[world], list[GlobalState]()
         self.edges.remove_edge(here, VIOLATION)
         for step in successors(self.model, world):
             if step.cut:

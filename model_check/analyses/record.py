@@ -49,7 +49,7 @@ class Counts(Struct, frozen=True, kw_only=True):
     transitions: int
     depth: int
     reduced: bool
-    whole_because: str
+    unreduced_reason: str
     symmetry: int
     explorer: str
     machines: int
@@ -118,7 +118,9 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.OPEN)
     # Temporal properties are checked once every state is visited, but GST starts another search.
     last = model.calm or model
-    complete |= any(result.runs and each.name in result.runs.obligations for each in last.of_runs)
+    complete |= any(
+        result.runs and each.name in result.runs.obligations for each in last.is_temporal
+    )
     obligations = result.runs.obligations if result.runs else {}
     properties = [(each.name, each.sentence, each.kind) for each in model.all_properties]
     properties.append((RAISED, "No handler raises an exception.", Kind.STEP))
@@ -131,7 +133,7 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
             verdict = "never reached" if complete else "not reached yet"
             verdict = "reached" if result.witnesses.get(name) else verdict
         owed = None
-        if kind.of_runs:
+        if kind.is_temporal:
             verdict = "not asked yet"
             if obligation := obligations.get(name):
                 verdict = obligation.verdict.value.lower()

@@ -7,7 +7,7 @@ is replayed on the protocol that has the rule.
 from dataclasses import dataclass, replace
 
 from paxiom.model_check.explore.liveness.lasso import closes, duties, verdict_on
-from paxiom.model_check.explore.rerun import MisfitError, Rerun, Step, rerun
+from paxiom.model_check.explore.rerun import Rerun, Step, TraceMismatchError, rerun
 from paxiom.model_check.explore.result import RAISED, Verdict, Violation
 from paxiom.model_check.model.model import Model, Status
 from paxiom.model_check.model.unbounded import unbounded
@@ -41,14 +41,14 @@ def replay(model: Model, recorded: TraceDocument) -> Violation | None:
 
     None means that every step was taken and the property held. A handler that raises ends the run,
     and is a violation whatever the property. The model's bounds apply, see
-    :func:`~paxiom.model_check.model.unbounded.unbounded`. Raises MisfitError if a step is not
+    :func:`~paxiom.model_check.model.unbounded.unbounded`. Raises TraceMismatchError if a step is not
     possible.
     """
     again = replayed(model, recorded)
     if again.misfit:
-        raise MisfitError(misfit_text(model, recorded, again.misfit))
+        raise TraceMismatchError(misfit_text(model, recorded, again.misfit))
     if again.changed:
-        raise MisfitError(again.changed)
+        raise TraceMismatchError(again.changed)
     return again.violation
 
 
@@ -56,11 +56,11 @@ def replayed(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> 
     """Take the recorded steps, up to one that is not possible if ``exactly``."""
     name = recorded.property.name if recorded.property else RAISED
     if name not in {RAISED, *(prop.name for prop in model.all_properties)}:
-        raise MisfitError(f"{model.name} has no property {name!r}")
+        raise TraceMismatchError(f"{model.name} has no property {name!r}")
     steps = [Step(each.node, each.event, each.fault, each.effects) for each in recorded.steps]
     again = rerun(model, steps, name, exactly=exactly, calm=recorded.calm)
     prop = next((prop for prop in model.all_properties if prop.name == name), None)
-    if prop is None or not prop.kind.of_runs or again.violation or again.misfit:
+    if prop is None or not prop.kind.is_temporal or again.violation or again.misfit:
         return again
     return _for_ever(model, recorded, again, prop)
 
@@ -68,7 +68,7 @@ def replayed(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> 
 def _for_ever(model: Model, recorded: TraceDocument, again: Rerun, prop: Property) -> Rerun:
     """Repeat the loop of a run, if it still is one, and judge a property of whole runs."""
     if prop.kind is Kind.STAYS_REACHABLE:
-        raise MisfitError(
+        raise TraceMismatchError(
             f"{prop.name!r} is about all that can follow a run, and a replay sees one: "
             "ask paxiom check"
         )
@@ -83,7 +83,7 @@ def _for_ever(model: Model, recorded: TraceDocument, again: Rerun, prop: Propert
         steps = f"steps {loop.first} to {last} do" if loop.first < last else f"step {last} does"
         how = f"{steps} not lead back to where the loop begins"
         return replace(again, changed=f"{how}: the run no longer goes on for ever")
-    if owed := next((each for each in duties(*part) if each.is_owed), None):
+    if owed := next((each for each in duties(*part) if each.is_pending), None):
         how = f"{owed.step.outcome.action!r} at {owed.step.node} is possible"
         return replace(again, changed=f"the run is not fair: {how}, and never happens")
     is_violated = verdict_on(*part, prop) is Verdict.VIOLATED

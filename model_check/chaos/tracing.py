@@ -13,7 +13,7 @@ from paxiom.impl.runtime import driver
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.model_check.chaos.histories.recorder import Recorder
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.model import FAULTS, Happening, Model, Monitor, Status
+from paxiom.model_check.model.model import FAULTS, Model, Monitor, MonitorEvent, Status
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import (
     Ask,
@@ -23,17 +23,17 @@ from paxiom.model_check.semantics.environment import (
     Event,
     Fail,
     Fire,
-    Local,
+    LocalState,
     Outcome,
     Recover,
     kind_name,
 )
-from paxiom.model_check.semantics.global_state import Transition, World
+from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.spec.properties.histories import Recorded, judge
-from paxiom.spec.property import Finding, Subject, always
+from paxiom.spec.property import Explanation, Subject, always
 
 MOST = 300  # steps in a trace
 CRASH = next(fault for fault in FAULTS if fault.status is Status.DOWN and fault.keeps_disk)
@@ -47,7 +47,7 @@ class Moment:
 
     node: NodeId
     event: Event
-    local: Local
+    local: LocalState
     effects: tuple[Effect, ...] = ()
     events: int = 0
 
@@ -97,11 +97,11 @@ class Clients(Monitor):
         """No calls."""
         return ()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Nothing that happens at nodes changes it."""
         return False
 
-    def record(self, history: Hashable, happening: Happening) -> Hashable:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
         """Return the same history."""
         return history
 
@@ -115,7 +115,9 @@ def trace_of(cluster: Cluster, recorder: Recorder, moments: Sequence[Moment]) ->
     assert found, "nothing has gone wrong"
     calls = [call for call in recorder.calls.values() if call.key == found.impossible.key]
 
-    @always(Subject.HISTORY, explain=lambda _: Finding(" ".join(recorder.explained(found).split())))
+    @always(
+        Subject.HISTORY, explain=lambda _: Explanation(" ".join(recorder.explained(found).split()))
+    )
     def linearizability(history: tuple[Recorded, ...]) -> bool:
         """Every call takes effect at one moment between its invocation and its response."""
         return judge(history, recorder.service).unexplained is None
@@ -151,10 +153,10 @@ def steps_until(
     flight = sent_before(kept)
     before = kept[0].events if len(kept) == MOST else 0
 
-    def world(events: int) -> World:
+    def world(events: int) -> GlobalState:
         history = tuple(known(call, events) for call in calls if call.called < events)
         in_flight = frozenset((+flight).items())
-        return World(tuple(locals_.values()), in_flight, history, Budgets(frozenset()))
+        return GlobalState(tuple(locals_.values()), in_flight, history, Budgets(frozenset()))
 
     initial, steps = world(before), []
     for moment in kept:
@@ -181,7 +183,7 @@ def sent_before(moments: Sequence[Moment]) -> Counter[Envelope]:
     return missing
 
 
-def relevant(moments: Sequence[Moment], start: Mapping[NodeId, Local]) -> list[Moment]:
+def relevant(moments: Sequence[Moment], start: Mapping[NodeId, LocalState]) -> list[Moment]:
     """Leave out steps that change nothing, unless they send what makes others change."""
     state = {node: local.state for node, local in start.items()}
     changes = []

@@ -12,7 +12,7 @@ from paxiom.model_check.explore.result import Result, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics import global_state
-from paxiom.model_check.semantics.global_state import Transition, World
+from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
@@ -22,15 +22,17 @@ MEASURE_EVERY = 1_000  # states between two measurements of memory
 class Search:
     """The states visited so far, from ``starts`` on, and what was found."""
 
-    def __init__(self, model: Model, starts: Iterable[World]) -> None:
+    def __init__(self, model: Model, starts: Iterable[GlobalState]) -> None:
         self.model, self.states = model, States(model)
         self.starts = starts
-        self.parents: dict[World, tuple[World, Transition] | None] = {}
-        self.frontier, self.following = deque[World](), deque[World]()
+        self.parents: dict[GlobalState, tuple[GlobalState, Transition] | None] = {}
+        self.frontier, self.following = deque[GlobalState](), deque[GlobalState]()
         self.depth = self.transitions = 0
         self.actions, self.cuts = Counter[str](), Counter[str]()
-        self.found: list[tuple[int, World, Transition | None]] = []  # property, where, its step
-        self.dead_ends: list[World] = []  # without a next step
+        self.found: list[
+            tuple[int, GlobalState, Transition | None]
+        ] = []  # property, where, its step
+        self.dead_ends: list[GlobalState] = []  # without a next step
         self.began, self.stopped = time.monotonic(), ""
 
     def visit_all(
@@ -67,7 +69,7 @@ class Search:
         except KeyboardInterrupt:
             self.stopped = result.INTERRUPTED
 
-    def _begin(self, start: World) -> None:
+    def _begin(self, start: GlobalState) -> None:
         if (start := self.states.begin(start)) not in self.parents:
             self.parents[start] = None
             self.frontier.append(start)
@@ -95,10 +97,10 @@ class Search:
         if not leaves:
             self.dead_ends.append(here)
 
-    def _judge(self, violated: list[Property], where: World, last: Transition | None) -> None:
+    def _judge(self, violated: list[Property], where: GlobalState, last: Transition | None) -> None:
         self.found += [(self.model.properties.index(prop), where, last) for prop in violated]
 
-    def run(self, where: World, last: Transition | None = None) -> Trace:
+    def run(self, where: GlobalState, last: Transition | None = None) -> Trace:
         """Return a shortest run to a state, followed by ``last`` if given."""
         steps = [last] if last else []
         while (origin := self.parents[where]) is not None:

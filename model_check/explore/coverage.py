@@ -32,7 +32,7 @@ IDLE = {
     "fire": "timer {} never changes anything: fire() returns the same state, no effects",
     "request": "request {} never changes anything; does request() return a Step?",
 }
-HANDLERS = (*IDLE, "start", "timers", "tick", "recover", "signable", "collect")
+HANDLERS = (*IDLE, "start", "timers", "tick", "recover", "byzantine_messages", "collect")
 LATEST = 1000  # states, in which growth without end shows
 
 

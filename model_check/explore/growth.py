@@ -16,7 +16,7 @@ def growing(model: Model, result: Result, latest: Iterable[Hashable]) -> Iterato
     if result.copies > few and result.calm_states:
         yield (
             f"up to {result.copies} messages pile up after GST: "
-            "once_calm(..., network=Network(..., capacity=...)) bounds them"
+            "after_gst(..., network=Network(..., capacity=...)) bounds them"
         )
     elif result.copies > few and model.network.capacity is None:
         if model.network.delivery is Delivery.FIFO:

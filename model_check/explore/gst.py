@@ -6,7 +6,7 @@ from dataclasses import replace
 from paxiom.model_check.explore.breadth_first import Search
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.semantics.global_state import World, reconnected
+from paxiom.model_check.semantics.global_state import GlobalState, reconnected
 from paxiom.model_check.semantics.trace import Trace, retaken
 
 WORST_FIRST = (Verdict.VIOLATED, Verdict.INCOMPLETE, Verdict.OPEN, Verdict.UNREACHED, Verdict.HOLDS)
@@ -15,8 +15,8 @@ WORST_FIRST = (Verdict.VIOLATED, Verdict.INCOMPLETE, Verdict.OPEN, Verdict.UNREA
 def continued(
     before: Result,
     model: Model,
-    reached: Iterable[World],
-    run_to: Callable[[World], Trace],
+    reached: Iterable[GlobalState],
+    run_to: Callable[[GlobalState], Trace],
     max_states: int | None,
     max_seconds: float | None,
     max_memory: int | None = None,

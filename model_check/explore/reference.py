@@ -8,14 +8,14 @@ from paxiom.model_check.explore.coverage import covered
 from paxiom.model_check.explore.gst import continued
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import World, calmed, initial_world
+from paxiom.model_check.semantics.global_state import GlobalState, calmed, initial_world
 
 
 @covered
 def explore(
     model: Model,
     *,
-    start: World | None = None,
+    start: GlobalState | None = None,
     max_states: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
@@ -30,7 +30,7 @@ def explore(
     found = search.result(dead_end=dead_end)
     if not model.calm or found.violation or found.stopped:
         return found
-    reached: dict[World, World] = {}
+    reached: dict[GlobalState, GlobalState] = {}
     for each in search.parents:
         if not (model.drains_before_gst and each.flight):
             reached.setdefault(calmed(model, each), each)

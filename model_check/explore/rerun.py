@@ -16,8 +16,8 @@ from paxiom.model_check.model.model import BYZANTINE, Model, UserError
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.semantics.environment import Fail, outcomes
 from paxiom.model_check.semantics.global_state import (
+    GlobalState,
     Transition,
-    World,
     calmed,
     initial_world,
     network_events,
@@ -29,7 +29,7 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.semantics.trace import Trace, same_step
 
 
-class MisfitError(UserError):
+class TraceMismatchError(UserError):
     """A saved run is not possible in the model; the message says why."""
 
 
@@ -89,9 +89,9 @@ def rerun(
     stops at a step that is not possible, unless the node merely ignores the message now. After step
     number ``calm`` of the schedule, the network is calm.
     """
-    world: World | None
+    world: GlobalState | None
     world = initial = initial_world(model)
-    quiet: World | None = None  # the same state as ``world``, on the calm network
+    quiet: GlobalState | None = None  # the same state as ``world``, on the calm network
     freely = model.calm and unbounded(model.calm, len(schedule))
     steps: list[Transition] = []
     taken: list[int] = []
@@ -128,7 +128,7 @@ def rerun(
 
 
 def violation_at_end(
-    model: Model, before: World, trace: Trace, name: str | None
+    model: Model, before: GlobalState, trace: Trace, name: str | None
 ) -> Violation | None:
     """Return the violation of ``name`` by the last step of ``trace``, taken in ``before``.
 
@@ -173,7 +173,9 @@ def shortened(model: Model, violation: Violation) -> Violation:
 _json = lru_cache(2**16)(to_json)  # of events: the same ones are compared at every step
 
 
-def _same_step(model: Model, world: World, wanted: Step, *, exactly: bool) -> Transition | None:
+def _same_step(
+    model: Model, world: GlobalState, wanted: Step, *, exactly: bool
+) -> Transition | None:
     """Return the possible step that is closest to ``wanted``: by its event, then by its effects.
 
     If ``exactly``, the event must be the same, and a fault must strike after the same effects.
@@ -207,7 +209,7 @@ def _kind(event: Json) -> object:
     return event["$"], envelope["source"], envelope["to"], kind_of(envelope["message"])
 
 
-def _ignores(model: Model, world: World, wanted: Step) -> bool:
+def _ignores(model: Model, world: GlobalState, wanted: Step) -> bool:
     """Whether the message of a step is in flight, but the node ignores it now."""
     if wanted.node not in model.nodes or wanted.fault is not None:
         return False

@@ -48,7 +48,7 @@ class Obligation:
 
 
 @dataclass(frozen=True, slots=True)
-class WholeRuns:
+class LivenessResult:
     """What a search says of infinite runs."""
 
     obligations: dict[str, Obligation]  # of each property
@@ -60,7 +60,7 @@ def verdict_of(
     violation: Violation | None,
     stopped: str | None,
     witnesses: Mapping[str, bool],
-    runs: WholeRuns | None = None,
+    runs: LivenessResult | None = None,
 ) -> Verdict:
     """Return the verdict that the outcome of a search allows."""
     if violation:
@@ -89,7 +89,7 @@ class Result:
     violation: Violation | None = None
     stopped: str | None = None  # why an incomplete search stopped
     witnesses: dict[str, bool] = field(default_factory=dict)  # reachable property -> seen
-    runs: WholeRuns | None = None  # if a property is about them, and every state was visited
+    runs: LivenessResult | None = None  # if a property is about them, and every state was visited
     actions: dict[str, int] = field(default_factory=dict)  # kind of step -> times taken
     cuts: dict[str, int] = field(default_factory=dict)  # bound -> steps cut off
     dead_ends: int = 0  # states without a next step, if every state was visited
@@ -98,7 +98,9 @@ class Result:
     warnings: tuple[str, ...] = ()  # of what made no difference or may never end: see covered()
     calm_states: int = 0  # visited after the network became calm
     reduced: bool = False  # each state stands for many: see docs/reduction.md
-    whole_because: str = ""  # why the engine did not reduce the search, unless it was asked not to
+    unreduced_reason: str = (
+        ""  # why the engine did not reduce the search, unless it was asked not to
+    )
     symmetry: int = 1  # size of the group; states are then orbits
     machines: int = 1
     workers: int = 1  # on all of them

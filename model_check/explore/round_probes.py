@@ -17,9 +17,14 @@ from functools import cache, lru_cache, partial
 from typing import Any, NoReturn
 
 from paxiom.impl.protocol import Persist, Send, Step
-from paxiom.model_check.model.model import Model, ModelError, Rounds, Status
-from paxiom.model_check.semantics.environment import Local, call_for
-from paxiom.model_check.semantics.global_state import Transition, World, events_at, observation
+from paxiom.model_check.model.model import Model, ModelError, Status, UnboundedRounds
+from paxiom.model_check.semantics.environment import LocalState, call_for
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    events_at,
+    observation,
+)
 from paxiom.model_check.semantics.purity import describe_error
 from paxiom.model_check.semantics.rounds import with_rounds
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
@@ -112,13 +117,13 @@ def _opaque_type(period: int, max_increment: int) -> type[int]:
 class Probes:
     """Repeats the calls that a search makes, in higher rounds."""
 
-    def __init__(self, model: Model, rounds: Rounds) -> None:
+    def __init__(self, model: Model, rounds: UnboundedRounds) -> None:
         self.model, self.period = model, rounds.period
         self._opaque = _opaque_type(rounds.period, max(rounds.apart, rounds.period))
         self._done, self._calls = set[Hashable](), Counter[str]()
         self._raised = lru_cache(2**14, typed=True)(self._raise)
 
-    def check(self, world: World, steps: Sequence[Transition], lowest: int | None) -> None:
+    def check(self, world: GlobalState, steps: Sequence[Transition], lowest: int | None) -> None:
         """Test the handlers, bounds and properties that apply in ``world``.
 
         Args:
@@ -188,7 +193,7 @@ class Probes:
                 f"model {self.model.name!r}: {what} distinguishes rounds by more than their order "
                 f"({reason}), so they cannot be renamed: remove rounds= and bound them instead. "
                 "Otherwise, declare every field that holds one as Round, and give "
-                f"Rounds(period=...) if they rotate\n  {', '.join(map(repr, arguments))}"
+                f"UnboundedRounds(period=...) if they rotate\n  {', '.join(map(repr, arguments))}"
                 + "".join(f"\n  {line}" for line in calls)
             )
 
@@ -212,7 +217,7 @@ class Probes:
         """Drop the result, whose rounds need not be declared: the properties test it."""
         self.model.observe(state)
 
-    def _values(self, prop: Property, history: Hashable, *nodes: Local) -> Hashable:
+    def _values(self, prop: Property, history: Hashable, *nodes: LocalState) -> Hashable:
         """Evaluate a property and its premise; for a step, the nodes after it follow."""
         if prop.subject is Subject.HISTORY:  # which has no rounds
             return None

@@ -35,14 +35,14 @@ from paxiom.model_check.semantics.environment import (
     Deliver,
     Event,
     Fire,
-    Local,
+    LocalState,
     Outcome,
     Recover,
     local_events,
     outcomes,
     violated_bound,
 )
-from paxiom.model_check.semantics.global_state import World, add_messages, initial_world
+from paxiom.model_check.semantics.global_state import GlobalState, add_messages, initial_world
 
 MOST_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
 
@@ -134,7 +134,7 @@ class Symmetry:
                     )
             self.require("the clients' commands", rename, commands, map(rename, commands))
 
-    def check_local_events(self, rename: Renaming, node: NodeId, local: Local) -> None:
+    def check_local_events(self, rename: Renaming, node: NodeId, local: LocalState) -> None:
         """Refuse a model whose timers or events at ``node`` are not symmetric."""
         model, events = self.model, [*local_events(self.model, local)]
         got = local_events(model, rename(local))
@@ -142,7 +142,9 @@ class Symmetry:
         for event in events:
             self.check_outcomes(rename, node, local, event)
 
-    def check_outcomes(self, rename: Renaming, node: NodeId, local: Local, event: Event) -> None:
+    def check_outcomes(
+        self, rename: Renaming, node: NodeId, local: LocalState, event: Event
+    ) -> None:
         """Refuse if the outcomes of the renamed event are not the renamed outcomes.
 
         The order of messages to different nodes does not matter; that of happenings that the
@@ -176,9 +178,9 @@ def move(
     return tuple(placed[node] for node in nodes)
 
 
-def rename_world(model: Model, rename: Renaming, world: World) -> World:
+def rename_world(model: Model, rename: Renaming, world: GlobalState) -> GlobalState:
     """Rename a global state: the nodes change places, and everything in it is renamed."""
-    return World(
+    return GlobalState(
         move(model.nodes, rename, map(rename, world.locals)),
         rename(world.flight),
         rename(world.history),

@@ -21,8 +21,8 @@ from paxiom.model_check.explore.round_probes import Probes
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.environment import the_same
 from paxiom.model_check.semantics.global_state import (
+    GlobalState,
     Transition,
-    World,
     satisfied,
     steps_at,
     successors,
@@ -39,21 +39,21 @@ class States:
 
     def __init__(self, model: Model) -> None:
         self.model, self.rounds = model, model.rounds
-        self.starts: dict[World, World] = {}  # as renamed -> as they were
+        self.starts: dict[GlobalState, GlobalState] = {}  # as renamed -> as they were
         self._probes = model.rounds and Probes(model, model.rounds)
-        self._low: dict[World, World] = {}
-        self._compared = set[World]()  # with what stands for them
-        self._steps: dict[World, tuple[Transition, ...]] = {}
+        self._low: dict[GlobalState, GlobalState] = {}
+        self._compared = set[GlobalState]()  # with what stands for them
+        self._steps: dict[GlobalState, tuple[Transition, ...]] = {}
         self._found: dict[Any, frozenset[int]] = {}
         self._renamed: dict[tuple[Any, Images], Any] = {}
 
-    def begin(self, start: World) -> World:
+    def begin(self, start: GlobalState) -> GlobalState:
         """Return what stands for a state that runs begin with."""
         renamed = self.renamed(start)
         self.starts.setdefault(renamed, start)
         return renamed
 
-    def renamed(self, world: World) -> World:
+    def renamed(self, world: GlobalState) -> GlobalState:
         """Return what stands for ``world``; refuse a protocol that can tell the difference."""
         renamed = self.lowered(world)
         if renamed != world and world not in self._compared:
@@ -61,7 +61,7 @@ class States:
             self._require_same(world, renamed)
         return renamed
 
-    def probe(self, world: World) -> None:
+    def probe(self, world: GlobalState) -> None:
         """Reject a model that behaves differently in the states that ``world`` represents."""
         if not (self.rounds and self._probes):
             return
@@ -77,7 +77,7 @@ class States:
                 )
         self._probes.check(world, tuple(self.successors(world)), self._lowest(world))
 
-    def successors(self, world: World) -> Iterator[Transition]:
+    def successors(self, world: GlobalState) -> Iterator[Transition]:
         """Yield every step that is possible in ``world``; the states after it are not renamed."""
         if self.rounds is None:
             return successors(self.model, world)
@@ -85,7 +85,7 @@ class States:
             self._steps[world] = tuple(self._successors(world))
         return iter(self._steps[world])
 
-    def _successors(self, world: World) -> Iterator[Transition]:
+    def _successors(self, world: GlobalState) -> Iterator[Transition]:
         assert self.rounds
         for step in successors(self.model, world):
             for each in step.outcome.seen:
@@ -95,7 +95,7 @@ class States:
                 step = replace(step, world=None, cut=self.rounds.bound)  # noqa: PLW2901
             yield step
 
-    def taken_again(self, start: World, steps: Sequence[Transition]) -> Trace:
+    def taken_again(self, start: GlobalState, steps: Sequence[Transition]) -> Trace:
         """Return a run in which no round is renamed, from steps between renamed states."""
         start = self.starts[start]
         if self.rounds is None:
@@ -123,18 +123,18 @@ class States:
             self._found[value] = rounds_in(value)
         return self._found[value]
 
-    def _rounds(self, world: World) -> frozenset[int]:
+    def _rounds(self, world: GlobalState) -> frozenset[int]:
         return frozenset[int]().union(
             *map(self._rounds_in, (*world.locals, *chain.from_iterable(world.flight)))
         )
 
-    def _lowest(self, world: World) -> int | None:
+    def _lowest(self, world: GlobalState) -> int | None:
         """Return the lowest round above which a node may start its next one."""
         assert self.rounds
         last = (self.rounds.last(local.state) for local in world.locals if local.state is not None)
         return min((each for each in last if each is not None), default=None)
 
-    def _is_beyond(self, world: World) -> bool:
+    def _is_beyond(self, world: GlobalState) -> bool:
         assert self.rounds
         lowest = self._lowest(world)
         return lowest is not None and max(self._rounds(world), default=0) - lowest > (
@@ -143,7 +143,7 @@ class States:
 
     # Renaming.
 
-    def lowered(self, world: World) -> World:
+    def lowered(self, world: GlobalState) -> GlobalState:
         """Return ``world`` with rounds as low as possible, without a look at the protocol."""
         if self.rounds is None:
             return world
@@ -151,7 +151,7 @@ class States:
             self._low[world] = self._with_low_rounds(world)
         return self._low[world]
 
-    def _with_low_rounds(self, world: World) -> World:
+    def _with_low_rounds(self, world: GlobalState) -> GlobalState:
         """Close the gaps below the lowest round that matters, and shift all others down."""
         assert self.rounds
         lowest, images = self._lowest(world), []
@@ -180,7 +180,7 @@ class States:
 
     # What the protocol is held to.
 
-    def _require_same(self, world: World, renamed: World) -> None:
+    def _require_same(self, world: GlobalState, renamed: GlobalState) -> None:
         """Refuse a model in which a renamed state is not like the original."""
         for prop in self.model.properties:
             if prop.kind is Kind.STEP:
@@ -201,7 +201,7 @@ class States:
                     self._require_no_fall(world, step)
             raise self._error(f"{action!r} at {node} distinguishes", world)
 
-    def _require_no_fall(self, world: World, step: Transition) -> None:
+    def _require_no_fall(self, world: GlobalState, step: Transition) -> None:
         before, after = (
             self._lowest(world),
             self._lowest(replace(world, locals=(step.outcome.local,))),
@@ -214,7 +214,7 @@ class States:
                 f"rounds= and bound them instead\n  {step.outcome.local.state!r}"
             )
 
-    def _error(self, what: str, world: World) -> ModelError:
+    def _error(self, what: str, world: GlobalState) -> ModelError:
         states = "\n  ".join(repr(local.state) for local in world.locals)
         return ModelError(
             f"model {self.model.name!r}: {what} rounds by more than their order, so they cannot be "

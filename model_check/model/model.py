@@ -144,7 +144,7 @@ class Faults:
 
     crashes: int = _kind("crash", "crashes", Status.DOWN, keeps_disk=True)
     stops: int = _kind("stop", "stops for good", Status.STOPPED)
-    amnesias: int = _kind("amnesia", "crashes and loses its disk", Status.DOWN)
+    disk_losses: int = _kind("amnesia", "crashes and loses its disk", Status.DOWN)
     byzantine: int = _kind("Byzantine fault", "is faulty from the start", Status.FAULTY)
 
     def __post_init__(self) -> None:
@@ -198,7 +198,7 @@ class Bound:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Rounds:
+class UnboundedRounds:
     """Rounds without a limit: states that differ only by how many there have been are one.
 
     Messages must not pile up either: a message replaces one that differs from it only in rounds,
@@ -219,12 +219,12 @@ class Rounds:
     apart: int = 1
     period: int = 1
     late: Callable[[Any, Any], bool] | None = None
-    growing: bool = False  # timeouts, from round to round: see once_calm()
+    growing: bool = False  # timeouts, from round to round: see after_gst()
     choices: tuple[type, ...] = ()
 
     def __post_init__(self) -> None:
         """Refuse numbers out of range."""
-        require_counts("Rounds", 1, apart=self.apart, period=self.period)
+        require_counts("UnboundedRounds", 1, apart=self.apart, period=self.period)
 
     @property
     def bound(self) -> str:
@@ -268,7 +268,7 @@ class OutOfOrder(Effect):
     expected: int
 
 
-Happening = Requested | Received | Emitted
+MonitorEvent = Requested | Received | Emitted
 
 
 class Monitor(ABC):
@@ -281,11 +281,11 @@ class Monitor(ABC):
         """Return the initial history."""
 
     @abstractmethod
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Whether ``happening`` can change any history; others cost nothing."""
 
     @abstractmethod
-    def record(self, history: Hashable, happening: Happening) -> Hashable:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
         """Return the history after ``happening``."""
 
 
@@ -295,11 +295,11 @@ class NoMonitor(Monitor):
     def initial(self) -> None:
         """There is no history."""
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Ignore everything."""
         return False
 
-    def record(self, history: Hashable, happening: Happening) -> Hashable:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
         """The history stays empty."""
         return history
 
@@ -332,14 +332,14 @@ class Model:
     observe: Callable[[Any], Hashable] = show_nothing
     bounds: tuple[Bound, ...] = ()
     symmetry: tuple[tuple[Label, ...], ...] = ()
-    rounds: Rounds | None = None  # if they are not bounded
+    rounds: UnboundedRounds | None = None  # if they are not bounded
     skew: int | None = None
     restarts: bool = False  # every node that crashes restarts sooner or later
-    calm: "Model | None" = None  # what it is once the network is calm: see once_calm()
+    calm: "Model | None" = None  # what it is once the network is calm: see after_gst()
     patient: tuple[Hashable, ...] | None = None  # the network is calm; timers that heartbeats stop
-    empty_at_gst: bool = False  # no message is in flight at GST: see once_calm()
+    empty_at_gst: bool = False  # no message is in flight at GST: see after_gst()
     ignored: Ignored = Ignored.DISCARDED
-    backlog: int | None = None  # limits retransmissions that pile up after GST: see once_calm()
+    backlog: int | None = None  # limits retransmissions that pile up after GST: see after_gst()
     scope: tuple[str, ...] = ()  # further assumptions, in words
     steps: tuple[str, ...] = ()  # kinds of step expected; a warning reports those never taken
     refines: Scope | None = None
@@ -396,7 +396,9 @@ class Model:
         """
         if self.network.delivery is not Delivery.DUPLICATING:
             return False
-        return bool(self.of_runs or (self.calm and not (self.empty_at_gst or self.calm.keeps_all)))
+        return bool(
+            self.is_temporal or (self.calm and not (self.empty_at_gst or self.calm.keeps_all))
+        )
 
     @property
     def drains_before_gst(self) -> bool:
@@ -410,9 +412,9 @@ class Model:
         return bool(self.rounds and self.rounds.late)
 
     @property
-    def of_runs(self) -> tuple[Property, ...]:
+    def is_temporal(self) -> tuple[Property, ...]:
         """The properties of whole runs."""
-        return tuple(prop for prop in self.properties if prop.kind.of_runs)
+        return tuple(prop for prop in self.properties if prop.kind.is_temporal)
 
     @property
     def bound_names(self) -> tuple[str, ...]:
@@ -424,7 +426,7 @@ class Model:
 
 def refuse_whole_runs(model: Model, asker: str) -> None:
     """Refuse properties of whole runs where only runs of limited length are seen."""
-    for prop in model.of_runs:
+    for prop in model.is_temporal:
         raise ModelError(
             f"model {model.name!r}: {prop.name!r} is about whole runs, and {asker} end: "
             "ask paxiom check, or leave the property out here"
@@ -436,7 +438,7 @@ def refuse_whole_runs(model: Model, asker: str) -> None:
         )
 
 
-def once_calm(
+def after_gst(
     model: Model,
     *properties: Property,
     patient: tuple[Hashable, ...] = (),
@@ -466,7 +468,7 @@ def once_calm(
 
     Example::
 
-        once_calm(model, somebody_leads, patient=(Timer.ELECTION,))
+        after_gst(model, somebody_leads, patient=(Timer.ELECTION,))
 
     """
     ignored = Ignored.MERGED if model.network.delivery is Delivery.DUPLICATING else Ignored.KEPT
@@ -534,7 +536,7 @@ def _ill_typed(model: Model) -> list[str]:
         ("network", Network),
         ("faults", Faults),
         ("requests", Requests | None),
-        ("rounds", Rounds | None),
+        ("rounds", UnboundedRounds | None),
         ("calm", Model | None),
     )
     for name, single in singles:
@@ -580,7 +582,7 @@ def _complaints_about_properties(model: Model) -> list[str]:
     if model.patient is None:
         found += [
             f"property {prop.name!r} compares all nodes before and after a step, which is possible "
-            "only once the network is calm: see once_calm()"
+            "only once the network is calm: see after_gst()"
             for prop in model.properties
             if prop.kind is Kind.STEP and prop.subject is Subject.NODES
         ]
@@ -601,7 +603,7 @@ def _complaints_about_properties(model: Model) -> list[str]:
         if before != after:
             found.append(
                 "the history continues at GST, so the monitor cannot change: record everything "
-                "in the model's monitor, and leave out monitor= in once_calm()"
+                "in the model's monitor, and leave out monitor= in after_gst()"
             )
     if model.observe is show_nothing:
         found += [
@@ -637,12 +639,12 @@ def _complaints_about_liars(model: Model) -> list[str]:
     kind, network, found = type(model.protocol), model.network, []
     if model.calm or model.patient is not None:
         found.append(
-            "once_calm() does not cover what Byzantine nodes do after GST: put the temporal "
+            "after_gst() does not cover what Byzantine nodes do after GST: put the temporal "
             "properties in properties=, or check silent nodes only, with Faults(stops=...)"
         )
-    if kind.signable is Protocol.signable:
+    if kind.byzantine_messages is Protocol.byzantine_messages:
         found.append(
-            f"it has Byzantine nodes, but {kind.__name__} does not define signable(node): return "
+            f"it has Byzantine nodes, but {kind.__name__} does not define byzantine_messages(node): return "
             "every message that a faulty node can sign by itself"
         )
     if network.delivery is not Delivery.DUPLICATING:

@@ -10,8 +10,8 @@ from typing import Any
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Decide, Lead, Reply
 from paxiom.impl.requests import Read, Request, Write
-from paxiom.impl.service import Answer, Forgotten, only_reads
-from paxiom.model_check.model.model import Emitted, Happening, Monitor, OutOfOrder, Requested
+from paxiom.impl.service import Response, SessionExpired, read_only
+from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent, OutOfOrder, Requested
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.consensus import History
@@ -23,14 +23,14 @@ class ConsensusMonitor(Monitor):
     def initial(self) -> History:
         return History()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         match happening:
             case Requested() | Emitted(effect=Decide()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: Happening) -> History:
+    def record(self, history: Hashable, happening: MonitorEvent) -> History:
         assert isinstance(history, History)
         match happening:
             case Requested(_, command):
@@ -55,14 +55,14 @@ class LogMonitor(Monitor):
     def initial(self) -> replication.History:
         return replication.History(proposed=self.asked)
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         match happening:
             case Requested() | Emitted(effect=Lead() | Apply() | OutOfOrder()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: Happening) -> replication.History:
+    def record(self, history: Hashable, happening: MonitorEvent) -> replication.History:
         assert isinstance(history, replication.History)
         match happening:
             case Requested(_, command):
@@ -88,11 +88,11 @@ class LoggedCallMonitor(Monitor):
     def initial(self) -> replication.LoggedCalls:
         return replication.LoggedCalls()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         is_ghost = isinstance(happening, Emitted) and isinstance(happening.effect, OutOfOrder)
         return is_ghost or self.calls.watches(happening)
 
-    def record(self, history: Hashable, happening: Happening) -> linearizability.Calls:
+    def record(self, history: Hashable, happening: MonitorEvent) -> linearizability.Calls:
         assert isinstance(history, replication.LoggedCalls)
         match happening:
             case Emitted(node, OutOfOrder(index, expected)) if not history.misapplied:
@@ -112,14 +112,14 @@ class CallMonitor(Monitor):
     def initial(self) -> linearizability.Calls:
         return linearizability.Calls()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         match happening:
             case Requested() | Emitted(effect=Reply()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: Happening) -> linearizability.Calls:
+    def record(self, history: Hashable, happening: MonitorEvent) -> linearizability.Calls:
         assert isinstance(history, linearizability.Calls)
         match happening:
             case Requested(node, Write(value)):
@@ -162,26 +162,26 @@ class RequestMonitor(Monitor):
     def initial(self) -> linearizability.Calls:
         return linearizability.Calls()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         match happening:
             case Requested(command=Request(operation=operation)):
                 return operation is not None
-            case Emitted(effect=Reply(Answer(value=value))):
-                return not isinstance(value, Forgotten)
+            case Emitted(effect=Reply(Response(value=value))):
+                return not isinstance(value, SessionExpired)
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: Happening) -> linearizability.Calls:
+    def record(self, history: Hashable, happening: MonitorEvent) -> linearizability.Calls:
         assert isinstance(history, linearizability.Calls)
         calls = dict(history.of)
         match happening:
             case Requested(node, Request(client, number, operation) as asked):
                 request = Request(client, number)
-                if not only_reads(asked):
+                if not read_only(asked):
                     return history if request in calls else history.invoke(request, operation)
                 is_open = _waits(history, (request, node))
                 return history if is_open else history.invoke((request, node), operation)
-            case Emitted(node, Reply(Answer(client, number, value))):
+            case Emitted(node, Reply(Response(client, number, value))):
                 request = Request(client, number)
                 if read := calls.get((request, node)):
                     return history if read[-1].result else history.respond((request, node), value)

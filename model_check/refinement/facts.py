@@ -9,8 +9,8 @@ from collections.abc import Hashable
 from typing import NamedTuple
 
 from paxiom.impl.protocol import Effect, Lead, Persist, Send
-from paxiom.model_check.model.model import Emitted, Happening, Monitor
-from paxiom.spec.property import Finding, Kind, Property, Subject
+from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent
+from paxiom.spec.property import Explanation, Kind, Property, Subject
 
 
 class Fact(NamedTuple):
@@ -32,7 +32,7 @@ def unknown(effect: Effect) -> Facts:
     return frozenset({Fact(UNKNOWN, (type(effect).__name__,))})
 
 
-class Attentive(Monitor):
+class StrictMonitor(Monitor):
     """Wraps ``monitor`` to also record announcements that it ignores."""
 
     def __init__(self, monitor: Monitor) -> None:
@@ -41,7 +41,7 @@ class Attentive(Monitor):
     def initial(self) -> Hashable:
         return self.monitor.initial()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """All effects visible outside the nodes, except Lead, which announces no value."""
         match happening:
             case Emitted(effect=effect) if not isinstance(effect, Send | Persist | Lead):
@@ -49,7 +49,7 @@ class Attentive(Monitor):
             case _:
                 return self.monitor.watches(happening)
 
-    def record(self, history: Hashable, happening: Happening) -> Hashable:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
         if self.monitor.watches(happening):
             return self.monitor.record(history, happening)
         assert isinstance(history, frozenset)
@@ -60,9 +60,9 @@ class Attentive(Monitor):
 def covered(spec: str) -> Property:
     """Return the property that every announcement is a fact of this spec."""
 
-    def uncovered(facts: Facts) -> Finding:
+    def uncovered(facts: Facts) -> Explanation:
         effects = sorted(str(fact.terms[0]) for fact in facts if fact.relation == UNKNOWN)
-        return Finding(
+        return Explanation(
             f"{' and '.join(effects)} announces something that no relation of {spec} covers: it "
             f"comes too early, or the monitor does not record it ({EXPECTED})."
         )

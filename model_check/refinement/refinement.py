@@ -23,7 +23,14 @@ from itertools import chain, combinations
 from textwrap import shorten
 
 from paxiom.model_check.model.model import Model, ModelError, Monitor
-from paxiom.model_check.refinement.facts import COVERED, UNKNOWN, Attentive, Fact, Facts, covered
+from paxiom.model_check.refinement.facts import (
+    COVERED,
+    UNKNOWN,
+    Fact,
+    Facts,
+    StrictMonitor,
+    covered,
+)
 from paxiom.model_check.semantics.global_state import initial_world
 from paxiom.spec.logic.formulas import (
     Formula,
@@ -46,7 +53,7 @@ from paxiom.spec.logic.structure import (
 )
 from paxiom.spec.logic.system import Action, System
 from paxiom.spec.logic.text import text
-from paxiom.spec.property import Finding, Kind, Property, Subject
+from paxiom.spec.property import Explanation, Kind, Property, Subject
 
 LONGEST = 100  # characters of a guard quoted in a message
 MOST_FAILING = 2  # guards of one action, by which a step is explained
@@ -154,7 +161,7 @@ class Refinement:
             Kind.STEP,
             Subject.HISTORY,
             lambda before, after: self.explained(before, after) is not None,
-            explain=lambda before, after: Finding(self.complaint(before, after)),
+            explain=lambda before, after: Explanation(self.complaint(before, after)),
         )
         return (
             refining,
@@ -308,7 +315,7 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
     """
     made = replace(
         model,
-        monitor=Attentive(monitor),
+        monitor=StrictMonitor(monitor),
         properties=refinement.properties(),
         refines=refinement.scope,
         own=model.own or (model.monitor, model.properties),

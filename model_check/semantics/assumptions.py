@@ -71,7 +71,7 @@ def _exempt(model: Model) -> Iterator[str]:
     names = [
         repr(prop.name)
         for prop in model.all_properties
-        if prop.kind.of_runs and prop.subject in per_node
+        if prop.kind.is_temporal and prop.subject in per_node
     ]
     if names and model.faults.limits:
         yield f"nodes that stay down or are Byzantine, from {', '.join(names)}"

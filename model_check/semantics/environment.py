@@ -22,9 +22,9 @@ from paxiom.model_check.model.model import (
     Delivery,
     Emitted,
     Fault,
-    Happening,
     Model,
     ModelError,
+    MonitorEvent,
     OutOfOrder,
     Received,
     Requested,
@@ -50,7 +50,7 @@ Question = TypeVarTuple("Question")
 
 
 @dataclass(frozen=True, slots=True)
-class Local(HashedOnce):
+class LocalState(HashedOnce):
     """The local state of a node: its running state (None while it is down) and its disk.
 
     ``applied`` is a ghost variable: the index of the last Apply or Restore since the node started.
@@ -155,7 +155,7 @@ Event = Deliver | Lose | Fire | Ask | Fail | Recover
 
 # Messages to several nodes that leave in no particular order: a sequence for each receiver.
 Concurrent = frozenset[tuple[Emitted, ...]]
-Seen = tuple[Happening | Concurrent, ...]
+Seen = tuple[MonitorEvent | Concurrent, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,7 +163,7 @@ class Outcome:
     """One possible outcome of an event at a node."""
 
     action: str  # the kind of step: "receive Prepare"
-    local: Local
+    local: LocalState
     sent: tuple[Envelope, ...] = ()
     seen: Seen = ()  # those that the monitor watches, in order
     costs: tuple[Cost, ...] = ()
@@ -185,7 +185,7 @@ def kind_name(value: object) -> str:
     return str(value) if isinstance(value, str) else type(value).__name__
 
 
-def found_once(
+def memoized(
     search: Callable[[Model, *Question], Iterable[Anything]],
 ) -> Callable[[Model, *Question], tuple[Anything, ...]]:
     """Remember, with the model, all that a function yields for the same arguments."""
@@ -201,8 +201,8 @@ def found_once(
     return find
 
 
-@found_once
-def local_events(model: Model, local: Local) -> Iterator[Event]:
+@memoized
+def local_events(model: Model, local: LocalState) -> Iterator[Event]:
     """Yield the events at a node other than messages. Clocks tick even while it is down."""
     if model.skew:
         yield Fire(Clock.TICK)
@@ -217,7 +217,7 @@ def local_events(model: Model, local: Local) -> Iterator[Event]:
     yield from (Fail(fault.label) for fault in model.faults.limits)
 
 
-def _timers(model: Model, local: Local) -> Iterable[Hashable]:
+def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
     """Return the enabled timers in an order that does not depend on the hash seed."""
 
     def where() -> str:
@@ -266,13 +266,13 @@ class Call:
     action: str
     handler: Callable[..., Step[Any] | None]
     arguments: tuple[Any, ...]
-    cause: Happening | None = None
+    cause: MonitorEvent | None = None
     costs: tuple[Cost, ...] = ()
     may_ignore: bool = False  # by returning None
 
 
 def outcomes(
-    model: Model, node: NodeId, local: Local, event: Event, *, once: bool = False
+    model: Model, node: NodeId, local: LocalState, event: Event, *, once: bool = False
 ) -> Iterator[Outcome]:
     """Yield every possible outcome of ``event`` at ``node``; none if the node ignores it.
 
@@ -305,8 +305,10 @@ def outcomes(
                 yield Outcome(f"discard {kind_name(event.envelope.message)}", local)
 
 
-@found_once
-def known_outcomes(model: Model, node: NodeId, local: Local, event: Event) -> Iterator[Outcome]:
+@memoized
+def known_outcomes(
+    model: Model, node: NodeId, local: LocalState, event: Event
+) -> Iterator[Outcome]:
     """Yield the possible outcomes of an event at a node, whose handler is pure."""
     for each in outcomes(model, node, local, event):
         sent = tuple(the_same(model, envelope) for envelope in each.sent)
@@ -333,7 +335,7 @@ def the_same(model: Model, value: Anything) -> Anything:
     return first
 
 
-def call_for(model: Model, node: NodeId, local: Local, event: Event) -> Call | None:
+def call_for(model: Model, node: NodeId, local: LocalState, event: Event) -> Call | None:
     """Return the handler call for ``event``, or None if the event is not enabled."""
     protocol, state, requests = model.protocol, local.state, model.requests
     match event:
@@ -344,7 +346,7 @@ def call_for(model: Model, node: NodeId, local: Local, event: Event) -> Call | N
         case Fire(timer):
             return Call(f"fire {kind_name(timer)}", protocol.fire, (state, timer))
         case Ask(command) if requests and node in requests.nodes:
-            cause: Happening = Requested(node, command)
+            cause: MonitorEvent = Requested(node, command)
             handler = protocol.request
             costs = () if requests.each is None else (node,)
             return Call("request", handler, (state, command), cause, costs, may_ignore=True)
@@ -354,7 +356,7 @@ def call_for(model: Model, node: NodeId, local: Local, event: Event) -> Call | N
     return None
 
 
-def answers_by(model: Model, local: Local, envelope: Envelope, step: Step[Any] | None) -> bool:
+def answers_by(model: Model, local: LocalState, envelope: Envelope, step: Step[Any] | None) -> bool:
     """Whether a running node answers a message by precisely this step; it is asked once."""
     try:
         found = model.protocol.receive(local.state, envelope.source, envelope.message)
@@ -373,7 +375,7 @@ def answers_by(model: Model, local: Local, envelope: Envelope, step: Step[Any] |
 
 def boot_node(model: Model, node: NodeId) -> Outcome:
     """Start ``node`` for the first time. An error here is an error of the model."""
-    down = Local(Status.DOWN, None)
+    down = LocalState(Status.DOWN, None)
     start = next(_run(model, node, down, Call("start", model.protocol.start, (node,))))
     if start.error:
         raise ModelError(f"start({node}) raised {start.error}")
@@ -387,7 +389,7 @@ def boot_node(model: Model, node: NodeId) -> Outcome:
     return start
 
 
-def violated_bound(model: Model, local: Local) -> str | None:
+def violated_bound(model: Model, local: LocalState) -> str | None:
     """Return the name of the bound that a running node's state exceeds, if any."""
     if local.status is not Status.UP:
         return None
@@ -407,7 +409,7 @@ def violated_bound(model: Model, local: Local) -> str | None:
 
 
 def _run(
-    model: Model, node: NodeId, local: Local, call: Call, *, once: bool = False
+    model: Model, node: NodeId, local: LocalState, call: Call, *, once: bool = False
 ) -> Iterator[Outcome]:
     """Call a handler and carry out its step: completely, or interrupted by each possible fault."""
 
@@ -440,7 +442,7 @@ def _run(
     effects = step.effects if ordered else sort_concurrent(model.nodes, step.effects)
     whole = _carry_out(model, node, local, effects, call.cause, ordered=ordered)
     applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
-    up = Local(Status.UP, step.state, whole[0], next(applied, local.applied))
+    up = LocalState(Status.UP, step.state, whole[0], next(applied, local.applied))
     yield Outcome(call.action, up, whole[1], whole[2], call.costs, effects)
     if call.action == "start":
         return
@@ -530,9 +532,9 @@ def _without_send_order(model: Model, node: NodeId, step: object) -> object:
 def _carry_out(
     model: Model,
     node: NodeId,
-    local: Local,
+    local: LocalState,
     effects: tuple[Effect, ...],
-    cause: Happening | None,
+    cause: MonitorEvent | None,
     *,
     ordered: bool = True,
 ) -> tuple[Hashable, tuple[Envelope, ...], Seen]:
@@ -549,7 +551,7 @@ def _carry_out(
         disk = effect.record if isinstance(effect, Persist) else disk
     if model.monitor.checks_apply_order:
         effects = (*effects, *out_of_order(local.applied, effects))
-    seen: list[Happening | Concurrent] = [cause] if cause and is_watched(model, cause) else []
+    seen: list[MonitorEvent | Concurrent] = [cause] if cause and is_watched(model, cause) else []
     for batch in _batches(effects):
         watched = [each for each in batch if is_watched(model, Emitted(node, each))]
         if ordered or len(channels := _channels(watched).values()) <= 1:
@@ -568,7 +570,7 @@ def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder
             applied = effect.index
 
 
-def is_watched(model: Model, happening: Happening) -> bool:
+def is_watched(model: Model, happening: MonitorEvent) -> bool:
     """Whether the monitor records ``happening``."""
     known = model.memory["watched"]
     if happening not in known:
@@ -578,15 +580,15 @@ def is_watched(model: Model, happening: Happening) -> bool:
     return bool(known[happening])
 
 
-def _failed(fault: Fault, disk: Hashable) -> Local:
+def _failed(fault: Fault, disk: Hashable) -> LocalState:
     """Return the state of a node after ``fault``."""
-    return Local(fault.status, None, disk if fault.keeps_disk else None)
+    return LocalState(fault.status, None, disk if fault.keeps_disk else None)
 
 
 # --- Byzantine nodes ---------------------------------------------------------------------------
 
 
-def has_not_moved(model: Model, node: NodeId, local: Local) -> bool:
+def has_not_moved(model: Model, node: NodeId, local: LocalState) -> bool:
     """Whether a node is in the state after its first boot."""
     return _first_boot(model, node).local == local
 
@@ -620,7 +622,10 @@ def _lie(model: Model, node: NodeId) -> Outcome:
         )
 
     outcome = _dishonest(
-        model, node, f"signable({node})", Invocation(model.protocol.signable, (node,), to_others)
+        model,
+        node,
+        f"byzantine_messages({node})",
+        Invocation(model.protocol.byzantine_messages, (node,), to_others),
     )
     costs = (BYZANTINE, Corrupt(node)) if model.tracks_optional else (BYZANTINE,)
     return replace(outcome, action=BYZANTINE.label, costs=costs, fault=BYZANTINE)
@@ -631,7 +636,7 @@ def _collect(
 ) -> Iterator[Outcome]:
     """Replay a message, also to its signer, and send the certificates that it completes."""
     source, message = envelope.source, envelope.message
-    all_have_it = isinstance(message, model.protocol.to_all) and not model.network.broken
+    all_have_it = isinstance(message, model.protocol.broadcast_types) and not model.network.broken
     receivers = (to for to in model.protocol.others(node) if to == source or not all_have_it)
     copies = tuple(Forward(source, to, message) for to in receivers)
 
@@ -649,16 +654,16 @@ def _collect(
 def _require_sent_to_all(
     model: Model, node: NodeId, where: Callable[[], str], effects: Iterable[Effect]
 ) -> None:
-    """Refuse a message in ``to_all`` that is not: a faulty node would not forward it."""
+    """Refuse a message in ``broadcast_types`` that is not: a faulty node would not forward it."""
     receivers = defaultdict[Hashable, set[NodeId]](set)
     for each in effects:
-        if isinstance(each, Send) and isinstance(each.message, model.protocol.to_all):
+        if isinstance(each, Send) and isinstance(each.message, model.protocol.broadcast_types):
             receivers[each.message].add(each.to)
     for message, reached in receivers.items():
         if missing := sorted(set(model.protocol.others(node)) - reached):
             raise ModelError(
                 f"{where()}: {kind_name(message)} is not sent to {', '.join(missing)}: remove it "
-                f"from {type(model.protocol).__name__}.to_all"
+                f"from {type(model.protocol).__name__}.broadcast_types"
             )
 
 
@@ -676,7 +681,7 @@ def _dishonest(model: Model, node: NodeId, name: str, call: Invocation) -> Outco
     )
     sends = (each for each in step.effects if isinstance(each, Send | Forward))
     effects = tuple(in_order(model, sends))
-    _, sent, _ = _carry_out(model, node, Local(Status.FAULTY, None), effects, None)
+    _, sent, _ = _carry_out(model, node, LocalState(Status.FAULTY, None), effects, None)
     if model.tracks_optional:
         sent = tuple(map(_optional, sent))
-    return Outcome("", Local(Status.FAULTY, step.state), sent, done=effects)
+    return Outcome("", LocalState(Status.FAULTY, step.state), sent, done=effects)

@@ -11,7 +11,14 @@ from typing import Any, cast
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
-from paxiom.model_check.model.model import Delivery, Happening, Ignored, Model, ModelError, Status
+from paxiom.model_check.model.model import (
+    Delivery,
+    Ignored,
+    Model,
+    ModelError,
+    MonitorEvent,
+    Status,
+)
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.dependencies import describe, runs_user_code
 from paxiom.model_check.semantics.environment import (
@@ -19,7 +26,7 @@ from paxiom.model_check.semantics.environment import (
     Deliver,
     Envelope,
     Event,
-    Local,
+    LocalState,
     Lose,
     Next,
     OptionalEnvelope,
@@ -27,10 +34,10 @@ from paxiom.model_check.semantics.environment import (
     Seen,
     boot_node,
     duplicate_left,
-    found_once,
     interleaved,
     known_outcomes,
     local_events,
+    memoized,
     the_same,
     violated_bound,
 )
@@ -45,12 +52,12 @@ Flight = frozenset[tuple[Any, Any]]
 
 
 @dataclass(frozen=True, slots=True)
-class World(HashedOnce):
+class GlobalState(HashedOnce):
     """A global state: all nodes, the messages in flight, the history and the budgets."""
 
     __hash__ = HashedOnce.__hash__
 
-    locals: tuple[Local, ...]
+    locals: tuple[LocalState, ...]
     flight: Flight
     history: Hashable
     budgets: Budgets
@@ -67,11 +74,11 @@ class Transition:
     node: NodeId
     event: Event
     outcome: Outcome
-    world: World | None
+    world: GlobalState | None
     cut: str | None = None
 
 
-def initial_world(model: Model) -> World:
+def initial_world(model: Model) -> GlobalState:
     """Start all nodes and carry out their first effects."""
     for command in model.requests.commands if model.requests else ():
         intern(model.memory["command"], lambda: "the command", command)
@@ -83,16 +90,16 @@ def initial_world(model: Model) -> World:
         history = extend_history(model, history, boot.seen)
     if exceeds_capacity(model, flight):
         raise ModelError(f"the initial state exceeds the bound {model.network.bound!r}")
-    return World(tuple(boot.local for boot in boots), flight, history, initial_budgets(model))
+    return GlobalState(tuple(boot.local for boot in boots), flight, history, initial_budgets(model))
 
 
-def successors(model: Model, world: World) -> Iterator[Transition]:
+def successors(model: Model, world: GlobalState) -> Iterator[Transition]:
     """Yield every step that is possible in ``world``."""
     for position in range(len(model.nodes)):
         yield from steps_at(model, world, position)
 
 
-def steps_at(model: Model, world: World, position: int) -> Iterator[Transition]:
+def steps_at(model: Model, world: GlobalState, position: int) -> Iterator[Transition]:
     """Yield the possible steps of one node, and of the network that concern it."""
     node, local = model.nodes[position], world.locals[position]
     for event in events_at(model, world, position):
@@ -104,7 +111,7 @@ def steps_at(model: Model, world: World, position: int) -> Iterator[Transition]:
                 yield transition(model, world, position, event, outcome, budgets)
 
 
-def events_at(model: Model, world: World, position: int) -> Iterator[Event]:
+def events_at(model: Model, world: GlobalState, position: int) -> Iterator[Event]:
     """Yield what may happen at a node; on a calm network, nothing comes before arrivals."""
     node, local = model.nodes[position], world.locals[position]
     if model.patient is None:
@@ -121,7 +128,7 @@ def events_at(model: Model, world: World, position: int) -> Iterator[Event]:
         yield from network_events(model, world.flight, node)
 
 
-def _is_restart_due(model: Model, world: World) -> bool:
+def _is_restart_due(model: Model, world: GlobalState) -> bool:
     """Whether a FIFO queue to a crashed node is longer than ``model.backlog``."""
     if model.network.delivery is not Delivery.FIFO or model.backlog is None or not model.restarts:
         return False
@@ -132,7 +139,12 @@ def _is_restart_due(model: Model, world: World) -> bool:
 
 
 def transition(
-    model: Model, world: World, position: int, event: Event, outcome: Outcome, budgets: Budgets
+    model: Model,
+    world: GlobalState,
+    position: int,
+    event: Event,
+    outcome: Outcome,
+    budgets: Budgets,
 ) -> Transition:
     """Apply an outcome of an event at a node to the global state."""
     node = model.nodes[position]
@@ -147,14 +159,19 @@ def transition(
 
 
 def _state_after(
-    model: Model, world: World, position: int, event: Event, outcome: Outcome, budgets: Budgets
-) -> World:
+    model: Model,
+    world: GlobalState,
+    position: int,
+    event: Event,
+    outcome: Outcome,
+    budgets: Budgets,
+) -> GlobalState:
     is_calm = model.patient is not None and model.network.delivery is Delivery.ONCE
     sent: tuple[Envelope | Next, ...] = outcome.sent
     if model.patient is not None:
         kept = _sent_after_gst(model, world, position, outcome)
         sent = tuple(the_same(model, Next(each)) if is_calm else each for each in kept)
-    after = World(
+    after = GlobalState(
         (*world.locals[:position], outcome.local, *world.locals[position + 1 :]),
         the_same(model, add_messages(model, consume(model, world.flight, event, outcome), sent)),
         extend_history(model, world.history, outcome.seen),
@@ -166,7 +183,7 @@ def _state_after(
 
 
 def _sent_after_gst(
-    model: Model, world: World, position: int, outcome: Outcome
+    model: Model, world: GlobalState, position: int, outcome: Outcome
 ) -> Iterator[Envelope]:
     """Leave out messages to stopped nodes, and retransmissions beyond ``model.backlog``."""
     repeats = model.ignored is Ignored.KEPT and outcome.local == world.locals[position]
@@ -182,7 +199,7 @@ def _sent_after_gst(
             yield each
 
 
-def _with_arrivals(model: Model, world: World) -> World:
+def _with_arrivals(model: Model, world: GlobalState) -> GlobalState:
     """On a calm network, let the next messages arrive once all others have."""
     if _next_receiver(model, world) is not None:
         return world
@@ -200,7 +217,7 @@ def _with_arrivals(model: Model, world: World) -> World:
     return replace(world, flight=frozenset(() if model.ignored is Ignored.DISCARDED else waiting))
 
 
-def _next_receiver(model: Model, world: World) -> int | None:
+def _next_receiver(model: Model, world: GlobalState) -> int | None:
     """Return the first node that would handle a message which arrives now.
 
     Messages that arrive at the same time at different nodes do not affect each other.
@@ -212,7 +229,7 @@ def _next_receiver(model: Model, world: World) -> int | None:
     return None
 
 
-def _without_ignored(model: Model, world: World) -> Flight:
+def _without_ignored(model: Model, world: GlobalState) -> Flight:
     """Return the messages in flight, except those that their receivers ignore, perhaps for ever."""
     nodes = dict(zip(model.nodes, world.locals, strict=True))
 
@@ -223,7 +240,7 @@ def _without_ignored(model: Model, world: World) -> Flight:
     return frozenset(each for each in world.flight if is_kept(each[0]))
 
 
-def is_gone(model: Model, local: Local, envelope: Envelope) -> bool:
+def is_gone(model: Model, local: LocalState, envelope: Envelope) -> bool:
     """Whether a message is lost because its receiver ignores it, if there are rounds."""
     assert model.rounds
     late = model.rounds.late
@@ -232,7 +249,7 @@ def is_gone(model: Model, local: Local, envelope: Envelope) -> bool:
     return not known_outcomes(model, envelope.to, local, Deliver(envelope))
 
 
-def beyond_bounds(model: Model, world: World, step: Transition) -> World:
+def beyond_bounds(model: Model, world: GlobalState, step: Transition) -> GlobalState:
     """Return the state that a step would lead to if no bound cut it off."""
     outcome, budgets = step.outcome, world.budgets.spend(step.outcome.costs)
     assert step.cut
@@ -244,7 +261,7 @@ def beyond_bounds(model: Model, world: World, step: Transition) -> World:
 # --- messages in flight ------------------------------------------------------------------------
 
 
-@found_once
+@memoized
 def network_events(model: Model, flight: Flight, node: NodeId) -> Iterator[Event]:
     """Yield what the network can do at ``node``: deliver or lose each message that is next."""
     if model.network.delivery is Delivery.FIFO:
@@ -343,7 +360,7 @@ def extend_history(model: Model, history: Hashable, happenings: Seen) -> Hashabl
             continue
         before, record = history, model.monitor.record
 
-        def where(happening: Happening = happening) -> str:
+        def where(happening: MonitorEvent = happening) -> str:
             return f"the monitor's record of {happening!r}"
 
         history = call_user_code(where, call_pure, where, record, before, happening)
@@ -369,7 +386,7 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
     return after
 
 
-def calmed(model: Model, world: World) -> World:
+def calmed(model: Model, world: GlobalState) -> GlobalState:
     """Return the initial state of ``model.calm`` if GST occurs in ``world``."""
     assert model.calm
     known = {cost for cost, _ in initial_budgets(model.calm).left}
@@ -377,13 +394,13 @@ def calmed(model: Model, world: World) -> World:
     history = world.history if model.calm.has_monitor else None
     due = (each for each in world.flight if not isinstance(each[0], OptionalEnvelope))
     flight = frozenset(() if model.empty_at_gst else due)
-    calm = World(world.locals, flight, history, replace(world.budgets, left=left))
+    calm = GlobalState(world.locals, flight, history, replace(world.budgets, left=left))
     if model.calm.keeps_all:
         return replace(calm, flight=_without_ignored(model.calm, calm))
     return calm
 
 
-def reconnected(model: Model, world: World) -> World:
+def reconnected(model: Model, world: GlobalState) -> GlobalState:
     """Return the state from which a trace continues at GST.
 
     Messages dropped at GST simply never arrive, except that they would block a FIFO queue.
@@ -395,7 +412,7 @@ def reconnected(model: Model, world: World) -> World:
 # --- properties of whole states ----------------------------------------------------------------
 
 
-def observation(model: Model, local: Local) -> Hashable:
+def observation(model: Model, local: LocalState) -> Hashable:
     """Return the observation of a node; ``observe`` is called once for each state."""
     if local.status is not Status.UP:
         return DOWN
@@ -419,7 +436,7 @@ def evaluate_property(prop: Property, *observed: Any) -> bool:
     return evaluate(lambda: f"property {prop.name!r}", prop.predicate, *map(visible, observed))
 
 
-def satisfied(model: Model, world: World, prop: Property) -> bool:
+def satisfied(model: Model, world: GlobalState, prop: Property) -> bool:
     """Whether a state property holds in ``world``: everywhere, or somewhere if it is reachable."""
     nodes = tuple(observation(model, local) for local in world.locals)
     results = (
@@ -430,7 +447,7 @@ def satisfied(model: Model, world: World, prop: Property) -> bool:
     return any(results) if prop.kind is Kind.REACHABLE else all(results)
 
 
-def violated_by_state(model: Model, world: World) -> list[Property]:
+def violated_by_state(model: Model, world: GlobalState) -> list[Property]:
     """Return the properties that ``world`` violates."""
     return [
         prop
@@ -439,7 +456,7 @@ def violated_by_state(model: Model, world: World) -> list[Property]:
     ]
 
 
-def violated_by_step(model: Model, before: World, transition: Transition) -> list[Property]:
+def violated_by_step(model: Model, before: GlobalState, transition: Transition) -> list[Property]:
     """Return the properties that a step violates."""
     after = transition.world
     if after is None:

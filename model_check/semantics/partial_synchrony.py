@@ -23,13 +23,13 @@ from paxiom.model_check.semantics.environment import (
     Envelope,
     Event,
     Fire,
-    Local,
-    found_once,
+    LocalState,
     known_outcomes,
     local_events,
+    memoized,
 )
 
-Nodes = Mapping[NodeId, Local]
+Nodes = Mapping[NodeId, LocalState]
 
 
 def calm_events(model: Model, nodes: Nodes, node: NodeId, budgets: Budgets) -> Iterator[Event]:
@@ -70,7 +70,7 @@ def is_patient(model: Model, event: Event) -> bool:
     return isinstance(event, Fire) and event.timer in (model.patient or ())
 
 
-def _has_patient_timer(model: Model, local: Local) -> bool:
+def _has_patient_timer(model: Model, local: LocalState) -> bool:
     return any(is_patient(model, event) for event in local_events(model, local))
 
 
@@ -84,8 +84,8 @@ def _is_kept_waiting(model: Model, nodes: Nodes, node: NodeId) -> bool:
     )
 
 
-@found_once
-def _heartbeats(model: Model, node: NodeId, local: Local) -> Iterator[Envelope]:
+@memoized
+def _heartbeats(model: Model, node: NodeId, local: LocalState) -> Iterator[Envelope]:
     """Yield the messages that ``node`` would send now without a patient timer."""
     for event in local_events(model, local):
         if not is_patient(model, event):

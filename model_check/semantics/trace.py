@@ -7,8 +7,8 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.semantics.environment import Deliver, Lose
 from paxiom.model_check.semantics.global_state import (
+    GlobalState,
     Transition,
-    World,
     calmed,
     initial_world,
     steps_at,
@@ -23,7 +23,7 @@ class Trace:
     run stays in its last state. From step number ``calm`` on, the network is calm.
     """
 
-    initial: World
+    initial: GlobalState
     steps: tuple[Transition, ...]
     loop: int | None = None
     calm: int | None = None
@@ -32,7 +32,7 @@ class Trace:
         return len(self.steps)
 
     @property
-    def end(self) -> World:
+    def end(self) -> GlobalState:
         """The last state; if a handler raised, the one before."""
         return next((each.world for each in reversed(self.steps) if each.world), self.initial)
 
@@ -54,7 +54,7 @@ class ReplayError(Exception):
     """The handlers do not reproduce the engine's result: a bug in paxiom."""
 
 
-Goal = Callable[[World, Transition], bool]
+Goal = Callable[[GlobalState, Transition], bool]
 
 
 def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> Trace:
@@ -75,7 +75,9 @@ def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> 
     return Trace(initial, tuple(steps))
 
 
-def retaken(model: Model, start: World, steps: Sequence[Transition]) -> tuple[Transition, ...]:
+def retaken(
+    model: Model, start: GlobalState, steps: Sequence[Transition]
+) -> tuple[Transition, ...]:
     """Take from ``start`` the same steps in ``model`` without its bounds."""
     free, here, taken = unbounded(model, len(steps)), start, list[Transition]()
     for step in steps:
@@ -87,7 +89,7 @@ def retaken(model: Model, start: World, steps: Sequence[Transition]) -> tuple[Tr
     return tuple(taken)
 
 
-def same_step(model: Model, here: World, wanted: Transition) -> Transition | None:
+def same_step(model: Model, here: GlobalState, wanted: Transition) -> Transition | None:
     """Return the step with the event and outcome of another, if it is possible ``here``."""
 
     def identity(step: Transition) -> tuple[object, ...]:
@@ -99,7 +101,7 @@ def same_step(model: Model, here: World, wanted: Transition) -> Transition | Non
     return next((each for each in possible if identity(each) == identity(wanted)), None)
 
 
-def _steps_to(model: Model, world: World, goal: Goal, length: int) -> tuple[Transition, ...]:
+def _steps_to(model: Model, world: GlobalState, goal: Goal, length: int) -> tuple[Transition, ...]:
     """Return so many steps that the search took as one; the last meets the goal.
 
     The others concern only the same node, or lose messages of any node to make room.
@@ -107,7 +109,7 @@ def _steps_to(model: Model, world: World, goal: Goal, length: int) -> tuple[Tran
     everywhere = range(len(model.nodes))
     for position in everywhere:
         places = everywhere if model.network.overwrites else (position,)
-        reached: dict[World, tuple[Transition, ...]] = {world: ()}
+        reached: dict[GlobalState, tuple[Transition, ...]] = {world: ()}
         for _ in range(length - 1):
             reached = {
                 step.world: (*before, step)
@@ -123,7 +125,7 @@ def _steps_to(model: Model, world: World, goal: Goal, length: int) -> tuple[Tran
     return ()
 
 
-def _is_taken_with_next(model: Model, here: World, step: Transition) -> bool:
+def _is_taken_with_next(model: Model, here: GlobalState, step: Transition) -> bool:
     """Whether a step makes room, or changes neither history, budgets nor what others receive."""
     if model.network.overwrites:
         return isinstance(step.event, Lose)

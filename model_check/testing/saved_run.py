@@ -14,7 +14,7 @@ from paxiom.model_check.analyses.record import ModelCheckWarning
 from paxiom.model_check.analyses.replay import replayed
 from paxiom.model_check.analyses.saved_model import as_recorded, model_of
 from paxiom.model_check.explore.coverage import declared
-from paxiom.model_check.explore.rerun import MisfitError
+from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
@@ -56,11 +56,13 @@ def require_holds(model: Model, document: TraceDocument, *, departs: int | None 
         shown = trace_document(free, again.violation, shortest=False)
         raise AssertionError(as_text(trace_lines(shown, WIDTH_PIPED)))
     if steps and not again.taken:
-        raise MisfitError(
+        raise TraceMismatchError(
             f"none of {count(steps, 'step')} is possible in {model.name}: record the run again"
         )
     if kinds := _never_sent(free, again.trace, document):
-        raise MisfitError(f"{model.name} no longer sends {', '.join(kinds)}: record the run again")
+        raise TraceMismatchError(
+            f"{model.name} no longer sends {', '.join(kinds)}: record the run again"
+        )
     if again.left_out not in (None, departs):
         warn(
             f"step {again.left_out} of {steps} is no longer possible. If that is the fix, add "

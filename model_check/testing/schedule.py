@@ -21,7 +21,7 @@ from paxiom.model_check.semantics.environment import (
     Envelope,
     Event,
     Fire,
-    Local,
+    LocalState,
     Lose,
     Outcome,
     Recover,
@@ -29,8 +29,8 @@ from paxiom.model_check.semantics.environment import (
     outcomes,
 )
 from paxiom.model_check.semantics.global_state import (
+    GlobalState,
     Transition,
-    World,
     initial_world,
     network_events,
     satisfied,
@@ -85,7 +85,7 @@ class Schedule:
     """
 
     def __init__(
-        self, model: Model, cache: dict[tuple[int, Local], Outcomes] | None = None
+        self, model: Model, cache: dict[tuple[int, LocalState], Outcomes] | None = None
     ) -> None:
         """Boot all nodes."""
         refuse_whole_runs(model, "test runs")
@@ -241,6 +241,6 @@ class Schedule:
         prop = min(violated, key=self.model.properties.index)
         return Violation.of(prop, trace)
 
-    def _before(self) -> World:
+    def _before(self) -> GlobalState:
         earlier = self.steps[-2].world if len(self.steps) > 1 else None
         return earlier or self.initial

@@ -37,7 +37,7 @@ from paxiom.model_check.explore.rerun import shortened
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.semantics.environment import Local
+from paxiom.model_check.semantics.environment import LocalState
 from paxiom.model_check.semantics.hidden_state import requiring_purity
 from paxiom.model_check.testing.schedule import Move, Outcomes, Schedule
 from paxiom.model_check.traces import files as trace_file
@@ -109,7 +109,7 @@ class Plan:
     model: Model
     directory: Path | None
     tally: Tally = field(default_factory=Tally)
-    cache: dict[tuple[int, Local], Outcomes] = field(default_factory=dict)
+    cache: dict[tuple[int, LocalState], Outcomes] = field(default_factory=dict)
     failures: list[tuple[Violation, Violated]] = field(default_factory=list)
 
     def failure(self, violation: Violation) -> Violated:

@@ -182,7 +182,7 @@ class StepRecord(EventRecord, frozen=True, kw_only=True):
     untrusted: bool = False
 
 
-class Duty(EventRecord, frozen=True, kw_only=True):
+class FairnessConstraint(EventRecord, frozen=True, kw_only=True):
     """What fairness asks of the loop.
 
     The loop takes this step at step ``taken``, or it is not possible after step ``impossible``.
@@ -203,7 +203,7 @@ class Loop(Struct, frozen=True, kw_only=True):
 
     first: Annotated[int, Meta(ge=1)]
     raises: bool
-    duties: list[Duty]
+    duties: list[FairnessConstraint]
 
 
 class Evidence(Struct, frozen=True, kw_only=True):

@@ -25,15 +25,15 @@ from paxiom.model_check.semantics.environment import (
     Deliver,
     Envelope,
     Forward,
-    Local,
+    LocalState,
     Lose,
     boot_node,
     outcomes,
 )
 from paxiom.model_check.semantics.global_state import (
     Flight,
+    GlobalState,
     Transition,
-    World,
     add_messages,
     consume,
     evaluate_property,
@@ -48,8 +48,8 @@ from paxiom.model_check.semantics.purity import call_user_code
 from paxiom.model_check.semantics.trace import Trace, last_part
 from paxiom.model_check.traces.format import (
     VERSION,
-    Duty,
     Evidence,
+    FairnessConstraint,
     InFlight,
     InitialRecord,
     LocalRecord,
@@ -281,7 +281,7 @@ def _signed(node: NodeId, envelopes: Iterable[Envelope]) -> tuple[Envelope, ...]
     return tuple(replace(each, source=node) for each in envelopes)
 
 
-def _first_satisfied(model: Model, world: World, missing: list[Property]) -> list[str]:
+def _first_satisfied(model: Model, world: GlobalState, missing: list[Property]) -> list[str]:
     """Return the ``missing`` properties that ``world`` satisfies, and remove them from the list."""
     met = [prop for prop in missing if satisfied(model, world, prop)]
     for prop in met:
@@ -289,7 +289,7 @@ def _first_satisfied(model: Model, world: World, missing: list[Property]) -> lis
     return [prop.name for prop in met]
 
 
-def _violated(phases: Iterable[Model], before: World, step: Transition) -> list[str]:
+def _violated(phases: Iterable[Model], before: GlobalState, step: Transition) -> list[str]:
     """Return what a step violates; once the network is calm, more is asked."""
     if step.world is None:
         return [RAISED]
@@ -303,7 +303,7 @@ def _violated(phases: Iterable[Model], before: World, step: Transition) -> list[
     ]
 
 
-def _local(local: Local) -> LocalRecord:
+def _local(local: LocalState) -> LocalRecord:
     return LocalRecord(status=local.status, state=to_json(local.state), disk=to_json(local.disk))
 
 
@@ -332,7 +332,7 @@ def _loop(model: Model, trace: Trace, earlier: int) -> Loop:
         first=earlier + trace.loop + 1,
         raises=before != trace.end,
         duties=[
-            Duty(
+            FairnessConstraint(
                 **_event(each.step),
                 fairness=each.fairness,
                 taken=each.taken and earlier + each.taken,
@@ -375,7 +375,7 @@ class _Watched:
         return False
 
 
-def _quorums(model: Model, local: Local, step: Transition) -> list[Quorum]:
+def _quorums(model: Model, local: LocalState, step: Transition) -> list[Quorum]:
     """Call the handler once more, and record the quorums that it finds."""
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
     protocol = copy.copy(model.protocol)
@@ -465,6 +465,6 @@ def _violation(
     )
 
 
-def _last_two(trace: Trace) -> tuple[World, World]:
+def _last_two(trace: Trace) -> tuple[GlobalState, GlobalState]:
     worlds = [trace.initial, *(each.world for each in trace.steps if each.world)]
     return worlds[-2:][0], worlds[-1]

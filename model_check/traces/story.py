@@ -55,7 +55,7 @@ def _story(document: TraceDocument) -> Story:
     messages, passed = messages_of(document)
     causes = causes_of(document, messages)
     prop = document.property
-    needed = past(_seeds(document) if prop and not prop.kind.of_runs else causes, causes)
+    needed = past(_seeds(document) if prop and not prop.kind.is_temporal else causes, causes)
     return Story(
         nodes=tuple(each.node for each in document.initial.nodes),
         messages=messages,

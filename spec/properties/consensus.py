@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
 
-from paxiom.spec.property import Finding, Subject, always, leads_to, reachable, step
+from paxiom.spec.property import Explanation, Subject, always, leads_to, reachable, step
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,16 +36,16 @@ class History:
         return replace(self, decisions=self.decisions | {Decision(node, value)})
 
 
-def _decided(decisions: Iterable[Decision]) -> Finding:
+def _decided(decisions: Iterable[Decision]) -> Explanation:
     found = sorted(decisions, key=str)
     sentences = (f"{each.node} decided {each.value}" for each in found)
-    return Finding(f"{'; '.join(sentences)}.", (*found,))
+    return Explanation(f"{'; '.join(sentences)}.", (*found,))
 
 
-def _disagreement(history: History) -> Finding:
+def _disagreement(history: History) -> Explanation:
     finding = _decided(history.decisions)
     one_of_each = {each.value: each for each in sorted(history.decisions, key=str)}
-    return Finding(finding.sentence, (*one_of_each.values(),))
+    return Explanation(finding.sentence, (*one_of_each.values(),))
 
 
 @always(Subject.HISTORY, explain=_disagreement)
@@ -54,10 +54,10 @@ def agreement(history: History) -> bool:
     return len({decision.value for decision in history.decisions}) <= 1
 
 
-def _not_proposed(history: History) -> Finding:
+def _not_proposed(history: History) -> Explanation:
     finding = _decided(each for each in history.decisions if each.value not in history.proposed)
     proposed = ", ".join(sorted(map(str, history.proposed))) or "nothing"
-    return Finding(f"{finding.sentence} Proposed: {proposed}.", finding.parts)
+    return Explanation(f"{finding.sentence} Proposed: {proposed}.", finding.parts)
 
 
 @always(Subject.HISTORY, explain=_not_proposed)
@@ -66,7 +66,7 @@ def validity(history: History) -> bool:
     return all(decision.value in history.proposed for decision in history.decisions)
 
 
-def _decided_twice(history: History) -> Finding:
+def _decided_twice(history: History) -> Explanation:
     deciders = Counter(decision.node for decision in history.decisions)
     return _decided(each for each in history.decisions if deciders[each.node] > 1)
 
@@ -78,9 +78,9 @@ def integrity(history: History) -> bool:
     return len(deciders) == len(set(deciders))
 
 
-def _unmade(before: History, after: History) -> Finding:
+def _unmade(before: History, after: History) -> Explanation:
     finding = _decided(before.decisions - after.decisions)
-    return Finding(f"No longer recorded: {finding.sentence}", finding.parts)
+    return Explanation(f"No longer recorded: {finding.sentence}", finding.parts)
 
 
 @step(Subject.HISTORY, explain=_unmade)

@@ -52,7 +52,7 @@ class Unexplained:
 
 
 @dataclass(frozen=True, slots=True)
-class Judgement:
+class LinearizabilityResult:
     """Whether a history is linearizable; on the keys in ``undecided`` the search gave up."""
 
     unexplained: Unexplained | None = None
@@ -64,7 +64,7 @@ class Judgement:
 
 def judge(
     calls: Iterable[Recorded], specification: SequentialObject, effort: int = 1_000_000
-) -> Judgement:
+) -> LinearizabilityResult:
     """Decide whether ``calls`` are linearizable, trying about ``effort`` configurations a key."""
     by_key = defaultdict[Hashable, list[Recorded]](list)
     for call in calls:
@@ -78,11 +78,11 @@ def judge(
         for key, search in list(searches.items()):
             found = search.run(turn)
             if found is False:
-                return Judgement(search.explain())
+                return LinearizabilityResult(search.explain())
             if found:
                 del searches[key]
         turn *= 10
-    return Judgement(undecided=tuple(searches))
+    return LinearizabilityResult(undecided=tuple(searches))
 
 
 def overlap(calls: Iterable[Recorded]) -> bool:

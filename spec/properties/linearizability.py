@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from operator import ge
 from typing import Any, Protocol
 
-from paxiom.spec.property import Finding, Property, Subject, always, reachable
+from paxiom.spec.property import Explanation, Property, Subject, always, reachable
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,7 +156,7 @@ def _describe(client: Hashable, call: Call) -> str:
     return f"{client}'s {call.operation}{after} {answer}"
 
 
-def _inexplicable(calls: Calls) -> Finding:
+def _inexplicable(calls: Calls) -> Explanation:
     """List all calls, ordered by how many had returned before them."""
     each = [
         (at + sum(number for _, number in call.before), str(client), _describe(client, call))
@@ -164,7 +164,7 @@ def _inexplicable(calls: Calls) -> Finding:
         for at, call in enumerate(own)
     ]
     listed = "; ".join(sentence for *_, sentence in sorted(each))
-    return Finding(f"No order of the calls explains what they returned: {listed}.")
+    return Explanation(f"No order of the calls explains what they returned: {listed}.")
 
 
 def linearizable(specification: SequentialObject) -> Property:

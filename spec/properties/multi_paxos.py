@@ -16,7 +16,7 @@ from paxiom.spec.properties.replicated_log import (
     applied_was_requested,
     state_machine_safety,
 )
-from paxiom.spec.property import Finding, Subject, always, always_eventually, step
+from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
 
 Commands = frozenset[tuple[int, Hashable]]  # slot, command; a no-op is None
 
@@ -45,12 +45,12 @@ def in_slot(slot: int, command: Hashable) -> str:
     return f"{'a no-op' if command is None else command} in slot {slot}"
 
 
-def _apart(names: Names, one: Replica, other: Replica) -> Finding:
+def _apart(names: Names, one: Replica, other: Replica) -> Explanation:
     theirs = dict(other.decided)
     slot, command = min(
         ((s, c) for s, c in one.decided if theirs.get(s, c) != c), key=lambda each: each[0]
     )
-    return Finding(
+    return Explanation(
         f"{names[0]} knows {in_slot(slot, command)} to be decided, and {names[1]} "
         f"{in_slot(slot, theirs[slot])}."
     )
@@ -63,9 +63,9 @@ def agreement_in_a_slot(one: Replica, other: Replica) -> bool:
     return all(theirs.get(slot, command) == command for slot, command in one.decided)
 
 
-def _skipped(names: Names, replica: Replica) -> Finding:
+def _skipped(names: Names, replica: Replica) -> Explanation:
     missing = sorted(set(range(1, replica.applied + 1)) - {slot for slot, _ in replica.decided})
-    return Finding(
+    return Explanation(
         f"{names[0]} has applied up to slot {replica.applied} and knows of no decision in slot "
         f"{missing[0]}."
     )
@@ -77,9 +77,9 @@ def applied_without_gaps(replica: Replica) -> bool:
     return set(range(1, replica.applied + 1)) <= {slot for slot, _ in replica.decided}
 
 
-def _left_open(names: Names, replica: Replica) -> Finding:
+def _left_open(names: Names, replica: Replica) -> Explanation:
     assert replica.leading is not None
-    return Finding(
+    return Explanation(
         f"{names[0]} leads in round {replica.leading.round} and is to propose for slot "
         f"{replica.leading.next}, but has proposed nothing for slot {_gaps(replica)[0]}."
     )
@@ -98,10 +98,10 @@ def leader_leaves_no_gap(replica: Replica) -> bool:
     return not _gaps(replica)
 
 
-def _lost(names: Names, replica: Replica, history: History) -> Finding:
+def _lost(names: Names, replica: Replica, history: History) -> Explanation:
     assert replica.leading is not None
     lost = next(each for each in history.committed if _is_lost(replica, each.index, each.entry))
-    return Finding(
+    return Explanation(
         f"{names[0]} leads in round {replica.leading.round} and neither knows nor proposes "
         f"{in_slot(lost.index, lost.entry)}, applied in round {lost.term}.",
         (lost,),
@@ -127,8 +127,8 @@ def leader_has_what_is_applied(replica: Replica, history: History) -> bool:
 # --- nothing goes back ------------------------------------------------------------------------
 
 
-def _unpromised(names: Names, before: Replica, after: Replica) -> Finding:
-    return Finding(f"{names[0]} had promised {before.promised}, and now {after.promised}.")
+def _unpromised(names: Names, before: Replica, after: Replica) -> Explanation:
+    return Explanation(f"{names[0]} had promised {before.promised}, and now {after.promised}.")
 
 
 @step(Subject.NODE, explain=_unpromised)
@@ -139,13 +139,15 @@ def monotone_promise(before: Replica | None, after: Replica | None) -> bool:
     return after.promised is not None and bool(before.promised <= after.promised)
 
 
-def _forgotten(names: Names, before: Replica, after: Replica) -> Finding:
+def _forgotten(names: Names, before: Replica, after: Replica) -> Explanation:
     if before.decided <= after.decided:
-        return Finding(
+        return Explanation(
             f"{names[0]} had applied up to slot {before.applied}, and now up to {after.applied}."
         )
     gone = sorted((before.decided - after.decided), key=str)
-    return Finding(f"{names[0]} knew {', '.join(in_slot(*each) for each in gone)} to be decided.")
+    return Explanation(
+        f"{names[0]} knew {', '.join(in_slot(*each) for each in gone)} to be decided."
+    )
 
 
 @step(Subject.NODE, explain=_forgotten)
@@ -170,8 +172,8 @@ class Copy(Replica):
     machine: tuple[Hashable, ...] = ()
 
 
-def _machine_differs(names: Names, copy: Copy) -> Finding:
-    return Finding(
+def _machine_differs(names: Names, copy: Copy) -> Explanation:
+    return Explanation(
         f"{names[0]} has applied {copy.applied} slots, and its state machine has {copy.machine}."
     )
 

@@ -27,7 +27,7 @@ from paxiom.spec.properties.replicated_log import (
     monotone_term,
     state_machine_safety,
 )
-from paxiom.spec.property import Finding, Subject, always, always_eventually, step
+from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,12 +67,12 @@ class Replica(replication.Replica):
 # --- logs -----------------------------------------------------------------------------------------
 
 
-def _logs_differ(names: Names, one: Replica, other: Replica) -> Finding:
+def _logs_differ(names: Names, one: Replica, other: Replica) -> Explanation:
     common = range(min(len(one.log), len(other.log)), 0, -1)
     last = next(n for n in common if one.log[n - 1].term == other.log[n - 1].term)
     at = first_difference(one.log, other.log)
     where = "" if at == last else f"at index {at} "
-    return Finding(
+    return Explanation(
         f"At index {last} both logs have an entry of term {one.log[last - 1].term}, but {where}"
         f"{names[0]} has {entry_at(one.log, at)} and {names[1]} has {entry_at(other.log, at)}."
     )
@@ -91,12 +91,12 @@ def _command(committed: Committed) -> Hashable:
     return committed.entry.command
 
 
-def _not_asked_for(history: History) -> Finding:
+def _not_asked_for(history: History) -> Explanation:
     known = history.proposed | {None}
     strange = sorted((each for each in history.committed if _command(each) not in known), key=str)
     names = ", ".join(f"{each.entry} at index {each.index}" for each in strange)
     proposed = ", ".join(sorted(map(str, history.proposed))) or "nothing"
-    return Finding(f"Applied: {names}. Requested: {proposed}.", (*strange,))
+    return Explanation(f"Applied: {names}. Requested: {proposed}.", (*strange,))
 
 
 @always(Subject.HISTORY, explain=_not_asked_for)
@@ -108,12 +108,14 @@ def log_validity(history: History) -> bool:
 # --- nothing goes back ------------------------------------------------------------------------
 
 
-def _match_shrank(names: Names, before: Replica, after: Replica) -> Finding:
+def _match_shrank(names: Names, before: Replica, after: Replica) -> Explanation:
     now = {each.node: each.match for each in after.progress or ()}
     shrunk = (each for each in before.progress or () if now.get(each.node, each.match) < each.match)
     found = (f"{each.node} up to index {each.match}, now {now[each.node]}" for each in shrunk)
     listed = "; ".join(sorted(found))
-    return Finding(f"{names[0]}, leader of term {after.term}, believed to be stored by {listed}.")
+    return Explanation(
+        f"{names[0]}, leader of term {after.term}, believed to be stored by {listed}."
+    )
 
 
 @step(Subject.NODE, explain=_match_shrank)
@@ -128,10 +130,10 @@ def monotone_match(before: Replica | None, after: Replica | None) -> bool:
 # --- indices ----------------------------------------------------------------------------------
 
 
-def _sends_again(names: Names, replica: Replica) -> Finding:
+def _sends_again(names: Names, replica: Replica) -> Explanation:
     wrong = (each for each in replica.progress or () if each.next <= each.match)
     found = (f"{p.node} from index {p.next} on, which stores up to {p.match}" for p in wrong)
-    return Finding(f"{names[0]} would send to {'; to '.join(sorted(found))}.")
+    return Explanation(f"{names[0]} would send to {'; to '.join(sorted(found))}.")
 
 
 @always(Subject.NODE, explain=_sends_again)
@@ -180,9 +182,9 @@ class Transferring(Replica):
     successor: Hashable = None
 
 
-def _lags(names: Names, one: Transferring, other: Transferring) -> Finding:
+def _lags(names: Names, one: Transferring, other: Transferring) -> Explanation:
     at = first_difference(one.log, other.log)
-    return Finding(
+    return Explanation(
         f"{names[0]} has told {names[1]} to take over. At index {at}, {names[0]} has "
         f"{entry_at(one.log, at)}, and {names[1]} {entry_at(other.log, at)}."
     )
@@ -213,9 +215,9 @@ class Copy(Replica):
     machine: tuple[Entry, ...] = ()
 
 
-def _machine_differs(names: Names, copy: Copy) -> Finding:
+def _machine_differs(names: Names, copy: Copy) -> Explanation:
     at = first_difference(copy.machine, copy.log[: copy.applied])
-    return Finding(
+    return Explanation(
         f"{names[0]} has applied up to index {copy.applied}; at index {at} its log has "
         f"{entry_at(copy.log, at)}, and its state machine {entry_at(copy.machine, at)}."
     )

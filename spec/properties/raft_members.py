@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from paxiom.spec.properties import raft
 from paxiom.spec.properties.replicated_log import Committed, History, Names, durability, has
-from paxiom.spec.property import Finding, Subject, always, always_eventually, step
+from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
 
 Voters = tuple[frozenset[Hashable], ...]  # a majority of each set is needed
 
@@ -68,11 +68,11 @@ def _end(replica: Replica) -> tuple[int, int]:
     return (replica.log[-1].term if replica.log else 0), len(replica.log)
 
 
-def _may_get_lost(_: Names, replicas: tuple[Replica | None, ...], history: History) -> Finding:
+def _may_get_lost(_: Names, replicas: tuple[Replica | None, ...], history: History) -> Explanation:
     lost = (each for each in history.committed if any(_could_lead(replicas, each)))
     first = min(lost, key=lambda each: (each.index, each.term))
     candidate = next(_could_lead(replicas, first))
-    return Finding(
+    return Explanation(
         f"At index {first.index} {first.entry} is committed, but {candidate.node}, which lacks it, "
         "could be elected.",
         (first,),

@@ -13,7 +13,7 @@ from typing import ClassVar
 
 from paxiom.spec.properties.linearizability import Calls
 from paxiom.spec.property import (
-    Finding,
+    Explanation,
     Subject,
     always,
     always_eventually,
@@ -72,12 +72,12 @@ class History:
         return replace(self, committed=self.committed - same | {Committed(index, entry, lowest)})
 
 
-def _applied_apart(history: History) -> Finding:
+def _applied_apart(history: History) -> Explanation:
     count = Counter(each.index for each in history.committed)
     index = min(at for at, entries in count.items() if entries > 1)
     both = sorted((each for each in history.committed if each.index == index), key=str)
     names = " and ".join("a no-op" if c.entry is None else str(c.entry) for c in both)
-    return Finding(f"At index {index} were applied: {names}.", (*both,))
+    return Explanation(f"At index {index} were applied: {names}.", (*both,))
 
 
 @always(Subject.HISTORY, explain=_applied_apart)
@@ -87,10 +87,10 @@ def state_machine_safety(history: History) -> bool:
     return len({index for index, _ in applied}) == len(applied)
 
 
-def _out_of_order(history: History | LoggedCalls) -> Finding:
+def _out_of_order(history: History | LoggedCalls) -> Explanation:
     first = history.misapplied
     assert first is not None
-    return Finding(
+    return Explanation(
         f"{first.node} applied index {first.index} when index {first.expected} was next.", (first,)
     )
 
@@ -104,11 +104,11 @@ def applied_in_order(history: History | LoggedCalls) -> bool:
     return history.misapplied is None
 
 
-def _not_asked_for(history: History) -> Finding:
+def _not_asked_for(history: History) -> Explanation:
     known = history.proposed | {None}
     strange = sorted((each for each in history.committed if each.entry not in known), key=str)
     names = (f"{'a no-op' if c.entry is None else c.entry} at index {c.index}" for c in strange)
-    return Finding(f"Applied: {', '.join(names)}.", (*strange,))
+    return Explanation(f"Applied: {', '.join(names)}.", (*strange,))
 
 
 @always(Subject.HISTORY, explain=_not_asked_for)
@@ -229,12 +229,12 @@ def somebody_leads(replicas: tuple[Replica | None, ...]) -> bool:
 # --- leaders ------------------------------------------------------------------------------------
 
 
-def _leaders_of_one_term(history: History) -> Finding:
+def _leaders_of_one_term(history: History) -> Explanation:
     terms = Counter(term for term, _ in history.leaders)
     term = min(term for term, count in terms.items() if count > 1)
     leaders = sorted((each for each in history.leaders if each[0] == term), key=str)
     names = " and ".join(str(node) for _, node in leaders)
-    return Finding(f"{names} both became leader in term {term}.", (*leaders,))
+    return Explanation(f"{names} both became leader in term {term}.", (*leaders,))
 
 
 @always(Subject.HISTORY, explain=_leaders_of_one_term)
@@ -244,9 +244,9 @@ def election_safety(history: History) -> bool:
     return len(terms) == len(set(terms))
 
 
-def _leader_overwrote(names: Names, before: Replica, after: Replica) -> Finding:
+def _leader_overwrote(names: Names, before: Replica, after: Replica) -> Explanation:
     at = first_difference(before.log, after.log)
-    return Finding(
+    return Explanation(
         f"{names[0]}, leader of {after.era} {after.term}, had {entry_at(before.log, at)} at index "
         f"{at}, and now {entry_at(after.log, at)}."
     )
@@ -260,10 +260,10 @@ def leader_append_only(before: Replica | None, after: Replica | None) -> bool:
     return after.term != before.term or after.log[: len(before.log)] == before.log
 
 
-def _leader_lacks(names: Names, replica: Replica, history: History) -> Finding:
+def _leader_lacks(names: Names, replica: Replica, history: History) -> Explanation:
     lacking = (c for c in history.committed if c.term < replica.term and not has(replica, c))
     first = min(lacking, key=lambda each: (each.index, each.term))
-    return Finding(
+    return Explanation(
         f"At index {first.index} {first.entry} is committed since {replica.era} {first.term}, "
         f"but {names[0]}, leader of {replica.era} {replica.term}, has "
         f"{entry_at(replica.log, first.index)} there.",
@@ -279,7 +279,9 @@ def leader_completeness(replica: Replica, history: History) -> bool:
     )
 
 
-def _not_stored(names: Names, replicas: tuple[Replica | None, ...], history: History) -> Finding:
+def _not_stored(
+    names: Names, replicas: tuple[Replica | None, ...], history: History
+) -> Explanation:
     def holders(each: Committed) -> list[str]:
         return [str(n) for n, r in zip(names, replicas, strict=True) if r and has(r, each)]
 
@@ -290,7 +292,7 @@ def _not_stored(names: Names, replicas: tuple[Replica | None, ...], history: His
     first = min(lost, key=lambda each: (each.index, each.term))
     having = " and ".join(holders(first))
     down = f", and {replicas.count(None)} may" if None in replicas else ""
-    return Finding(
+    return Explanation(
         f"At index {first.index} {first.entry} is committed, but of {len(names)} nodes "
         f"{f'only {having} has' if having else 'none has'} it there{down}.",
         (first,),
@@ -309,12 +311,12 @@ def durability(replicas: tuple[Replica | None, ...], history: History) -> bool:
 # --- nothing goes back --------------------------------------------------------------------------
 
 
-def _back(what: str, called: str) -> Callable[[Names, Replica, Replica], Finding]:
+def _back(what: str, called: str) -> Callable[[Names, Replica, Replica], Explanation]:
     """Explain a number that went back."""
 
-    def explain(names: Names, before: Replica, after: Replica) -> Finding:
+    def explain(names: Names, before: Replica, after: Replica) -> Explanation:
         values = getattr(before, what), getattr(after, what)
-        return Finding(f"The {called} of {names[0]} went from {values[0]} back to {values[1]}.")
+        return Explanation(f"The {called} of {names[0]} went from {values[0]} back to {values[1]}.")
 
     return explain
 
@@ -331,9 +333,9 @@ def monotone_commit(before: Replica | None, after: Replica | None) -> bool:
     return before is None or after is None or before.commit <= after.commit
 
 
-def _committed_changed(names: Names, before: Replica, after: Replica) -> Finding:
+def _committed_changed(names: Names, before: Replica, after: Replica) -> Explanation:
     at = first_difference(before.log, after.log)
-    return Finding(
+    return Explanation(
         f"{names[0]} had committed up to index {before.commit}; at index {at} it had "
         f"{entry_at(before.log, at)}, and now {entry_at(after.log, at)}."
     )
@@ -350,8 +352,8 @@ def committed_is_kept(before: Replica | None, after: Replica | None) -> bool:
 # --- indexes ------------------------------------------------------------------------------------
 
 
-def _indices(names: Names, replica: Replica) -> Finding:
-    return Finding(
+def _indices(names: Names, replica: Replica) -> Explanation:
+    return Explanation(
         f"{names[0]} has applied up to index {replica.applied} and committed up to "
         f"{replica.commit}; its log ends at {len(replica.log)}."
     )
@@ -363,11 +365,11 @@ def commit_within_log(replica: Replica) -> bool:
     return replica.applied <= replica.commit <= len(replica.log)
 
 
-def _commits_another(names: Names, replica: Replica, history: History) -> Finding:
+def _commits_another(names: Names, replica: Replica, history: History) -> Explanation:
     own = replica.log[: replica.commit]
     wrong = (c for c in history.committed if c.index <= len(own) and own[c.index - 1] != c.entry)
     first = min(wrong, key=lambda each: (each.index, each.term))
-    return Finding(
+    return Explanation(
         f"{names[0]} has committed {entry_at(own, first.index)} at index {first.index}, where "
         f"{first.entry} was applied.",
         (first,),

@@ -8,7 +8,7 @@ from collections.abc import Hashable
 from dataclasses import dataclass
 
 from paxiom.spec.properties.linearizability import Calls
-from paxiom.spec.property import Finding, Subject, always, reachable
+from paxiom.spec.property import Explanation, Subject, always, reachable
 
 Names = tuple[Hashable, ...]  # of the nodes that a property was asked about
 
@@ -47,9 +47,9 @@ class Copy:
     requests: tuple[Sent, ...]
 
 
-def _twice(names: Names, copy: Copy) -> Finding:
+def _twice(names: Names, copy: Copy) -> Explanation:
     again = next(each for at, each in enumerate(copy.queue) if each in copy.queue[:at])
-    return Finding(f"{again} took effect {copy.queue.count(again)} times at {names[0]}.")
+    return Explanation(f"{again} took effect {copy.queue.count(again)} times at {names[0]}.")
 
 
 @always(Subject.NODE, explain=_twice)
@@ -64,9 +64,9 @@ def latest(copy: Copy) -> set[Sent]:
     return set(found.values())
 
 
-def _without_effect(names: Names, copy: Copy) -> Finding:
+def _without_effect(names: Names, copy: Copy) -> Explanation:
     lost = min((each for each in latest(copy) if each.operation not in copy.queue), key=str)
-    return Finding(f"{names[0]} has applied {lost.operation}, without effect.")
+    return Explanation(f"{names[0]} has applied {lost.operation}, without effect.")
 
 
 @always(Subject.NODE, explain=_without_effect)
@@ -75,8 +75,8 @@ def latest_takes_effect(copy: Copy) -> bool:
     return {each.operation for each in latest(copy)} <= set(copy.queue)
 
 
-def _copies_differ(names: Names, one: Copy, other: Copy) -> Finding:
-    return Finding(
+def _copies_differ(names: Names, one: Copy, other: Copy) -> Explanation:
+    return Explanation(
         f"After {one.index} log entries the service is {one.state} at {names[0]} and {other.state} "
         f"at {names[1]}."
     )
@@ -88,10 +88,10 @@ def copies_agree(one: Copy, other: Copy) -> bool:
     return one.index != other.index or one.state == other.state
 
 
-def _answered_otherwise(calls: Calls) -> Finding:
+def _answered_otherwise(calls: Calls) -> Explanation:
     request, own = min((each for each in calls.of if len(each[1]) > 1), key=str)
     values = [str(call.result.value) for call in own if call.result]
-    return Finding(f"{request} was answered {' and then '.join(values)}.")
+    return Explanation(f"{request} was answered {' and then '.join(values)}.")
 
 
 @always(Subject.HISTORY, explain=_answered_otherwise)

@@ -29,7 +29,7 @@ from paxiom.spec.properties.replicated_log import (
     some_commit,
     state_machine_safety,
 )
-from paxiom.spec.property import Finding, Subject, always, reachable
+from paxiom.spec.property import Explanation, Subject, always, reachable
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,9 +47,9 @@ class Replica(replication.Replica):
         return self.primary
 
 
-def _logs_part(names: Names, one: Replica, other: Replica) -> Finding:
+def _logs_part(names: Names, one: Replica, other: Replica) -> Explanation:
     at = first_difference(one.log, other.log)
-    return Finding(
+    return Explanation(
         f"In view {one.normal}, {names[0]} has {entry_at(one.log, at)} at index {at}, and "
         f"{names[1]} {entry_at(other.log, at)}."
     )
@@ -62,11 +62,11 @@ def one_log_in_a_view(one: Replica, other: Replica) -> bool:
     return one.normal != other.normal or one.log[:common] == other.log[:common]
 
 
-def _executed_again(history: History) -> Finding:
+def _executed_again(history: History) -> Explanation:
     entries = [each.entry for each in history.committed]
     again = sorted((each for each in history.committed if entries.count(each.entry) > 1), key=str)
     indexes = " and ".join(str(each.index) for each in again if each.entry == again[0].entry)
-    return Finding(f"{again[0].entry} was executed at the indexes {indexes}.", (*again,))
+    return Explanation(f"{again[0].entry} was executed at the indexes {indexes}.", (*again,))
 
 
 @always(Subject.HISTORY, explain=_executed_again)

@@ -31,7 +31,7 @@ from paxiom.spec.properties.replicated_log import (
     state_machine_safety,
 )
 from paxiom.spec.properties.replicated_log import History as Past
-from paxiom.spec.property import Finding, Subject, always, always_eventually, reachable, step
+from paxiom.spec.property import Explanation, Subject, always, always_eventually, reachable, step
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,10 +87,10 @@ def _transaction(committed: Committed) -> Transaction:
     return committed.entry
 
 
-def _not_broadcast(past: Past) -> Finding:
+def _not_broadcast(past: Past) -> Explanation:
     strange = [each for each in past.committed if not _was_broadcast(past, each)]
     names = ", ".join(f"{each.entry} at index {each.index}" for each in sorted(strange, key=str))
-    return Finding(f"Delivered, and broadcast by no primary: {names}.", (*strange,))
+    return Explanation(f"Delivered, and broadcast by no primary: {names}.", (*strange,))
 
 
 def _was_broadcast(past: Past, committed: Committed) -> bool:
@@ -117,11 +117,11 @@ def _in_order(counters: list[int]) -> bool:
     return counters == list(range(1, len(counters) + 1))
 
 
-def _out_of_order(names: Names, replica: Replica) -> Finding:
+def _out_of_order(names: Names, replica: Replica) -> Explanation:
     found = _counters(replica)
     epoch = min(each for each, counters in found.items() if not _in_order(counters))
     listed = ", ".join(f"{epoch}.{counter}" for counter in found[epoch])
-    return Finding(f"Of epoch {epoch} {names[0]} has delivered {listed}, in this order.")
+    return Explanation(f"Of epoch {epoch} {names[0]} has delivered {listed}, in this order.")
 
 
 @always(Subject.NODE, explain=_out_of_order)
@@ -130,10 +130,10 @@ def local_primary_order(replica: Replica) -> bool:
     return all(map(_in_order, _counters(replica).values()))
 
 
-def _epochs_back(names: Names, replica: Replica) -> Finding:
+def _epochs_back(names: Names, replica: Replica) -> Explanation:
     pairs = zip(replica.delivery, replica.delivery[1:], strict=False)
     first, second = next(pair for pair in pairs if pair[0].epoch > pair[1].epoch)
-    return Finding(f"{names[0]} has delivered {first} before {second}.")
+    return Explanation(f"{names[0]} has delivered {first} before {second}.")
 
 
 @always(Subject.NODE, explain=_epochs_back)
@@ -164,16 +164,16 @@ def _missed(replica: Replica, past: Past) -> list[Committed]:
     ]
 
 
-def _broadcast_too_early(names: Names, replica: Replica, past: Past) -> Finding:
+def _broadcast_too_early(names: Names, replica: Replica, past: Past) -> Explanation:
     if missed := _missed(replica, past):
         first = min(missed, key=lambda each: each.index)
         what = f"{first.entry} was delivered at index {first.index}"
-        return Finding(
+        return Explanation(
             f"{names[0]}, primary of epoch {replica.term}, has broadcast; {what}, and not by "
             f"{names[0]} before.",
             (first,),
         )
-    return Finding(
+    return Explanation(
         f"{names[0]}, primary of epoch {replica.term}, has broadcast, but delivered only "
         f"{replica.applied} of the {_inherited(replica)} transactions that it began with."
     )
@@ -196,11 +196,11 @@ def _last_common(one: Replica, other: Replica) -> int:
     return next((n for n in common if one.log[n - 1].zxid == other.log[n - 1].zxid), 0)
 
 
-def _histories_differ(names: Names, one: Replica, other: Replica) -> Finding:
+def _histories_differ(names: Names, one: Replica, other: Replica) -> Explanation:
     last = _last_common(one, other)
     at = first_difference(one.log, other.log)
     epoch, counter = one.log[last - 1].zxid
-    return Finding(
+    return Explanation(
         f"Both histories have a transaction {epoch}.{counter} at index {last}, but at index {at} "
         f"{names[0]} has {entry_at(one.log, at)} and {names[1]} {entry_at(other.log, at)}."
     )
@@ -213,8 +213,10 @@ def one_history_for_a_zxid(one: Replica, other: Replica) -> bool:
     return one.log[:last] == other.log[:last]
 
 
-def _joined_more(names: Names, replica: Replica) -> Finding:
-    return Finding(f"{names[0]} has joined epoch {replica.term}, and promised {replica.promised}.")
+def _joined_more(names: Names, replica: Replica) -> Explanation:
+    return Explanation(
+        f"{names[0]} has joined epoch {replica.term}, and promised {replica.promised}."
+    )
 
 
 @always(Subject.NODE, explain=_joined_more)
@@ -223,8 +225,10 @@ def joined_was_promised(replica: Replica) -> bool:
     return replica.term <= replica.promised
 
 
-def _unpromised(names: Names, before: Replica, after: Replica) -> Finding:
-    return Finding(f"{names[0]} had promised epoch {before.promised}, and now {after.promised}.")
+def _unpromised(names: Names, before: Replica, after: Replica) -> Explanation:
+    return Explanation(
+        f"{names[0]} had promised epoch {before.promised}, and now {after.promised}."
+    )
 
 
 @step(Subject.NODE, explain=_unpromised)

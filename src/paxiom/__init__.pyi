@@ -33,8 +33,8 @@ from .model_check.model.model import (
     Received as Received,
     Requested as Requested,
     Requests as Requests,
-    Rounds as Rounds,
-    once_calm as once_calm,
+    UnboundedRounds as UnboundedRounds,
+    after_gst as after_gst,
 )
 
 # What must hold
@@ -42,7 +42,7 @@ from .spec.property import (
     Property as Property,
     Subject as Subject,
     always as always,
-    at_dead_ends as at_dead_ends,
+    at_terminal_states as at_terminal_states,
     eventually as eventually,
     leads_to as leads_to,
     reachable as reachable,

@@ -7,8 +7,8 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.quorum import (
-    Both,
     EachLine,
+    Joint,
     Nodes,
     QuorumError,
     QuorumPair,
@@ -42,7 +42,7 @@ SYSTEMS: dict[str, QuorumSystem] = {
     "weighted": Weighted(tuple(zip(node_ids(4), (0, 1, 2, 3), strict=True)), 3),
     "a whole row": WholeLine(grid(2, 3)),
     "one of each row": EachLine(grid(2, 3)),
-    "both": Both(EachLine(grid(2, 3)), Threshold(node_ids(6), 3)),
+    "both": Joint(EachLine(grid(2, 3)), Threshold(node_ids(6), 3)),
 }
 each_system = pytest.mark.parametrize("system", SYSTEMS.values(), ids=SYSTEMS)
 

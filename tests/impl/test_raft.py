@@ -11,7 +11,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply, Lead, Persist, Send
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import (
-    Appended,
+    AppendEntriesResponse,
     Candidate,
     Entry,
     Follower,
@@ -19,11 +19,11 @@ from paxiom.impl.raft import (
     Peer,
     Raft,
     RequestVote,
+    RequestVoteResponse,
     Retired,
     Server,
     Stable,
     Timer,
-    Vote,
 )
 from support.raft_servers import (
     E1,
@@ -65,14 +65,17 @@ def test_term_and_vote_are_on_disk_before_votes_are_requested() -> None:
 def test_a_server_votes_once_in_a_term_first_come_first_served() -> None:
     granted = receive(server(1), RequestVote(1, 0, 0), N2)
 
-    assert granted.effects == (Persist(Stable(1, N2)), Send(N2, Vote(1, granted=True)))
+    assert granted.effects == (
+        Persist(Stable(1, N2)),
+        Send(N2, RequestVoteResponse(1, granted=True)),
+    )
     assert RAFT.receive(granted.state, N3, RequestVote(1, 0, 0)) is None
 
 
 def test_the_same_candidate_gets_the_same_vote_again() -> None:
     again = receive(server(1, vote=N2), RequestVote(1, 0, 0), N2)
 
-    assert again.effects == (Send(N2, Vote(1, granted=True)),)
+    assert again.effects == (Send(N2, RequestVoteResponse(1, granted=True)),)
 
 
 @pytest.mark.parametrize(
@@ -93,11 +96,13 @@ def test_the_vote_goes_to_an_up_to_date_log(
 def test_a_request_from_an_old_term_is_answered_with_the_new_one() -> None:
     step = receive(server(3), RequestVote(2, 9, 9))
 
-    assert sent(step) == {N2: Vote(3, granted=False)}
+    assert sent(step) == {N2: RequestVoteResponse(3, granted=False)}
 
 
 def test_a_server_that_sees_a_higher_term_becomes_a_follower_without_a_vote() -> None:
-    deposed = receive(leader(1, (), Peer(N2, 1), Peer(N3, 1)), Vote(2, granted=False)).state
+    deposed = receive(
+        leader(1, (), Peer(N2, 1), Peer(N3, 1)), RequestVoteResponse(2, granted=False)
+    ).state
 
     assert (deposed.role, deposed.stable) == (Follower(), Stable(2))
 
@@ -105,7 +110,7 @@ def test_a_server_that_sees_a_higher_term_becomes_a_follower_without_a_vote() ->
 def test_a_majority_of_votes_makes_a_leader_that_sends_heartbeats_at_once() -> None:
     candidate = server(2, (E1,), vote=N1, role=Candidate(frozenset({N1})))
 
-    step = receive(candidate, Vote(2, granted=True))
+    step = receive(candidate, RequestVoteResponse(2, granted=True))
 
     own = Entry(2)
     assert step.state.role == Leader(frozenset({Peer(N2, 2), Peer(N3, 2)}))
@@ -117,7 +122,7 @@ def test_a_majority_of_votes_makes_a_leader_that_sends_heartbeats_at_once() -> N
 def test_a_new_leader_initializes_next_index_after_its_old_log() -> None:
     candidate = server(3, (E1, E2), vote=N1, role=Candidate(frozenset({N1})))
 
-    step = receive(candidate, Vote(3, granted=True))
+    step = receive(candidate, RequestVoteResponse(3, granted=True))
 
     assert step.state.role == Leader(frozenset({Peer(N2, 3), Peer(N3, 3)}))
 
@@ -125,7 +130,7 @@ def test_a_new_leader_initializes_next_index_after_its_old_log() -> None:
 def test_without_the_no_op_a_new_leader_sends_heartbeats() -> None:
     candidate = server(2, (E1,), vote=N1, role=Candidate(frozenset({N1})))
 
-    step = replace(RAFT, noop=False).receive(candidate, N2, Vote(2, granted=True))
+    step = replace(RAFT, noop=False).receive(candidate, N2, RequestVoteResponse(2, granted=True))
 
     assert step is not None
     assert sent(step) == dict.fromkeys((N2, N3), append(2, (1, 1)))
@@ -135,15 +140,17 @@ def test_a_duplicated_vote_counts_once() -> None:
     five = replace(RAFT, nodes=node_ids(5), quorum=majority(node_ids(5)))
     candidate = server(2, vote=N1, role=Candidate(frozenset({N1})))
 
-    first = five.receive(candidate, N2, Vote(2, granted=True))
+    first = five.receive(candidate, N2, RequestVoteResponse(2, granted=True))
 
     assert first is not None
     assert first.state.role == Candidate(frozenset({N1, N2}))
-    assert five.receive(first.state, N2, Vote(2, granted=True)) is None
+    assert five.receive(first.state, N2, RequestVoteResponse(2, granted=True)) is None
 
 
-@pytest.mark.parametrize("vote", [Vote(1, granted=True), Vote(2, granted=False)])
-def test_old_and_denied_votes_do_not_count(vote: Vote) -> None:
+@pytest.mark.parametrize(
+    "vote", [RequestVoteResponse(1, granted=True), RequestVoteResponse(2, granted=False)]
+)
+def test_old_and_denied_votes_do_not_count(vote: RequestVoteResponse) -> None:
     candidate = server(2, vote=N1, role=Candidate(frozenset({N1})))
 
     assert RAFT.receive(candidate, N2, vote) is None
@@ -194,7 +201,9 @@ def far() -> int:
 
 
 def test_an_equal_term_is_a_term_to_vote_in() -> None:
-    assert sent(receive(server(far()), RequestVote(far(), 0, 0))) == {N2: Vote(1000, granted=True)}
+    assert sent(receive(server(far()), RequestVote(far(), 0, 0))) == {
+        N2: RequestVoteResponse(1000, granted=True)
+    }
 
 
 def test_a_second_candidate_of_an_equal_term_gets_no_answer() -> None:
@@ -204,7 +213,9 @@ def test_a_second_candidate_of_an_equal_term_gets_no_answer() -> None:
 def test_a_vote_from_an_equal_term_counts() -> None:
     candidate = server(far(), vote=N1, role=Candidate(frozenset({N1})))
 
-    assert isinstance(receive(candidate, Vote(far(), granted=True)).state.role, Leader)
+    assert isinstance(
+        receive(candidate, RequestVoteResponse(far(), granted=True)).state.role, Leader
+    )
 
 
 def test_entries_of_equal_terms_match() -> None:
@@ -213,19 +224,19 @@ def test_entries_of_equal_terms_match() -> None:
     step = receive(server(far(), log), append(far(), (1, far()), Entry(far(), Y)))
 
     assert step.state.log == log
-    assert sent(step) == {N2: Appended(1000, success=True, index=2)}
+    assert sent(step) == {N2: AppendEntriesResponse(1000, success=True, index=2)}
 
 
 def test_an_entry_of_an_equal_term_is_committed_by_an_answer_of_an_equal_term() -> None:
     state = leader(far(), (Entry(far(), X),), Peer(N2, 1), Peer(N3, 1))
 
-    assert receive(state, Appended(far(), success=True, index=1)).state.commit == 1
+    assert receive(state, AppendEntriesResponse(far(), success=True, index=1)).state.commit == 1
 
 
 def test_a_peer_is_known_by_its_name() -> None:
     state = leader(1, (E1,), Peer(N2, 1), Peer(N3, 1))
 
-    step = receive(state, Appended(1, success=True, index=1), NodeId("n2"))
+    step = receive(state, AppendEntriesResponse(1, success=True, index=1), NodeId("n2"))
 
     assert step.state.role == Leader(frozenset({Peer(N2, 2, 1), Peer(N3, 1)}))
 

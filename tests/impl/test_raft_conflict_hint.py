@@ -8,18 +8,28 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft import Appended, Entry, Leader, Log, Peer, Raft, Server, Stable, term_at
-from paxiom.impl.raft.full import WholeLeaseRaft, WholeRaft
-from paxiom.impl.raft.snapshots import ShortLog, ShortStable, Snapshot, SnapshotRaft
+from paxiom.impl.raft import (
+    AppendEntriesResponse,
+    Entry,
+    Leader,
+    Log,
+    Peer,
+    Raft,
+    Server,
+    Stable,
+    term_at,
+)
+from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
+from paxiom.impl.raft.snapshots import CompactedLog, CompactedStable, Snapshot, SnapshotRaft
 from support.raft_servers import N1, N2, N3, NODES, RAFT, append, leader, receive, sent, server
 
 TERM = 9  # of the leader
 OPTIONS: dict[str, Any] = {"nodes": NODES, "quorum": majority(NODES), "batch": 1_000}
 COMPACTING = [
     SnapshotRaft(**OPTIONS),
-    WholeRaft(**OPTIONS),
-    WholeRaft(**OPTIONS, witnesses=(N2,)),
-    WholeLeaseRaft(**OPTIONS, term=10, margin=2),
+    FullRaft(**OPTIONS),
+    FullRaft(**OPTIONS, witnesses=(N2,)),
+    FullLeaseRaft(**OPTIONS, term=10, margin=2),
 ]
 IDS = ["snapshots", "whole", "witness", "leases"]
 
@@ -35,7 +45,7 @@ def stable_of(raft: Raft, log: Log, gone: int = 0) -> Stable:
         return Stable(TERM - 1, None, log)
     term, members = term_at(log, gone), raft.members_for_snapshot(raft.start(N1).state)
     snapshot = Snapshot(gone, term, "machine", members)
-    return ShortStable(TERM - 1, None, ShortLog(gone, term, log[gone:], snapshot))
+    return CompactedStable(TERM - 1, None, CompactedLog(gone, term, log[gone:], snapshot))
 
 
 def restarted(raft: Raft, log: Log, gone: int = 0) -> Server:
@@ -52,7 +62,7 @@ def catch_up(raft: Raft, log: Log, follower: Server, gone: int = 0) -> tuple[lis
         answered = raft.receive(follower, N1, message)  # type: ignore[arg-type]  # of any extension
         assert answered
         follower, answer = answered.state, sent(answered)[N1]
-        if isinstance(answer, Appended) and not answer.success:
+        if isinstance(answer, AppendEntriesResponse) and not answer.success:
             hints.append(answer.index)
         step = raft.receive(state, N2, answer)  # type: ignore[arg-type]  # of any extension
         assert step, "every answer advances the leader"
@@ -138,7 +148,7 @@ def test_the_hint_is_what_a_linear_search_finds(terms: list[int], data: st.DataO
 
 
 def test_a_duplicated_rejection_is_ignored() -> None:
-    rejection = Appended(TERM, success=False, index=11)
+    rejection = AppendEntriesResponse(TERM, success=False, index=11)
     step = receive(leader(TERM, log_of((1, 500)), Peer(N2, 501), Peer(N3, 501)), rejection)
 
     assert sent(step) == {N2: append(TERM, (10, 1), Entry(1), Entry(1))}
@@ -156,4 +166,4 @@ def test_a_duplicated_rejection_is_ignored() -> None:
 def test_a_late_rejection_is_ignored(peer: Peer, hint: int) -> None:
     state = server(TERM, log_of((1, 500)), role=Leader(frozenset({peer, Peer(N3, 501)})))
 
-    assert RAFT.receive(state, N2, Appended(TERM, success=False, index=hint)) is None
+    assert RAFT.receive(state, N2, AppendEntriesResponse(TERM, success=False, index=hint)) is None

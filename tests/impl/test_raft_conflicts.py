@@ -16,9 +16,9 @@ from paxiom.impl.raft.conflicts import CONFLICTS, Conflict
 from paxiom.impl.raft.lease import LeaseRaft, LeaseServer
 from paxiom.impl.raft.membership import MemberServer, Membership
 from paxiom.impl.raft.reads import Confirm
-from paxiom.impl.raft.transfer import HandOver, TransferRaft, TransferServer
+from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.impl.raft.witness import WitnessedRaft
-from paxiom.impl.requests import Change
+from paxiom.impl.requests import ConfChange
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.model import Network
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
@@ -74,7 +74,7 @@ def test_a_lease_may_outlast_the_members_that_have_granted_it() -> None:
         return send.to != N3 and protocol.quorum_of(cluster.nodes[N3]).is_quorum({N3})
 
     cluster.is_lost = is_lost
-    cluster.request(N1, Change(remove=frozenset({N1, N2})))
+    cluster.request(N1, ConfChange(remove=frozenset({N1, N2})))
     cluster.fire(N3, Timer.ELECTION)
 
     leaders = [each for each in cluster.nodes.values() if isinstance(each.role, Leader)]
@@ -102,7 +102,7 @@ def test_a_witness_that_takes_over_sends_entries_without_commands() -> None:
 
     one_at_a_time = Network(lossy=True, capacity=1)
     made: Any = raft_witness(protocol=Unfit, requests=2, noop=False, network=one_at_a_time)
-    asked = replace(made.requests, commands=(*made.requests.commands, HandOver()))
+    asked = replace(made.requests, commands=(*made.requests.commands, TransferLeadership()))
     violation = explore(replace(made, requests=asked)).violation
 
     assert violation

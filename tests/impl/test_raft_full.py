@@ -8,10 +8,10 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import Lead, Reply
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Timer
-from paxiom.impl.raft.full import WholeLeaseRaft, WholeRaft
+from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.lease import LeaseServer
-from paxiom.impl.raft.transfer import HandOver
-from paxiom.impl.requests import Change, Objection
+from paxiom.impl.raft.transfer import TransferLeadership
+from paxiom.impl.requests import ConfChange, Rejection
 from support.cluster import Cluster
 
 N1, N2, N3, N4, N5 = NODES = node_ids(5)
@@ -21,14 +21,14 @@ def leaders(cluster: Cluster) -> list[str]:
     return [node for node, effect in cluster.effects if isinstance(effect, Lead)]
 
 
-class KeepsItsLease(WholeLeaseRaft):
+class KeepsItsLease(FullLeaseRaft):
     """A leader keeps its lease when the members change."""
 
     def lease_after_change(self, server: LeaseServer) -> LeaseServer:
         return server
 
 
-@pytest.mark.parametrize(("protocol", "answers"), [(WholeLeaseRaft, 0), (KeepsItsLease, 1)])
+@pytest.mark.parametrize(("protocol", "answers"), [(FullLeaseRaft, 0), (KeepsItsLease, 1)])
 def test_new_members_have_granted_no_lease(protocol: Any, answers: int) -> None:
     """They elect another leader at once, and the old one must not read."""
     cluster = Cluster(
@@ -42,7 +42,7 @@ def test_new_members_have_granted_no_lease(protocol: Any, answers: int) -> None:
 
     cluster.fire(N1, Timer.ELECTION)
     assert read() == 1
-    cluster.request(N1, Change(add=frozenset({N4, N5}), remove=frozenset({N2, N3})))
+    cluster.request(N1, ConfChange(add=frozenset({N4, N5}), remove=frozenset({N2, N3})))
     cluster.is_lost = lambda send: send.to == N1
     cluster.fire(N5, Timer.ELECTION)
     cluster.fire(N4, Timer.ELECTION)
@@ -51,13 +51,13 @@ def test_new_members_have_granted_no_lease(protocol: Any, answers: int) -> None:
 
 
 def test_a_witness_takes_no_place_that_needs_data() -> None:
-    cluster = Cluster(WholeRaft(nodes=(N1, N2, N3), quorum=majority((N1, N2, N3)), witnesses=(N2,)))
+    cluster = Cluster(FullRaft(nodes=(N1, N2, N3), quorum=majority((N1, N2, N3)), witnesses=(N2,)))
     cluster.fire(N1, Timer.ELECTION)
     leader = cluster.nodes[N1]
 
     assert Timer.ELECTION not in cluster.protocol.timers(cluster.nodes[N2])
     assert cluster.protocol.read(cluster.nodes[N2], "read") is None
-    refused = cluster.protocol.objection(leader, Change(remove=frozenset({N1, N3})))
-    assert refused == Objection("only witnesses would be left, which have no data")
-    cluster.request(N1, HandOver())
+    refused = cluster.protocol.objection(leader, ConfChange(remove=frozenset({N1, N3})))
+    assert refused == Rejection("only witnesses would be left, which have no data")
+    cluster.request(N1, TransferLeadership())
     assert leaders(cluster) == [N1, N3]

@@ -11,7 +11,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import Apply, Persist, Send
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import (
-    Appended,
+    AppendEntriesResponse,
     Candidate,
     Entry,
     Follower,
@@ -77,7 +77,7 @@ def test_entries_are_accepted_after_a_matching_entry() -> None:
 
     assert step.state.log == (E1, E2)
     assert kinds(step) == [Persist, Send]
-    assert sent(step) == {N2: Appended(2, success=True, index=2)}
+    assert sent(step) == {N2: AppendEntriesResponse(2, success=True, index=2)}
 
 
 @pytest.mark.parametrize("prev", [(2, 2), (1, 2)])
@@ -85,14 +85,14 @@ def test_entries_after_a_gap_or_a_conflict_are_rejected(prev: tuple[int, int]) -
     step = receive(server(2, (E1,)), append(2, prev, E2))
 
     assert step.state.log == (E1,)
-    assert sent(step) == {N2: Appended(2, success=False, index=prev[0])}
+    assert sent(step) == {N2: AppendEntriesResponse(2, success=False, index=prev[0])}
 
 
 def test_an_entry_of_a_later_term_than_the_leaders_does_not_match() -> None:
     step = receive(server(4, (E1, E3)), append(4, (2, 2), Entry(4, X)))
 
     assert step.state.log == (E1, E3)
-    assert sent(step) == {N2: Appended(4, success=False, index=2)}
+    assert sent(step) == {N2: AppendEntriesResponse(4, success=False, index=2)}
 
 
 def test_a_conflicting_entry_is_deleted_with_all_that_follow() -> None:
@@ -107,7 +107,7 @@ def test_a_late_message_deletes_no_matching_entries() -> None:
     step = receive(server(2, (E1, E2)), append(2, (0, 0), E1))
 
     assert step.state.log == (E1, E2)
-    assert sent(step) == {N2: Appended(2, success=True, index=1)}
+    assert sent(step) == {N2: AppendEntriesResponse(2, success=True, index=1)}
 
 
 def test_a_conflict_may_follow_matching_entries() -> None:
@@ -137,12 +137,13 @@ def test_an_old_leader_is_answered_with_the_new_term() -> None:
     step = receive(server(3), append(2, (0, 0), E1))
 
     assert step.state.log == ()
-    assert sent(step) == {N2: Appended(3, success=False, index=0)}
+    assert sent(step) == {N2: AppendEntriesResponse(3, success=False, index=0)}
 
 
 def test_a_rejection_makes_the_leader_back_up_and_retry() -> None:
     step = receive(
-        leader(2, (E1, E2), Peer(N2, 3), Peer(N3, 3)), Appended(2, success=False, index=2)
+        leader(2, (E1, E2), Peer(N2, 3), Peer(N3, 3)),
+        AppendEntriesResponse(2, success=False, index=2),
     )
 
     assert isinstance(step.state.role, Leader)
@@ -152,7 +153,8 @@ def test_a_rejection_makes_the_leader_back_up_and_retry() -> None:
 
 def test_a_peer_that_is_missing_several_entries_gets_them_at_once() -> None:
     step = receive(
-        leader(3, (E1, E2, E3), Peer(N2, 4), Peer(N3, 4)), Appended(3, success=False, index=2)
+        leader(3, (E1, E2, E3), Peer(N2, 4), Peer(N3, 4)),
+        AppendEntriesResponse(3, success=False, index=2),
     )
 
     assert sent(step) == {N2: append(3, (1, 1), E2, E3)}
@@ -161,12 +163,13 @@ def test_a_peer_that_is_missing_several_entries_gets_them_at_once() -> None:
 def test_a_late_rejection_does_not_decrease_match_index() -> None:
     known = leader(2, (E1, E2), Peer(N2, 3, 2), Peer(N3, 3))
 
-    assert RAFT.receive(known, N2, Appended(2, success=False, index=1)) is None
+    assert RAFT.receive(known, N2, AppendEntriesResponse(2, success=False, index=1)) is None
 
 
 def test_a_success_increases_the_indexes_of_that_peer_only() -> None:
     step = receive(
-        leader(2, (E1, E2), Peer(N2, 1), Peer(N3, 3)), Appended(2, success=True, index=2)
+        leader(2, (E1, E2), Peer(N2, 1), Peer(N3, 3)),
+        AppendEntriesResponse(2, success=True, index=2),
     )
 
     assert step.state.role == Leader(frozenset({Peer(N2, 3, 2), Peer(N3, 3)}))
@@ -174,7 +177,8 @@ def test_a_success_increases_the_indexes_of_that_peer_only() -> None:
 
 def test_a_rejection_never_backs_up_below_match_index() -> None:
     step = receive(
-        leader(3, (E1, E2, E3), Peer(N2, 4, 1), Peer(N3, 4)), Appended(3, success=False, index=1)
+        leader(3, (E1, E2, E3), Peer(N2, 4, 1), Peer(N3, 4)),
+        AppendEntriesResponse(3, success=False, index=1),
     )
 
     assert step.state.role == Leader(frozenset({Peer(N2, 2, 1), Peer(N3, 4)}))
@@ -183,20 +187,22 @@ def test_a_rejection_never_backs_up_below_match_index() -> None:
 def test_answers_from_an_old_term_are_ignored() -> None:
     known = leader(3, (E1, E2), Peer(N2, 1), Peer(N3, 3))
 
-    assert RAFT.receive(known, N2, Appended(2, success=True, index=2)) is None
+    assert RAFT.receive(known, N2, AppendEntriesResponse(2, success=True, index=2)) is None
 
 
 def test_a_late_success_does_not_decrease_match_index() -> None:
     known = leader(2, (E1, E2), Peer(N2, 3, 2), Peer(N3, 3))
 
-    assert RAFT.receive(known, N2, Appended(2, success=True, index=1)) is None
+    assert RAFT.receive(known, N2, AppendEntriesResponse(2, success=True, index=1)) is None
 
 
 # --- committing (§5.3, §5.4.2) -------------------------------------------------------------------
 
 
 def test_an_entry_stored_by_a_majority_is_committed_and_applied() -> None:
-    step = receive(leader(1, (E1,), Peer(N2, 1), Peer(N3, 1)), Appended(1, success=True, index=1))
+    step = receive(
+        leader(1, (E1,), Peer(N2, 1), Peer(N3, 1)), AppendEntriesResponse(1, success=True, index=1)
+    )
 
     assert (step.state.commit, step.state.applied) == (1, 1)
     assert step.effects == (Apply(1, E1, 1),)
@@ -206,7 +212,9 @@ def test_an_entry_stored_by_a_majority_is_committed_and_applied() -> None:
 def test_the_last_entry_that_a_majority_stores_is_committed(stored: int) -> None:
     state = leader(1, (E1, E1, E1), Peer(N2, 1), Peer(N3, 1))
 
-    assert receive(state, Appended(1, success=True, index=stored)).state.commit == stored
+    assert (
+        receive(state, AppendEntriesResponse(1, success=True, index=stored)).state.commit == stored
+    )
 
 
 def test_a_peer_that_stores_later_entries_counts_for_earlier_ones() -> None:
@@ -214,21 +222,24 @@ def test_a_peer_that_stores_later_entries_counts_for_earlier_ones() -> None:
     _, _, _, n4, n5 = five.nodes
     state = leader(1, (E1, E1), Peer(N2, 3, 2), Peer(N3, 1), Peer(n4, 1), Peer(n5, 1))
 
-    step = five.receive(state, N3, Appended(1, success=True, index=1))
+    step = five.receive(state, N3, AppendEntriesResponse(1, success=True, index=1))
 
     assert step is not None
     assert step.state.commit == 1
 
 
 def test_an_entry_of_an_earlier_term_is_not_committed_by_counting() -> None:
-    step = receive(leader(2, (E1,), Peer(N2, 1), Peer(N3, 1)), Appended(2, success=True, index=1))
+    step = receive(
+        leader(2, (E1,), Peer(N2, 1), Peer(N3, 1)), AppendEntriesResponse(2, success=True, index=1)
+    )
 
     assert step.state.commit == 0
 
 
 def test_an_entry_of_an_earlier_term_is_committed_with_one_of_the_current_term() -> None:
     step = receive(
-        leader(2, (E1, E2), Peer(N2, 1), Peer(N3, 1)), Appended(2, success=True, index=2)
+        leader(2, (E1, E2), Peer(N2, 1), Peer(N3, 1)),
+        AppendEntriesResponse(2, success=True, index=2),
     )
 
     assert step.effects == (Apply(1, E1, 2), Apply(2, E2, 2))
@@ -237,7 +248,7 @@ def test_an_entry_of_an_earlier_term_is_committed_with_one_of_the_current_term()
 def test_an_entry_is_applied_once() -> None:
     step = receive(
         leader(3, (E1, E2, E3), Peer(N2, 1), Peer(N3, 1), commit=1),
-        Appended(3, success=True, index=3),
+        AppendEntriesResponse(3, success=True, index=3),
     )
 
     assert step.effects == (Apply(2, E2, 3), Apply(3, E3, 3))

@@ -8,10 +8,10 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Follower, Leader, Timer
-from paxiom.impl.raft.full import WholeRaft
-from paxiom.impl.raft.membership import Members, Membership
-from paxiom.impl.raft.transfer import HandOver
-from paxiom.impl.requests import Change
+from paxiom.impl.raft.full import FullRaft
+from paxiom.impl.raft.membership import Configuration, Membership
+from paxiom.impl.raft.transfer import TransferLeadership
+from paxiom.impl.requests import ConfChange
 from support.cluster import Cluster
 
 N1, N2, N3, N4 = NODES = node_ids(4)
@@ -29,14 +29,14 @@ def cluster() -> Cluster:
     return made
 
 
-def members(cluster: Cluster, node: NodeId = N1) -> Members:
+def members(cluster: Cluster, node: NodeId = N1) -> Configuration:
     protocol: Any = cluster.protocol
     found = protocol.members_of(cluster.nodes[node])
-    assert isinstance(found, Members)
+    assert isinstance(found, Configuration)
     return found
 
 
-def objection(cluster: Cluster, change: Change) -> str:
+def objection(cluster: Cluster, change: ConfChange) -> str:
     found = cluster.protocol.objection(cluster.nodes[N1], change)
     assert found
     assert cluster.protocol.request(cluster.nodes[N1], change) is None
@@ -44,22 +44,22 @@ def objection(cluster: Cluster, change: Change) -> str:
 
 
 def test_one_server_is_added_at_once(cluster: Cluster) -> None:
-    cluster.request(N1, Change(add=of(N4)))
+    cluster.request(N1, ConfChange(add=of(N4)))
 
-    assert members(cluster) == Members(of(*NODES))
+    assert members(cluster) == Configuration(of(*NODES))
     assert cluster.nodes[N4].log == cluster.nodes[N1].log
 
 
 def test_a_server_is_replaced_by_joint_consensus(cluster: Cluster) -> None:
-    cluster.request(N1, Change(add=of(N4), remove=of(N3)))
+    cluster.request(N1, ConfChange(add=of(N4), remove=of(N3)))
 
     changes = [each.command for each in cluster.nodes[N1].log if each.command]
-    both = Members(of(N1, N2, N4), outgoing=of(N1, N2, N3))
-    assert changes == [both, Members(of(N1, N2, N4), removed=of(N3))]
+    both = Configuration(of(N1, N2, N4), outgoing=of(N1, N2, N3))
+    assert changes == [both, Configuration(of(N1, N2, N4), removed=of(N3))]
 
 
 def test_a_removed_server_learns_of_it_and_keeps_quiet(cluster: Cluster) -> None:
-    cluster.request(N1, Change(remove=of(N3)))
+    cluster.request(N1, ConfChange(remove=of(N3)))
     assert Timer.ELECTION in cluster.protocol.timers(cluster.nodes[N3]), "it may be needed"
 
     cluster.fire(N1, Timer.HEARTBEAT)
@@ -69,7 +69,7 @@ def test_a_removed_server_learns_of_it_and_keeps_quiet(cluster: Cluster) -> None
 
 def test_a_leader_that_is_removed_steps_down_when_that_is_committed(cluster: Cluster) -> None:
     cluster.is_lost = lambda _: True
-    cluster.request(N1, Change(remove=of(N1)))
+    cluster.request(N1, ConfChange(remove=of(N1)))
     assert isinstance(cluster.nodes[N1].role, Leader)
 
     cluster.is_lost = None
@@ -79,8 +79,8 @@ def test_a_leader_that_is_removed_steps_down_when_that_is_committed(cluster: Clu
 
 
 def test_a_learner_receives_the_log_and_does_not_count(cluster: Cluster) -> None:
-    cluster.request(N1, Change(learners=of(N4)))
-    assert members(cluster) == Members(of(N1, N2, N3), learners=of(N4))
+    cluster.request(N1, ConfChange(learners=of(N4)))
+    assert members(cluster) == Configuration(of(N1, N2, N3), learners=of(N4))
     assert not cluster.protocol.timers(cluster.nodes[N4])
 
     cluster.is_lost = lambda send: send.to in (N2, N3)
@@ -91,37 +91,37 @@ def test_a_learner_receives_the_log_and_does_not_count(cluster: Cluster) -> None
 
 
 def test_members_are_no_command_for_the_service(cluster: Cluster) -> None:
-    cluster.request(N1, Change(add=of(N4)))
+    cluster.request(N1, ConfChange(add=of(N4)))
 
     applied = [each.entry for _, each in cluster.effects if isinstance(each, Apply)]
     assert [cluster.protocol.command(each) for each in applied] == [None] * len(applied)
 
 
 def test_a_leader_says_why_it_refuses_a_change(cluster: Cluster) -> None:
-    assert objection(cluster, Change(add=of(N1))) == "these are the members already"
-    assert objection(cluster, Change(learners=of(N1))) == "these are the members already"
-    assert "last voter" in objection(cluster, Change(remove=of(N1, N2, N3)))
+    assert objection(cluster, ConfChange(add=of(N1))) == "these are the members already"
+    assert objection(cluster, ConfChange(learners=of(N1))) == "these are the members already"
+    assert "last voter" in objection(cluster, ConfChange(remove=of(N1, N2, N3)))
 
     cluster.is_lost = lambda _: True
-    cluster.request(N1, Change(add=of(N4)))
+    cluster.request(N1, ConfChange(add=of(N4)))
 
-    assert "another change" in objection(cluster, Change(remove=of(N2)))
+    assert "another change" in objection(cluster, ConfChange(remove=of(N2)))
 
 
 def test_a_new_leader_first_commits_an_entry() -> None:
     made = Cluster(Membership(nodes=NODES, quorum=majority(NODES[:3]), noop=False))
     made.fire(N1, Timer.ELECTION)
 
-    assert "in its term" in objection(made, Change(add=of(N4)))
+    assert "in its term" in objection(made, ConfChange(add=of(N4)))
 
 
 def test_a_leader_hands_over_to_a_voter() -> None:
-    made = Cluster(WholeRaft(nodes=NODES, quorum=majority(NODES[:2])))
+    made = Cluster(FullRaft(nodes=NODES, quorum=majority(NODES[:2])))
     made.fire(N1, Timer.ELECTION)
-    made.request(N1, Change(learners=of(N4)))
+    made.request(N1, ConfChange(learners=of(N4)))
 
     made.is_lost = lambda send: send.to == N2
-    made.request(N1, HandOver())
+    made.request(N1, TransferLeadership())
     assert isinstance(made.nodes[N1].role, Leader)
 
     made.is_lost = None

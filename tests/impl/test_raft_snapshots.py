@@ -11,12 +11,12 @@ from paxiom.impl import raft
 from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import SNAPSHOT, Persist, Restore, Send
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft import Appended, AppendEntries, Entry, Leader, Peer, Timer
+from paxiom.impl.raft import AppendEntries, AppendEntriesResponse, Entry, Leader, Peer, Timer
 from paxiom.impl.raft.snapshots import (
+    CompactedLog,
+    CompactedStable,
     InstallSnapshot,
     Received,
-    ShortLog,
-    ShortStable,
     Snapshot,
     SnapshotRaft,
     SnapshotServer,
@@ -32,12 +32,12 @@ extended: Any = raft.extended  # also of logs that are no tuples
 E1, E2, E3 = Entry(1, "a"), Entry(1, "b"), Entry(2, "c")
 
 
-def server(log: ShortLog, commit: int, term: int = 2) -> SnapshotServer:
-    return SnapshotServer(N1, ShortStable(term, None, log), commit=commit, applied=commit)
+def server(log: CompactedLog, commit: int, term: int = 2) -> SnapshotServer:
+    return SnapshotServer(N1, CompactedStable(term, None, log), commit=commit, applied=commit)
 
 
 AB = Snapshot(2, 1, ("a", "b"))
-SHORT = ShortLog(2, 1, (E3,), AB)
+SHORT = CompactedLog(2, 1, (E3,), AB)
 
 
 # --- the log -------------------------------------------------------------------------------------
@@ -49,7 +49,7 @@ def test_a_short_log_is_like_a_tuple_whose_first_entries_are_gone(
 ) -> None:
     whole = tuple(entries)
     gone, at = (data.draw(st.integers(0, len(whole))) for _ in "xy")
-    log = ShortLog(gone, whole[gone - 1].term if gone else 0, whole[gone:])
+    log = CompactedLog(gone, whole[gone - 1].term if gone else 0, whole[gone:])
 
     assert len(log) == len(whole)
     assert extended(log, E1) == replace(log, entries=(*whole[gone:], E1))
@@ -65,7 +65,7 @@ def test_a_short_log_is_like_a_tuple_whose_first_entries_are_gone(
 
 
 def test_a_snapshot_replaces_what_is_applied() -> None:
-    step = RAFT.compact(server(ShortLog(entries=(E1, E2, E3)), commit=2), ("a", "b"))
+    step = RAFT.compact(server(CompactedLog(entries=(E1, E2, E3)), commit=2), ("a", "b"))
 
     assert short(step.state.log) == SHORT
     assert step.effects == (Persist(step.state.stable),)
@@ -73,23 +73,23 @@ def test_a_snapshot_replaces_what_is_applied() -> None:
 
 def test_a_server_may_keep_entries_for_followers_that_are_a_little_behind() -> None:
     step = replace(RAFT, keep=1).compact(
-        server(ShortLog(entries=(E1, E2, E3)), commit=2), ("a", "b")
+        server(CompactedLog(entries=(E1, E2, E3)), commit=2), ("a", "b")
     )
 
-    assert short(step.state.log) == ShortLog(1, 1, (E2, E3), AB)
+    assert short(step.state.log) == CompactedLog(1, 1, (E2, E3), AB)
 
 
 def test_a_snapshot_is_taken_when_there_is_enough_to_discard() -> None:
-    def is_due(log: ShortLog, commit: int) -> bool:
+    def is_due(log: CompactedLog, commit: int) -> bool:
         return SNAPSHOT in replace(RAFT, every=2).timers(server(log, commit))
 
-    assert not is_due(ShortLog(entries=(E1, E2)), commit=1)
-    assert is_due(ShortLog(entries=(E1, E2)), commit=2)
+    assert not is_due(CompactedLog(entries=(E1, E2)), commit=1)
+    assert is_due(CompactedLog(entries=(E1, E2)), commit=2)
     assert not is_due(SHORT, commit=3)
 
 
 def test_a_server_restarts_from_its_snapshot() -> None:
-    step = RAFT.recover(N1, ShortStable(2, None, SHORT))
+    step = RAFT.recover(N1, CompactedStable(2, None, SHORT))
 
     assert step.effects == (Restore(2, ("a", "b")),)
     assert (step.state.commit, step.state.applied) == (2, 2)
@@ -105,7 +105,7 @@ def test_entries_that_are_gone_are_skipped() -> None:
 
     assert step
     assert step.state.log == extended(SHORT, E3)
-    assert Send(N2, Appended(2, success=True, index=4)) in step.effects
+    assert Send(N2, AppendEntriesResponse(2, success=True, index=4)) in step.effects
 
 
 @pytest.mark.parametrize("following", [1, 2, 3])
@@ -135,22 +135,22 @@ def test_entries_after_the_snapshot_stay_if_its_last_entry_is_there(
     log: tuple[Entry, ...], left: tuple[Entry, ...]
 ) -> None:
     """RAFT Figure 13, steps 6 and 7."""
-    follower = server(ShortLog(entries=log), commit=0)
+    follower = server(CompactedLog(entries=log), commit=0)
     first = RAFT.receive(follower, N2, InstallSnapshot(2, 2, 1, 0, "a"))
     assert first
 
     step = RAFT.receive(first.state, N2, InstallSnapshot(2, 2, 1, 1, "b", done=True))
 
     assert step
-    after, answer = step.state, Appended(2, success=True, index=2)
-    assert short(after.log) == ShortLog(2, 1, left, AB)
+    after, answer = step.state, AppendEntriesResponse(2, success=True, index=2)
+    assert short(after.log) == CompactedLog(2, 1, left, AB)
     assert (after.commit, after.applied) == (2, 2)
     assert step.effects == (Persist(after.stable), Restore(2, ("a", "b")), Send(N2, answer))
 
 
 def test_a_late_or_repeated_chunk_is_ignored() -> None:
     """Otherwise each heartbeat during a transfer would start another one."""
-    follower = server(ShortLog(), commit=0)
+    follower = server(CompactedLog(), commit=0)
     first, second = InstallSnapshot(2, 2, 1, 0, "a"), InstallSnapshot(2, 2, 1, 1, "b", done=True)
 
     late = RAFT.receive(follower, N2, second)

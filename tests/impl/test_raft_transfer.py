@@ -6,7 +6,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Lead
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Timer
-from paxiom.impl.raft.transfer import HandOver, TransferRaft
+from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft
 from support.cluster import Cluster
 
 N1, N2, N3 = NODES = node_ids(3)
@@ -19,7 +19,7 @@ def leaders(cluster: Cluster) -> list[NodeId]:
 def test_another_server_leads_as_soon_as_the_leader_is_asked_to_hand_over() -> None:
     cluster = Cluster(TransferRaft(nodes=NODES, quorum=majority(NODES)))
     cluster.fire(N1, Timer.ELECTION)
-    cluster.request(N1, HandOver())
+    cluster.request(N1, TransferLeadership())
     assert leaders(cluster) == [N1, N2]
 
 
@@ -29,5 +29,5 @@ def test_only_a_voter_takes_over(lost: NodeId) -> None:
     cluster = Cluster(TransferRaft(nodes=NODES, quorum=majority((N1, N2))))
     cluster.fire(N1, Timer.ELECTION)
     cluster.is_lost = lambda send: send.to == lost
-    cluster.request(N1, HandOver())
+    cluster.request(N1, TransferLeadership())
     assert leaders(cluster) == ([N1] if lost == N2 else [N1, N2])

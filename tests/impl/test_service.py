@@ -12,12 +12,12 @@ from paxiom.impl.protocol import Protocol
 from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import (
-    Answer,
     Close,
     Failure,
-    Forgotten,
     Open,
     Replicated,
+    Response,
+    SessionExpired,
     Sessions,
     attempt,
     time_is,
@@ -64,10 +64,10 @@ def cluster_of(log: Protocol[Any, Any]) -> Cluster:
 def test_a_service_runs_on_any_protocol_that_keeps_a_log(name: str) -> None:
     log, heartbeat = LOGS[name]
     cluster = cluster_of(log)
-    assert Answer(ME, 1, C1) in cluster.request(N1, Request(ME, 1, Open()))
-    assert Answer(C1, 1, 5) in cluster.request(N1, Request(C1, 1, 5))
-    assert set(cluster.request(N1, Request(C1, 1, 5))) == {Answer(C1, 1, 5)}
-    assert Answer(C1, 2, 7) in cluster.request(N1, Request(C1, 2, 2))
+    assert Response(ME, 1, C1) in cluster.request(N1, Request(ME, 1, Open()))
+    assert Response(C1, 1, 5) in cluster.request(N1, Request(C1, 1, 5))
+    assert set(cluster.request(N1, Request(C1, 1, 5))) == {Response(C1, 1, 5)}
+    assert Response(C1, 2, 7) in cluster.request(N1, Request(C1, 2, 2))
     cluster.fire(N1, heartbeat)
     machines = {copy.machine for copy in cluster.nodes.values()}
     assert [each.machine for each in machines] == [7]
@@ -92,13 +92,13 @@ def test_an_exception_is_the_answer_also_to_a_retry() -> None:
 
 
 def test_an_earlier_request_than_the_last_is_forgotten() -> None:
-    assert answers(OPEN, Request(C1, 2, 3), Request(C1, 1, 3)) == [C1, 3, Forgotten()]
+    assert answers(OPEN, Request(C1, 2, 3), Request(C1, 1, 3)) == [C1, 3, SessionExpired()]
 
 
 def test_sessions_expire_by_the_time_in_the_log() -> None:
     add = Request(C1, 1, 3)
     assert answers(time_is(5), OPEN, time_is(15), add) == [None, C1, None, 3]
-    assert answers(time_is(5), OPEN, time_is(16), add) == [None, C1, None, Forgotten()]
+    assert answers(time_is(5), OPEN, time_is(16), add) == [None, C1, None, SessionExpired()]
 
 
 def test_time_does_not_go_back() -> None:
@@ -115,7 +115,7 @@ def test_a_log_restored_from_a_backup_gives_no_client_the_session_of_another() -
 
 
 def test_a_closed_session_executes_no_late_request() -> None:
-    assert answers(OPEN, Request(C1, 2, Close()), Request(C1, 1, 3)) == [C1, None, Forgotten()]
+    assert answers(OPEN, Request(C1, 2, Close()), Request(C1, 1, 3)) == [C1, None, SessionExpired()]
 
 
 def test_a_full_table_drops_the_least_recently_used(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -124,7 +124,7 @@ def test_a_full_table_drops_the_least_recently_used(monkeypatch: pytest.MonkeyPa
     found = answers(
         OPEN, OPEN, time_is(1), Request(C1, 1, 3), OPEN, Request(old, 1, 1), Request(C1, 2, 1)
     )
-    assert found[-2:] == [Forgotten(), 4]
+    assert found[-2:] == [SessionExpired(), 4]
 
 
 class UnprintableError(Exception):
@@ -156,7 +156,7 @@ class Peek:
     """Adds ``amount``, though it says that it does not."""
 
     amount: int
-    only_reads: ClassVar = True
+    read_only: ClassVar = True
 
 
 class Sum:

@@ -9,7 +9,7 @@ import pytest
 from paxiom.impl import quorum
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.quorum import (
-    Both,
+    Joint,
     QuorumPair,
     QuorumSystem,
     Threshold,
@@ -109,7 +109,7 @@ def test_no_quorum_system_is_left_out_here() -> None:
         if hasattr(each, "is_quorum") and each is not QuorumSystem
     }
 
-    assert systems == {"Threshold", "Weighted", "WholeLine", "EachLine", "Both"}
+    assert systems == {"Threshold", "Weighted", "WholeLine", "EachLine", "Joint"}
 
 
 def quorums_of(implemented: QuorumSystem, members: tuple[NodeId, ...]) -> Sets:
@@ -194,7 +194,7 @@ def test_a_cover_and_a_column_are_those_of_the_theorem(rows: int, wide: int) -> 
     """In each read a node of each column, in each write a whole one."""
     members = node_ids(rows * wide)
     pair = grid_protocol(tuple(members[at * wide : (at + 1) * wide] for at in range(rows)))
-    assert isinstance(pair.second, Both)
+    assert isinstance(pair.second, Joint)
     for sets in both_kinds(pair):
         known = lines(pair.second.other, pair.members)
         column = next(line for line in known if line <= sets["B"])

@@ -12,7 +12,14 @@ from paxiom.impl.protocol import Apply, Effect, Protocol, Restore, Step
 from paxiom.impl.services.kv import KeyValueStore, Put
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import Emitted, Faults, Happening, Model, ModelError, extended
+from paxiom.model_check.model.model import (
+    Emitted,
+    Faults,
+    Model,
+    ModelError,
+    MonitorEvent,
+    extended,
+)
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.protocols.raft.service import replicated
 from paxiom.model_check.targets.models import built_in
@@ -75,14 +82,14 @@ def test_entries_must_be_applied_consecutively(script: Script, verdict: Verdict)
 class WatchesOnlyApply(LogMonitor):
     """Filters out the ghost effect."""
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         return isinstance(happening, Emitted) and isinstance(happening.effect, Apply)
 
 
 class RecordsNothing(LogMonitor):
     """Sees the ghost effect, and drops it."""
 
-    def record(self, history: Hashable, happening: Happening) -> History:
+    def record(self, history: Hashable, happening: MonitorEvent) -> History:
         return History()
 
 

@@ -12,7 +12,7 @@ from paxiom import (
     Network,
     Step,
     Subject,
-    once_calm,
+    after_gst,
 )
 from paxiom.model_check.model.model import ModelError
 from paxiom.spec.property import Kind, Property
@@ -64,7 +64,7 @@ def test_it_may_replay_a_message_to_some_nodes_only() -> None:
 class Broadcasting(Automata):
     """Declares that each message goes to all other nodes."""
 
-    to_all = (str,)
+    broadcast_types = (str,)
 
 
 @pytest.mark.parametrize("kind", [Automata, Broadcasting])
@@ -84,7 +84,7 @@ def test_it_may_relay_a_broadcast_around_a_partition() -> None:
 
 def test_byzantine_nodes_after_gst_are_rejected() -> None:
     with pytest.raises(ModelError, match="Byzantine nodes do after GST"):
-        once_calm(byzantine(Automata((to("a"),))), temporal(Kind.EVENTUALLY))
+        after_gst(byzantine(Automata((to("a"),))), temporal(Kind.EVENTUALLY))
 
 
 @pytest.mark.parametrize("faults", [Faults(byzantine=1), Faults(byzantine=2)])

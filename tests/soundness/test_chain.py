@@ -152,7 +152,7 @@ def test_an_order_axiom_must_follow_from_the_order(axiom: Formula, *, expected: 
 @pytest.mark.parametrize(
     ("name", "bounds"),
     [
-        *((name, {}) for name in ("multi-paxos", "raft", "vr", "zab", "pbft", "raft-whole")),
+        *((name, {}) for name in ("multi-paxos", "raft", "vr", "zab", "pbft", "raft-full")),
         ("paxos", {"nodes": 4, "phase1": 3, "phase2": 2}),
         ("paxos", {"nodes": 4, "acceptors": 3}),
         ("pbft", {"nodes": 5}),

@@ -9,7 +9,7 @@ import pytest
 from paxiom import Step, Verdict
 from paxiom.model_check.explore import reference
 from paxiom.proofs.prove import Outcome, Proof
-from paxiom.spec.properties.histories import Judgement
+from paxiom.spec.properties.histories import LinearizabilityResult
 from support.explorers import Explore
 from support.scripted import Scripted, default_explorers, model_of
 
@@ -59,6 +59,6 @@ def test_an_unknown_proof_or_history_is_falsy() -> None:
     anything: Any = object()
 
     assert [each for each in Outcome if Proof(anything, each, 0, 0)] == [Outcome.PROVED]
-    assert Judgement()
-    assert not Judgement(anything)
-    assert not Judgement(undecided=("key",))
+    assert LinearizabilityResult()
+    assert not LinearizabilityResult(anything)
+    assert not LinearizabilityResult(undecided=("key",))

@@ -14,11 +14,11 @@ from paxiom import (
     Send,
     Step,
     Subject,
-    once_calm,
+    after_gst,
 )
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import engine
-from paxiom.model_check.model.model import Happening, ModelError, Received
+from paxiom.model_check.model.model import ModelError, MonitorEvent, Received
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.spec.property import Kind
 from support.automata import Automata, temporal, to, verdict
@@ -36,13 +36,13 @@ def test_only_a_lossy_network_loses_messages(delivery: Delivery) -> None:
     reliable = model_of(ECHO, network=Network(delivery=delivery))
     lossy = model_of(ECHO, network=Network(delivery=delivery, lossy=True, drops=1))
 
-    assert verdict(once_calm(reliable, DONE)) == "HOLDS"
-    assert verdict(once_calm(lossy, DONE)) == "VIOLATED"
+    assert verdict(after_gst(reliable, DONE)) == "HOLDS"
+    assert verdict(after_gst(lossy, DONE)) == "VIOLATED"
 
 
 @pytest.mark.parametrize("delivery", [Delivery.ONCE, Delivery.DUPLICATING])
 def test_dropping_messages_at_gst_is_a_printed_assumption(delivery: Delivery) -> None:
-    model = once_calm(model_of(ECHO, network=Network(delivery=delivery)), DONE, empty_at_gst=True)
+    model = after_gst(model_of(ECHO, network=Network(delivery=delivery)), DONE, empty_at_gst=True)
 
     assert verdict(model) == "VIOLATED"
     assert "are lost" in record_of(model, engine.explore(model)).model.assumptions["GST"]
@@ -55,33 +55,33 @@ def test_a_livelock_that_needs_a_message_in_flight(delivery: Delivery, *, lossy:
     protocol = Automata((to("done", n1="m"),), {"busy": to("done")}, flip)
     model = model_of(protocol, network=Network(delivery=delivery, lossy=lossy))
 
-    assert verdict(once_calm(model, DONE)) == "VIOLATED"
+    assert verdict(after_gst(model, DONE)) == "VIOLATED"
 
 
 def test_draining_before_gst_is_a_printed_assumption() -> None:
     fifo = Network(delivery=Delivery.FIFO)
-    model = once_calm(model_of(ECHO, network=fifo), DONE, empty_at_gst=True)
+    model = after_gst(model_of(ECHO, network=fifo), DONE, empty_at_gst=True)
     busy = Automata((to("a", n1="m"),), {}, {("a", "m"): to("a", n1="m")})
 
     assert verdict(model) == "HOLDS"
     assert "only in states" in record_of(model, engine.explore(model)).model.assumptions["GST"]
     with pytest.raises(ModelError, match="GST never occurs"):
-        engine.explore(once_calm(model_of(busy, network=fifo), DONE, empty_at_gst=True))
+        engine.explore(after_gst(model_of(busy, network=fifo), DONE, empty_at_gst=True))
 
 
 def test_a_message_waits_until_its_receiver_is_ready() -> None:
     timers = {"a": to("b", n1="m"), "b": to("ready")}
     protocol = Automata((to("a"),), timers, {("ready", "m"): to("done")})
 
-    assert verdict(once_calm(model_of(protocol), DONE)) == "HOLDS"
+    assert verdict(after_gst(model_of(protocol), DONE)) == "HOLDS"
 
 
 def test_eventually_counts_from_gst() -> None:
     blinking = Automata((to("done"),), {"done": to("a"), "a": to("done")})
     once = Automata((to("done"),), {"done": to("a")})
 
-    assert verdict(once_calm(model_of(blinking), temporal(Kind.EVENTUALLY))) == "HOLDS"
-    assert verdict(once_calm(model_of(once), temporal(Kind.EVENTUALLY))) == "VIOLATED"
+    assert verdict(after_gst(model_of(blinking), temporal(Kind.EVENTUALLY))) == "HOLDS"
+    assert verdict(after_gst(model_of(once), temporal(Kind.EVENTUALLY))) == "VIOLATED"
 
 
 @pytest.mark.parametrize("at", range(3))
@@ -89,18 +89,18 @@ def test_an_asymmetric_property_after_gst(at: int) -> None:
     model = model_of(Automata((to("a"),) * 3), faults=Faults(stops=1), symmetry=(NODES,))
     is_up = temporal(Kind.ALWAYS_EVENTUALLY, lambda nodes: nodes[at] is not None, Subject.NODES)
 
-    assert verdict(once_calm(model, is_up)) == "VIOLATED"
+    assert verdict(after_gst(model, is_up)) == "VIOLATED"
 
 
 def test_an_invariant_that_is_false_at_gst() -> None:
-    assert verdict(once_calm(model_of(ECHO), temporal(Kind.ALWAYS))) == "VIOLATED"
+    assert verdict(after_gst(model_of(ECHO), temporal(Kind.ALWAYS))) == "VIOLATED"
 
 
 def endless() -> Model:
     """Return a model whose state space is finite only before GST."""
     protocol = Automata((to("done"),), {"done": to("done", n1="ignored")})
     model = model_of(protocol, DONE, network=Network(capacity=1))
-    return once_calm(model, temporal(Kind.ALWAYS), backlog=None)
+    return after_gst(model, temporal(Kind.ALWAYS), backlog=None)
 
 
 def test_the_state_limit_applies_after_gst() -> None:
@@ -117,9 +117,9 @@ def test_a_pile_of_messages_after_gst_is_reported_and_can_be_bounded() -> None:
     )
 
     assert "pile up after GST" in str(
-        engine.explore(once_calm(model, DONE), max_states=50).warnings
+        engine.explore(after_gst(model, DONE), max_states=50).warnings
     )
-    assert verdict(once_calm(model, DONE, network=Network(capacity=2))) == "OPEN"
+    assert verdict(after_gst(model, DONE, network=Network(capacity=2))) == "OPEN"
 
 
 @pytest.mark.parametrize(
@@ -135,8 +135,8 @@ def test_capacity_loses_no_message_after_gst(sending: dict[str, Step[str]]) -> N
     protocol = Automata((to("a"),), sending | {"c": to("ready")}, counting)
     model = model_of(protocol, network=Network(capacity=1))
 
-    assert verdict(once_calm(model, DONE)) == "HOLDS"
-    assert verdict(once_calm(model, temporal(Kind.ALWAYS, lambda s: s != "done"))) == "VIOLATED"
+    assert verdict(after_gst(model, DONE)) == "HOLDS"
+    assert verdict(after_gst(model, temporal(Kind.ALWAYS, lambda s: s != "done"))) == "VIOLATED"
 
 
 @pytest.mark.parametrize("delivery", Delivery)
@@ -153,7 +153,7 @@ def test_retransmissions_to_a_node_that_is_down(
     )
     model = model_of(protocol, network=Network(delivery=delivery, capacity=1), faults=faults)
 
-    assert verdict(once_calm(model, DONE), max_states=500) == expected
+    assert verdict(after_gst(model, DONE), max_states=500) == expected
 
 
 @pytest.mark.parametrize(
@@ -166,7 +166,7 @@ def test_retransmissions_to_a_node_that_is_down(
     ],
 )
 def test_assumptions_after_gst_are_printed(network: Network, phrase: str) -> None:
-    model = once_calm(model_of(ECHO, network=network), temporal(Kind.LEADS_TO, after=bool))
+    model = after_gst(model_of(ECHO, network=network), temporal(Kind.LEADS_TO, after=bool))
 
     assert phrase in assumptions(model)["after GST"]
 
@@ -176,8 +176,8 @@ def test_a_link_may_stay_broken() -> None:
     protocol = Automata(ECHO.initial, {"asked": ECHO.initial[0]}, ECHO.on_message)
     model = model_of(protocol, network=network)
 
-    assert verdict(once_calm(model, DONE)) == "HOLDS"
-    assert verdict(once_calm(model, DONE, network=network)) == "VIOLATED"
+    assert verdict(after_gst(model, DONE)) == "HOLDS"
+    assert verdict(after_gst(model, DONE, network=network)) == "VIOLATED"
 
 
 @dataclass(frozen=True)
@@ -189,10 +189,10 @@ class Heard(Monitor):
     def initial(self) -> bool:
         return False
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         return isinstance(happening, Received) and happening.message == self.message
 
-    def record(self, history: Hashable, happening: Happening) -> bool:
+    def record(self, history: Hashable, happening: MonitorEvent) -> bool:
         return True
 
 
@@ -200,11 +200,11 @@ def test_the_history_continues_at_gst() -> None:
     heard = temporal(Kind.EVENTUALLY, bool, Subject.HISTORY)
     model = model_of(ECHO, monitor=Heard())
 
-    assert verdict(once_calm(model, heard)) == "HOLDS"
-    assert verdict(once_calm(model, heard, monitor=Heard())) == "HOLDS"
-    assert verdict(once_calm(model_of(ECHO), heard, monitor=Heard())) == "HOLDS"
+    assert verdict(after_gst(model, heard)) == "HOLDS"
+    assert verdict(after_gst(model, heard, monitor=Heard())) == "HOLDS"
+    assert verdict(after_gst(model_of(ECHO), heard, monitor=Heard())) == "HOLDS"
     with pytest.raises(ModelError, match="monitor cannot change"):
-        once_calm(model, heard, monitor=Heard("ping"))
+        after_gst(model, heard, monitor=Heard("ping"))
 
 
 @pytest.mark.parametrize("wanted", [True, False])
@@ -213,4 +213,4 @@ def test_states_at_gst_that_differ_only_in_their_history(*, wanted: bool) -> Non
     model = model_of(protocol, monitor=Heard(), network=Network(lossy=True))
     prop = temporal(Kind.EVENTUALLY, lambda heard: heard is wanted, Subject.HISTORY)
 
-    assert verdict(once_calm(model, prop)) == "VIOLATED"
+    assert verdict(after_gst(model, prop)) == "VIOLATED"

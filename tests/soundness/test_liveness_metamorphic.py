@@ -14,7 +14,7 @@ from paxiom import (
     Model,
     Network,
     Subject,
-    once_calm,
+    after_gst,
 )
 from paxiom.model_check.explore import breadth_first, engine
 from paxiom.model_check.explore.result import Verdict
@@ -45,7 +45,7 @@ def _properties(phase: int) -> list[Property]:
             after=(lambda seen: seen == 0) if kind is Kind.LEADS_TO else None,
         )
         for kind in Kind
-        if kind.of_runs
+        if kind.is_temporal
         for wanted in (True, False)
     ]
 
@@ -72,7 +72,7 @@ def violated(model: Model) -> set[str]:
     }
 
 
-@given(models(), st.sampled_from(["crashes", "stops", "amnesias", "byzantine"]))
+@given(models(), st.sampled_from(["crashes", "stops", "disk_losses", "byzantine"]))
 def test_a_larger_fault_budget_keeps_every_violation(model: Model, fault: str) -> None:
     model = replace(model, network=DUPLICATING) if fault == "byzantine" else model
     none, one, two = (violated(replace(model, faults=Faults(**{fault: n}))) for n in range(3))
@@ -109,8 +109,8 @@ def test_implications_between_operators(model: Model, faults: Faults) -> None:
         assert fails[weaker] <= fails[Kind.ALWAYS_EVENTUALLY] <= fails[Kind.EVENTUALLY_ALWAYS]
 
 
-def after_gst(model: Model) -> Model:
-    return once_calm(replace(model, properties=()), *model.properties)
+def with_gst(model: Model) -> Model:
+    return after_gst(replace(model, properties=()), *model.properties)
 
 
 @given(models(), st.sampled_from([Delivery.ONCE, Delivery.FIFO]))
@@ -118,13 +118,13 @@ def test_gst_neither_adds_nor_removes_deadlocks(model: Model, delivery: Delivery
     deadlocks = tuple(each for each in model.properties if each.kind is Kind.DEAD_END)
     model = replace(model, properties=deadlocks, network=Network(delivery=delivery))
 
-    assert violated(after_gst(model)) == violated(model)
+    assert violated(with_gst(model)) == violated(model)
 
 
 @given(models(), st.sampled_from(Delivery))
 def test_loss_before_gst_keeps_every_violation(model: Model, delivery: Delivery) -> None:
     reliable, lossy = (
-        after_gst(replace(model, network=Network(delivery=delivery, lossy=each)))
+        with_gst(replace(model, network=Network(delivery=delivery, lossy=each)))
         for each in (False, True)
     )
 

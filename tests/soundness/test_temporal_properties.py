@@ -73,8 +73,8 @@ def test_only_a_node_that_stays_down_is_exempt(prop: Property, *, restarts: bool
     model = model_of(Automata((to("a"),), {"a": to("done")}), prop, restarts=restarts)
     resuming = Automata((to("a"),), {"a": to("done"), "restarted": to("done")})
 
-    assert verdict(replace(model, faults=Faults(amnesias=1))) == "VIOLATED"
-    assert verdict(replace(model, faults=Faults(amnesias=1), protocol=resuming)) == "HOLDS"
+    assert verdict(replace(model, faults=Faults(disk_losses=1))) == "VIOLATED"
+    assert verdict(replace(model, faults=Faults(disk_losses=1), protocol=resuming)) == "HOLDS"
     assert verdict(replace(model, faults=Faults(stops=1))) == "HOLDS"
 
 

@@ -13,9 +13,9 @@ from paxiom import (
     NodeId,
     Protocol,
     Round,
-    Rounds,
     Send,
     Step,
+    UnboundedRounds,
 )
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import reference
@@ -25,7 +25,7 @@ from paxiom.spec.property import Kind, Property
 from support.automata import Automata, temporal, to, verdict
 from support.scripted import N1, N2, Scripted, invariant, model_of
 
-ROUNDS = Rounds(last=lambda state: state.term)
+ROUNDS = UnboundedRounds(last=lambda state: state.term)
 
 
 class Server(NamedTuple):
@@ -67,7 +67,7 @@ class Campaigning(Protocol[Server, Any]):
         return Step(state._replace(stage="bad") if message == self.messages[0] else state)
 
 
-def unbounded(protocol: Campaigning, rounds: Rounds = ROUNDS) -> Model:
+def unbounded(protocol: Campaigning, rounds: UnboundedRounds = ROUNDS) -> Model:
     return model_of(protocol, observe=lambda state: state.stage, rounds=rounds)
 
 
@@ -121,7 +121,7 @@ def test_a_property_that_depends_on_the_number_is_rejected(prop: Property) -> No
 
 def test_an_undeclared_round_is_rejected() -> None:
     with pytest.raises(ModelError, match="no field of type Round"):
-        reference.explore(model_of(Automata((to("a"),)), rounds=Rounds(last=len)))
+        reference.explore(model_of(Automata((to("a"),)), rounds=UnboundedRounds(last=len)))
 
 
 @pytest.mark.parametrize(

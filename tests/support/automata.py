@@ -45,7 +45,7 @@ class Automata(Protocol[str, str]):
     def recover(self, node: NodeId, record: Hashable) -> Step[str]:
         return Step("restarted")
 
-    def signable(self, node: NodeId) -> tuple[str, ...]:
+    def byzantine_messages(self, node: NodeId) -> tuple[str, ...]:
         return self.forgeries
 
 

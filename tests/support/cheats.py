@@ -6,7 +6,7 @@ from functools import partial
 
 from paxiom.impl.names import NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Send, Step, broadcast
-from paxiom.model_check.model.model import Bound, Emitted, Happening, Model
+from paxiom.model_check.model.model import Bound, Emitted, Model, MonitorEvent
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.spec.properties.consensus import History
 from paxiom.spec.property import Property, Subject, always, reachable, step
@@ -89,7 +89,7 @@ class Failing(Rumours):
 class FirstCome(ConsensusMonitor):
     """Records only decisions of the first node."""
 
-    def record(self, history: Hashable, happening: Happening) -> History:
+    def record(self, history: Hashable, happening: MonitorEvent) -> History:
         """As the class says."""
         assert isinstance(history, History)
         if isinstance(happening, Emitted) and happening.node != N1:
@@ -100,11 +100,11 @@ class FirstCome(ConsensusMonitor):
 class Watchful(ConsensusMonitor):
     """Watches messages leave, and records none."""
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """As the class says."""
         return isinstance(happening, Emitted) and isinstance(happening.effect, Send)
 
-    def record(self, history: Hashable, happening: Happening) -> History:
+    def record(self, history: Hashable, happening: MonitorEvent) -> History:
         """As the class says."""
         assert isinstance(history, History)
         return history

@@ -14,7 +14,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.network.addresses import Certificates
-from paxiom.impl.runtime.node import Node, Place
+from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import KeyValueStore
 
@@ -38,15 +38,15 @@ def impatient(
     return replace(made, timing=replace(made.timing, interval=0.01, patience=(0.03, 0.06)))
 
 
-def place(data: Path, address: str, certificates: Path | None = None) -> Place:
+def place(data: Path, address: str, certificates: Path | None = None) -> NodeConfig:
     """Return where the only node of a cluster runs."""
     known = Certificates(certificates) if certificates else None
-    return Place(node=N1, peers={N1: address}, listen=address, data=data, certificates=known)
+    return NodeConfig(node=N1, peers={N1: address}, listen=address, data=data, certificates=known)
 
 
 @asynccontextmanager
 async def running(
-    cluster: Cluster, *places: Place, upgrade: bool = False
+    cluster: Cluster, *places: NodeConfig, upgrade: bool = False
 ) -> AsyncIterator[list[Node]]:
     """Run nodes, from when they listen."""
     nodes = [Node(cluster, each, upgrade=upgrade) for each in places]
@@ -62,10 +62,10 @@ async def running(
         await asyncio.gather(*tasks)
 
 
-def places(data: Path, count: int = 3) -> list[Place]:
+def places(data: Path, count: int = 3) -> list[NodeConfig]:
     """Return where the nodes of a cluster run, each with a directory in ``data``."""
     peers = dict(zip(node_ids(count), free_addresses(count), strict=True))
-    return [Place(node=n, peers=peers, listen=at, data=data / n) for n, at in peers.items()]
+    return [NodeConfig(node=n, peers=peers, listen=at, data=data / n) for n, at in peers.items()]
 
 
 async def until(condition: Callable[[], object]) -> None:

@@ -5,7 +5,7 @@ from itertools import permutations, product
 from paxiom.model_check.explore.renaming import Renaming, key
 from paxiom.model_check.explore.symmetry import rename_world
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import World, initial_world, successors
+from paxiom.model_check.semantics.global_state import GlobalState, initial_world, successors
 
 
 def renamings(model: Model) -> list[Renaming]:
@@ -29,7 +29,7 @@ def renaming(model: Model, what: str) -> Renaming:
     return found
 
 
-def reachable_worlds(model: Model) -> set[World]:
+def reachable_worlds(model: Model) -> set[GlobalState]:
     """Every state, without the engine."""
     start = initial_world(model)
     seen, frontier = {start}, [start]
@@ -40,7 +40,7 @@ def reachable_worlds(model: Model) -> set[World]:
     return seen
 
 
-def canonical_orbit_count(model: Model, worlds: set[World]) -> int:
+def canonical_orbit_count(model: Model, worlds: set[GlobalState]) -> int:
     """Classes of ``worlds`` under every renaming, counted by picking them off one by one."""
     group, left, count = renamings(model), set(worlds), 0
     while left:
@@ -52,7 +52,7 @@ def canonical_orbit_count(model: Model, worlds: set[World]) -> int:
     return count
 
 
-def orbit_count_by_burnside(model: Model, worlds: set[World]) -> int:
+def orbit_count_by_burnside(model: Model, worlds: set[GlobalState]) -> int:
     """As many orbits as states that a renaming leaves alone, on average over the group."""
     group = renamings(model)
     fixed = sum(rename_world(model, rename, world) == world for world in worlds for rename in group)

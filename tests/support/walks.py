@@ -11,8 +11,8 @@ from paxiom.model_check.explore.result import RAISED, Violation
 from paxiom.model_check.explore.walks.walkers import Batch, Counts, Ground, world_of
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
+    GlobalState,
     Transition,
-    World,
     initial_world,
     satisfied,
     successors,
@@ -20,12 +20,12 @@ from paxiom.model_check.semantics.global_state import (
 )
 
 
-def walked(model: Model, *, walks: int, depth: int, rarity: int = 1) -> list[list[World]]:
+def walked(model: Model, *, walks: int, depth: int, rarity: int = 1) -> list[list[GlobalState]]:
     """The states that random walks come through, in order."""
     ground = Ground(model, rarity)
     keys = np.arange(1, walks + 1, dtype=np.uint64) << np.uint64(40)
     batch = Batch(ground, Counts(model, 2), keys, 0)
-    paths: list[list[World]] = [[] for _ in range(walks)]
+    paths: list[list[GlobalState]] = [[] for _ in range(walks)]
     with ThreadPoolExecutor(2) as pool:
         for limit in range(depth + 1):
             batch.limit = limit
@@ -38,16 +38,16 @@ def walked(model: Model, *, walks: int, depth: int, rarity: int = 1) -> list[lis
     return paths
 
 
-def possible(model: Model, world: World) -> list[Transition]:
+def possible(model: Model, world: GlobalState) -> list[Transition]:
     """The steps that a walker may take: those that no bound cuts off."""
     return [step for step in successors(model, world) if not step.cut]
 
 
-def chances(model: Model, depth: int) -> dict[World, float]:
+def chances(model: Model, depth: int) -> dict[GlobalState, float]:
     """How likely each state is after ``depth`` uniformly chosen steps, or at an end before."""
     now = {initial_world(model): 1.0}
     for _ in range(depth):
-        following: dict[World, float] = {}
+        following: dict[GlobalState, float] = {}
         for world, chance in now.items():
             worlds = [step.world for step in possible(model, world)] or [world]
             for after in worlds:

@@ -40,13 +40,13 @@ class Pbft(ViewChanges):
     ``liar``, other faulty replicas are only silent.
     """
 
-    to_all = (PrePrepare, Prepare, Commit, Checkpoint, ViewChange, NewView)
+    broadcast_types = (PrePrepare, Prepare, Commit, Checkpoint, ViewChange, NewView)
 
     views: int = 2
     slots: int = 1
     liar: NodeId | None = None
 
-    def signable(self, node: NodeId) -> Iterator[Message]:
+    def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
         """Every message for every view and slot."""
         if self.liar not in (None, node):
             return

@@ -15,7 +15,7 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.data_dir import RefusedError, began_with
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
-from paxiom.impl.runtime.node import Node, Place
+from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import Service
 
 log = logging.getLogger("paxiom")
@@ -80,7 +80,7 @@ async def serve(
     made = service() if isinstance(service, type) else service
     if name not in peers:
         raise RefusedError(f"peers must have the address of {name} itself")
-    place = Place(
+    place = NodeConfig(
         node=NodeId(name),
         peers={NodeId(node): peers[node] for node in sorted(peers)},
         listen=listen or peers[name],
@@ -120,7 +120,7 @@ def title_of(cls: type) -> str:
     return file.stem if module.__name__.startswith("paxiom.") else f"{file.name}:{cls.__name__}"
 
 
-async def founders(place: Place, join: str | None) -> tuple[tuple[NodeId, ...], Place]:
+async def founders(place: NodeConfig, join: str | None) -> tuple[tuple[NodeId, ...], NodeConfig]:
     """Return the founding members of a node's cluster, and its place with the current members.
 
     The data directory knows them, or else the node at ``join``; otherwise they are the peers.

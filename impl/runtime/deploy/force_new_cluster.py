@@ -15,11 +15,11 @@ from paxiom.impl.raft.core import Server
 from paxiom.impl.raft.membership import Membership
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import Cluster, codec_of_clients
-from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError, read_owner
+from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError, read_owner
 from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
-from paxiom.impl.runtime.messages import Inquiry, Status
+from paxiom.impl.runtime.messages import Status, StatusRequest
 from paxiom.impl.runtime.network.addresses import parse
-from paxiom.impl.runtime.node import Place
+from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.runtime.upgrade import open_journal
 
 LOST = "lost"  # in place of the mark of a node that must not come back
@@ -27,7 +27,7 @@ TIMEOUT = 5.0  # seconds until a node counts as down
 
 
 async def force_new_cluster(
-    old: Cluster, new: Cluster, place: Place, report: Callable[[str], object]
+    old: Cluster, new: Cluster, place: NodeConfig, report: Callable[[str], object]
 ) -> int:
     """Make the node at ``place`` the only member of ``new``; return the length of its logs.
 
@@ -43,7 +43,7 @@ async def force_new_cluster(
     if read_owner(place.data) is None:
         raise RefusedError(f"{place.data} has no data of {place.node}")
     with ExitStack() as opened:
-        folder = Folder(place.data, str(old), place.node, old.log.nodes)
+        folder = DataDirectory(place.data, str(old), place.node, old.log.nodes)
         opened.callback(folder.close)
         disk = opened.enter_context(closing(FileDisk(place.data, lambda _: None)))
         journal = open_journal(old, folder, disk, Random())  # noqa: S311 - for a size limit
@@ -76,7 +76,7 @@ async def force_new_cluster(
 
 
 async def survey(
-    nodes: Mapping[NodeId, str], place: Place, group: int
+    nodes: Mapping[NodeId, str], place: NodeConfig, group: int
 ) -> dict[NodeId, Status | None]:
     """Return the status of each node, or None if nothing accepts a connection at its address."""
     if unknown := [node for node, address in nodes.items() if not address]:
@@ -91,7 +91,9 @@ async def survey(
         writer.close()
         try:
             async with AsyncClient(codec_of_clients(), [address], place.certificates, 0) as client:
-                status: Status = await client.channel(group).query(address, Inquiry(), TIMEOUT)
+                status: Status = await client.channel(group).query(
+                    address, StatusRequest(), TIMEOUT
+                )
         except ConnectionError as error:
             raise RefusedError(
                 f"{node} may be running: {address} accepts connections, but gives no status "

@@ -9,9 +9,9 @@ from paxiom.impl.multi_paxos.snapshots import SnapshotPaxos
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft.full import WholeLeaseRaft, WholeRaft
+from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.snapshots import InstallSnapshot, Received, SnapshotRaft
-from paxiom.impl.raft.transfer import HandOver
+from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.encoding.chunks import Chunks
 from paxiom.impl.runtime.server import BATCH_BYTES
@@ -25,7 +25,7 @@ AnyProtocol = type[Protocol[Any, Any]]
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class Preset:
     """A protocol that keeps a log, with the arguments for a cluster, and its timing.
 
     ``hand_over`` is the request to a leader that is about to stop, if the protocol has one.
@@ -42,8 +42,8 @@ def has_data(message: raft.AppendEntries | InstallSnapshot) -> bool:
     return bool(message.chunk if isinstance(message, InstallSnapshot) else message.entries)
 
 
-RAFT = Choice(
-    WholeRaft,
+RAFT = Preset(
+    FullRaft,
     lambda nodes: {
         "quorum": majority(nodes),
         "batch": BATCH,
@@ -54,10 +54,10 @@ RAFT = Choice(
     Timing(
         regular=frozenset({raft.Timer.HEARTBEAT}),
         cumulative=(raft.AppendEntries, InstallSnapshot),
-        acknowledgements=(raft.Appended, Received),
+        acknowledgements=(raft.AppendEntriesResponse, Received),
         has_data=has_data,
     ),
-    HandOver(),
+    TransferLeadership(),
 )
 TICK, LEASE = 0.05, {"term": 10, "margin": 2}  # seconds, and ticks: see docs/cluster.md
 
@@ -65,16 +65,16 @@ PROTOCOLS = {
     "raft": RAFT,
     "raft-leases": replace(
         RAFT,
-        protocol=WholeLeaseRaft,
+        protocol=FullLeaseRaft,
         arguments=lambda nodes: {**RAFT.arguments(nodes), **LEASE},
         timing=replace(RAFT.timing, tick=TICK),
     ),
-    "multi-paxos": Choice(
+    "multi-paxos": Preset(
         SnapshotPaxos,
         lambda nodes: {"phase1": majority(nodes), "phase2": majority(nodes), "window": BATCH},
         Timing(regular=frozenset({multi_paxos.Timer.RETRANSMIT})),
     ),
-    "vr": Choice(
+    "vr": Preset(
         vr.ViewstampedReplication,
         lambda nodes: {"quorum": majority(nodes)},
         Timing(

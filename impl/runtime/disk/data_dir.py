@@ -22,7 +22,7 @@ class RefusedError(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Owner:
+class NodeIdentity:
     """The content of ``owner.json``: whose data the directory holds.
 
     Attributes:
@@ -50,7 +50,7 @@ class Owner:
     format: int = 1
 
 
-class Folder:
+class DataDirectory:
     """Locks the directory at ``path`` for ``node``, or raises RefusedError."""
 
     def __init__(self, path: Path, cluster: str, node: NodeId, first: tuple[NodeId, ...]) -> None:
@@ -62,7 +62,9 @@ class Folder:
                 opened.callback(self.close)
                 fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 found = read_owner(path)
-                self.owner = found or Owner(cluster, node, token_hex(8), first=first, format=FORMAT)
+                self.owner = found or NodeIdentity(
+                    cluster, node, token_hex(8), first=first, format=FORMAT
+                )
                 self.check(cluster, node)
                 with suppress(PermissionError):  # a mount point of another user; files are 0600
                     path.chmod(0o700)
@@ -102,7 +104,7 @@ class Folder:
         os.close(self.lock)
 
 
-def read_owner(path: Path) -> Owner | None:
+def read_owner(path: Path) -> NodeIdentity | None:
     """Return whose data is in a directory, or None if it is new."""
     file = path / "owner.json"
     if not file.exists():
@@ -112,7 +114,7 @@ def read_owner(path: Path) -> Owner | None:
             )
         return None
     try:
-        owner = json.decode(file.read_bytes(), type=Owner)
+        owner = json.decode(file.read_bytes(), type=NodeIdentity)
     except (MsgspecError, UnicodeError) as error:
         raise RefusedError(f"{file} is not as paxiom writes it: {error}") from None
     if owner.format != FORMAT:

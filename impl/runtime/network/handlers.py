@@ -9,22 +9,22 @@ from typing import Any, Literal, Union
 from msgspec import MsgspecError, Raw, msgpack
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.requests import Change, Client, Objection, Request
+from paxiom.impl.requests import Client, ConfChange, Rejection, Request
 from paxiom.impl.runtime.cluster import Cluster, hints_of
-from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError
+from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError
 from paxiom.impl.runtime.encoding.codec import Codec, MalformedError, UnsupportedTypeError
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.messages import (
     MAX_OPERATION,
     VERSION,
-    Begun,
-    Elsewhere,
+    ConfChangeResponse,
     Hello,
-    Inquiry,
+    NotLeader,
     OtherGroup,
     Refusal,
-    Seen,
+    StaleReadResponse,
     Status,
+    StatusRequest,
     ToClient,
     Welcome,
 )
@@ -32,7 +32,7 @@ from paxiom.impl.runtime.network.addresses import certified_name, parse
 from paxiom.impl.runtime.network.frames import STRANGER, Connection
 from paxiom.impl.runtime.network.listener import MAX_CLIENTS, Admit, share_of_descriptors
 from paxiom.impl.runtime.server import Server
-from paxiom.impl.service import CLOCK, Answer, Close, Failure, Open, only_reads
+from paxiom.impl.service import CLOCK, Close, Failure, Open, Response, read_only
 
 FROM_CLIENT, FROM_NODE = MAX_OPERATION + STRANGER, 1 << 30  # bytes in the largest frame
 MAX_BUFFERED = 1 << 27  # bytes in the buffers of all clients
@@ -43,7 +43,7 @@ decode_request = msgpack.Decoder(tuple[Literal["Request"], str, int, Raw]).decod
 decode_peek = msgpack.Decoder(tuple[Literal["Peek"], int, Raw]).decode
 
 
-class Reception:
+class Gateway:
     """Authorizes new connections, and passes them to the ``desks`` of their groups.
 
     ``nodes`` has the address of every node that is or was a member; ``greeted`` is called when one
@@ -55,10 +55,10 @@ class Reception:
         self,
         cluster: Cluster,
         node: NodeId,
-        folder: Folder,
+        folder: DataDirectory,
         nodes: Mapping[NodeId, str],
         greeted: Callable[[Hello], object],
-        desks: Sequence["Desk"],
+        desks: Sequence["GroupHandler"],
         *,
         is_certified: bool,
     ) -> None:
@@ -144,7 +144,7 @@ class ClientState:
     unanswered: set[tuple[Client, int]] = field(default_factory=set)
 
 
-class Desk:
+class GroupHandler:
     """Handles the messages for one ``group`` of a node, which ``server`` runs."""
 
     def __init__(
@@ -156,7 +156,7 @@ class Desk:
         self.operations = tuple(each.kind for each in Codec(operation).schemas())
         self.strict = Codec(operation, *others, Open, Close)
         self.decode_operation = self.strict.decoder(Union[operation, Open, Close])  # noqa: UP007 - Any has no |
-        self.decode_question = cluster.codec_of_clients.decoder(Inquiry | Change)
+        self.decode_question = cluster.codec_of_clients.decoder(StatusRequest | ConfChange)
         self.clients: dict[Connection, ClientState] = {}
         self.paused: dict[Connection, None] = {}  # in order, until the server has room
 
@@ -201,7 +201,7 @@ class Desk:
             raise MalformedError("that is no name of a session")
         operation, problem = self.validated(content)
         if problem:
-            self.tell(connection, Answer(client, number, problem))
+            self.tell(connection, Response(client, number, problem))
         else:
             self.clients[connection].unanswered.add((client, number))
             size = len(content) + len(client)
@@ -218,7 +218,7 @@ class Desk:
             return None, Failure.of(error)
         if isinstance(operation, Open | Close):
             return operation, None
-        only_reads(operation)  # if it raises, then here, and not in the server
+        read_only(operation)  # if it raises, then here, and not in the server
         group = group_of(self.cluster.service, operation, self.cluster.groups)
         if isinstance(group, Failure):
             return None, group
@@ -231,16 +231,18 @@ class Desk:
         except MsgspecError:
             question = self.decode_question(content)
         else:
-            return Seen(number, self.peek(operation))
-        if isinstance(question, Inquiry):
+            return StaleReadResponse(number, self.peek(operation))
+        if isinstance(question, StatusRequest):
             return self.status()
         if not self.clients[connection].is_admin:
-            return Begun(None, Objection("a membership change needs the certificate of a node"))
+            return ConfChangeResponse(
+                None, Rejection("a membership change needs the certificate of a node")
+            )
         try:
             for _, address in question.addresses:
                 parse(address)
         except RefusedError as error:
-            return Begun(None, Objection(str(error)))
+            return ConfChangeResponse(None, Rejection(str(error)))
         return self.server.change(question)
 
     def peek(self, content: Raw) -> Any:
@@ -252,7 +254,7 @@ class Desk:
 
     def tell(self, connection: Connection | None, answer: ToClient) -> None:
         """Answer a client. Encoding waits for the socket, as many answers may share a value."""
-        if isinstance(answer, Answer | Elsewhere) and connection in self.clients:
+        if isinstance(answer, Response | NotLeader) and connection in self.clients:
             self.clients[connection].unanswered.discard((answer.client, answer.number))
         if connection:
             connection.send(partial(self.cluster.codec_of_clients.encode, answer))

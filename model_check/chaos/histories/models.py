@@ -16,7 +16,7 @@ from msgspec import UNSET
 
 from paxiom.model_check.chaos.histories.edn import write_edn
 from paxiom.model_check.chaos.histories.history import RETURNED_FALSE, Event, History, HistoryError
-from paxiom.spec.properties.histories import Judgement, Recorded, judge
+from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, judge
 from paxiom.spec.properties.linearizability import Returned
 
 READS = {"read", "get"}
@@ -61,7 +61,7 @@ class Variable:
                 return state, state
 
 
-def check_history(history: History) -> tuple[list[Recorded], Judgement]:
+def check_history(history: History) -> tuple[list[Recorded], LinearizabilityResult]:
     """Return the operations of ``history`` that were checked, and whether they are linearizable.
 
     :raises HistoryError: If the history is inconsistent, ambiguous or unsupported.

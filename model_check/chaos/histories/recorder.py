@@ -11,7 +11,7 @@ from paxiom.model_check.chaos.histories.history import RETURNED_FALSE, SECOND, E
 from paxiom.model_check.chaos.histories.text import unexplained_lines
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
-from paxiom.spec.properties.histories import Judgement, Recorded, Unexplained, judge
+from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, Unexplained, judge
 from paxiom.spec.properties.linearizability import Returned
 
 
@@ -86,7 +86,7 @@ class Recorder:
             )
         )
 
-    def judge(self) -> Judgement:
+    def judge(self) -> LinearizabilityResult:
         """Decide whether the calls are linearizable."""
         return judge(self.calls.values(), self.service)
 

@@ -10,7 +10,7 @@ from paxiom.model_check.chaos.histories.history import History
 from paxiom.model_check.chaos.histories.models import is_nemesis
 from paxiom.model_check.model.json_values import plain, short, to_json
 from paxiom.model_check.view.text.layout import BAD, HEAD, count, hang, rows
-from paxiom.spec.properties.histories import Judgement, Recorded, Unexplained
+from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, Unexplained
 
 LINEARIZABLE, VIOLATED, INCOMPLETE = "LINEARIZABLE", "VIOLATED", "INCOMPLETE"
 STYLES = {LINEARIZABLE: "bold green", VIOLATED: BAD, INCOMPLETE: "bold yellow"}
@@ -19,7 +19,7 @@ LONG = 60  # characters
 When = Callable[[Recorded], str]  # where in the recording a call is
 
 
-def verdict_on(calls: Sequence[Recorded], judgement: Judgement) -> str:
+def verdict_on(calls: Sequence[Recorded], judgement: LinearizabilityResult) -> str:
     """Return the verdict in a word."""
     if judgement.unexplained:
         return VIOLATED
@@ -28,7 +28,7 @@ def verdict_on(calls: Sequence[Recorded], judgement: Judgement) -> str:
 
 
 def history_lines(
-    history: History, calls: Sequence[Recorded], judgement: Judgement, width: int
+    history: History, calls: Sequence[Recorded], judgement: LinearizabilityResult, width: int
 ) -> Iterator[Text]:
     """Print the verdict on the ``calls`` of a history, what was skipped, and any violation."""
 

@@ -25,7 +25,7 @@ from paxiom.model_check.chaos.live.proxies import HOST, Proxies
 from paxiom.model_check.chaos.tracing import trace_of
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.traces.format import TraceDocument
-from paxiom.spec.properties.histories import Judgement, overlap
+from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 
 CLIENTS = 5
 TIMEOUT = 3.0  # seconds until a client goes on
@@ -46,7 +46,7 @@ class Outcome:
     leaders: dict[int, NodeId] = field(default_factory=dict)  # by term
     silence: float = 0  # the longest time without an answer to anybody
     answered: int = 0
-    judgement: Judgement = field(default_factory=Judgement)
+    judgement: LinearizabilityResult = field(default_factory=LinearizabilityResult)
     ended: NodeId | None = None  # a node that has stopped by itself
 
     @property

@@ -24,7 +24,7 @@ from paxiom.impl.service import Replicated
 from paxiom.model_check.chaos.short_logs import with_short_log
 from paxiom.model_check.chaos.tracing import CRASH, Moment, seen, watch
 from paxiom.model_check.model.model import Status
-from paxiom.model_check.semantics.environment import Fail, Local
+from paxiom.model_check.semantics.environment import Fail, LocalState
 
 FILE = "flight"  # beside the node's data
 SIZE = struct.Struct("<I")
@@ -82,7 +82,10 @@ def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[flo
         match what:
             case "restart", disk:
                 if state is not None:
-                    yield when, Moment(node, Fail(CRASH.label), Local(CRASH.status, None, disk))
+                    yield (
+                        when,
+                        Moment(node, Fail(CRASH.label), LocalState(CRASH.status, None, disk)),
+                    )
                 step = protocol.start(node) if disk is None else protocol.recover(node, disk)
             case "receive", source, message:
                 event = driver.Receive(NodeId(source), message)
@@ -101,7 +104,7 @@ def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[flo
             for effect in step.effects:
                 if isinstance(effect, Persist):
                     disk = effect.record
-            local = Local(Status.UP, state, disk)
+            local = LocalState(Status.UP, state, disk)
             yield when, Moment(node, seen(node, event), local, step.effects)
 
 

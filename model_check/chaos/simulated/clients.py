@@ -77,7 +77,7 @@ class Connection:
         self.tell(Welcome(self.client.simulation.cluster.name, members))
 
     def request(self, request: Request, server: Server) -> None:
-        """Pass a request to the server with its size, as the real ``Desk`` does."""
+        """Pass a request to the server with its size, as the real ``GroupHandler`` does."""
         if self.is_open:
             operation = self.client.simulation.cluster.codec.encode(request.operation)
             server.request(request, self, len(operation) + len(request.client))

@@ -10,7 +10,7 @@ from typing import Any
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.server import Server
-from paxiom.impl.service import Service, only_reads
+from paxiom.impl.service import Service, read_only
 from paxiom.impl.services.kv import Get, KeyValueStore
 from paxiom.model_check.chaos.simulated.cluster import (
     EVERYWHERE,
@@ -20,7 +20,7 @@ from paxiom.model_check.chaos.simulated.cluster import (
     Simulation,
 )
 from paxiom.model_check.chaos.workloads import KEYS, calls_of
-from paxiom.spec.properties.histories import Judgement, Recorded, overlap
+from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, overlap
 
 CLIENTS, CALLS, STRIKES = 5, 200, 7
 SECONDS, REST = 20.0, 5.0  # with faults, and from the last one until all is well
@@ -88,7 +88,7 @@ class Run:
 
     simulation: Simulation
     faults: list[tuple[float, str, NodeId]]
-    judgement: Judgement
+    judgement: LinearizabilityResult
     final: list[Recorded]
 
     @property
@@ -99,7 +99,7 @@ class Run:
         """
         unanswered = [each for each in self.final if each.result is None]
         return 0 < len(unanswered) == len(self.final) or any(
-            only_reads(each.operation) for each in unanswered
+            read_only(each.operation) for each in unanswered
         )
 
     @property

@@ -9,7 +9,7 @@ from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
 from paxiom.model_check.chaos.simulated.schedules import Schedule, run, schedule, shortened
 from paxiom.model_check.chaos.tracing import CRASH, Moment, seen, trace_of, watch
 from paxiom.model_check.model.model import Status
-from paxiom.model_check.semantics.environment import Event, Fail, Local, Recover
+from paxiom.model_check.semantics.environment import Event, Fail, LocalState, Recover
 from paxiom.model_check.traces.format import TraceDocument
 
 OTHERS = 6  # seeds
@@ -39,12 +39,12 @@ class TracedMachine(Machine):
     def note(self, event: Event, effects: tuple[Effect, ...] = ()) -> None:
         """Add what has happened."""
         if self.process:
-            local = Local(
+            local = LocalState(
                 Status.UP, self.servers[0].driver.state, self.servers[0].driver.journal.record
             )
         else:
             content = self.disk.content if self.intact is None else self.intact
-            local = Local(CRASH.status, None, self.read(content).record)
+            local = LocalState(CRASH.status, None, self.read(content).record)
         events = len(self.simulation.recorder.events)
         self.simulation.moments.append(Moment(self.name, event, local, effects, events))
 

@@ -72,7 +72,7 @@ def check(
     record = record_of(made, result)
     late = None
     if point_of_no_return and result.violation:
-        if record.trace and record.trace.property and record.trace.property.kind.of_runs:
+        if record.trace and record.trace.property and record.trace.property.kind.is_temporal:
             say(f"{result.violation.name!r} is about whole runs: they have no point of no return")
         else:
             late = no_return(made, result.violation)

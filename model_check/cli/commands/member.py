@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 from cyclopts import Parameter
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.requests import Change, Members
+from paxiom.impl.requests import ConfChange, Members
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
@@ -71,7 +71,7 @@ async def _change_group(
         if not await _has_applied(client, group, node, address, 0):
             raise RefusedError(f"{node} does not run at {address}: start it first, with --join")
     if added:
-        await client.change(Change(learners=added, addresses=new), group)
+        await client.change(ConfChange(learners=added, addresses=new), group)
         others = (await client.status(group)).values()
         index = max((each.applied for each in others if each), default=1)
         for node, address in new:
@@ -80,7 +80,7 @@ async def _change_group(
                     f"{node} has not received all data yet: see what it says, and give the "
                     "command again. A node without its data needs a new name"
                 )
-    await client.change(Change(add=added, remove=old), group)
+    await client.change(ConfChange(add=added, remove=old), group)
 
 
 async def _has_applied(

@@ -8,7 +8,7 @@ from paxiom.model_check.cli.commands.trace import TraceFile, read_trace
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import ModelWords, RunOptions
 from paxiom.model_check.cli.output import save_run, say, show, view_of
-from paxiom.model_check.explore.rerun import MisfitError
+from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.traces.recording import trace_document
@@ -40,10 +40,10 @@ def replay(file: TraceFile, /, *model: ModelWords, run: RunOptions = RunOptions(
 
     if again.misfit:
         say(as_text(difference(WIDTH_PIPED)))
-        raise MisfitError(misfit_text(free, document, again.misfit))
+        raise TraceMismatchError(misfit_text(free, document, again.misfit))
     if again.changed:
         say(as_text(difference(WIDTH_PIPED)))
-        raise MisfitError(again.changed)
+        raise TraceMismatchError(again.changed)
     if again.violation is None:
         save_run(run, None, str)
         show(difference)

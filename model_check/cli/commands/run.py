@@ -21,7 +21,7 @@ from paxiom.impl.runtime.digests import DivergedError
 from paxiom.impl.runtime.disk.data_dir import RefusedError, began_with
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
-from paxiom.impl.runtime.node import Node, Place, new_event_loop
+from paxiom.impl.runtime.node import Node, NodeConfig, new_event_loop
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.cli.output import say
@@ -59,7 +59,7 @@ class OneNode:
     metrics: str | None = None
     """HOST:PORT for Prometheus, which reads http://HOST:PORT/metrics."""
 
-    def place(self, name: str, data: Path) -> Place:
+    def place(self, name: str, data: Path) -> NodeConfig:
         """Return where the node called ``name`` runs."""
         peers = {}
         for each in filter(None, self.peers.split(",")):
@@ -81,7 +81,7 @@ class OneNode:
             raise UserError(f"other machines can reach {self.metrics}: allow it with --insecure")
         certificates = Certificates(self.certificates) if self.certificates else None
         everywhere = {**peers, NodeId(name): own}
-        return Place(
+        return NodeConfig(
             node=NodeId(name),
             peers={node: everywhere[node] for node in sorted(everywhere)},
             listen=listen,
@@ -165,7 +165,7 @@ def _run_all(processes: Processes) -> int:
         processes.stop()
 
 
-def _run_one(running: Cluster, place: Place, *, upgrade: bool) -> int:
+def _run_one(running: Cluster, place: NodeConfig, *, upgrade: bool) -> int:
     """Run a node until a signal ends it."""
     if not FIXED_ORDER.items() <= os.environ.items():
         os.execve(sys.executable, command(*sys.argv[1:]), {**os.environ, **FIXED_ORDER})  # noqa: S606 - it is paxiom

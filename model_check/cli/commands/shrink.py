@@ -10,7 +10,7 @@ from paxiom.model_check.analyses.saved_model import as_recorded, family_of, mode
 from paxiom.model_check.cli.commands.trace import TraceFile, read_trace
 from paxiom.model_check.cli.options import ModelWords, Quiet, RunOptions
 from paxiom.model_check.cli.output import save_run, search, show, view_of
-from paxiom.model_check.explore.rerun import MisfitError, shortened
+from paxiom.model_check.explore.rerun import TraceMismatchError, shortened
 from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
@@ -56,7 +56,9 @@ def shrink(
         free = unbounded(as_recorded(made, document), len(document.steps))
         violation = replayed(free, document).violation
         if violation is None:
-            raise MisfitError("this run no longer violates anything: there is nothing to shrink")
+            raise TraceMismatchError(
+                "this run no longer violates anything: there is nothing to shrink"
+            )
         done = Shrinking(family, searched, shortened(free, violation), axis or tuple(AXES))
         done.run()
     shorter = trace_document(done.model(), done.violation, shortest=done.is_shortest)

@@ -167,8 +167,8 @@ def explore(
     The result is that of :func:`paxiom.model_check.explore.engine.explore`, which has the other
     parameters. Without an address, a cluster of this machine alone is started.
     """
-    if model.of_runs or model.calm:
-        what = model.of_runs[0].name if model.of_runs else "a network that becomes calm"
+    if model.is_temporal or model.calm:
+        what = model.is_temporal[0].name if model.is_temporal else "a network that becomes calm"
         raise UserError(f"{what!r} needs all states on one machine: leave out --cluster")
     began, seconds, saved = time.monotonic(), how.pop("max_seconds", None), resume or checkpoint
     with _connected(address):

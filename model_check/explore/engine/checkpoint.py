@@ -144,7 +144,7 @@ class Checkpoint:
             "depth": search.depth,
             "length": search.length,
             "reduced": search.tables.reduced,
-            "whole_because": search.tables.whole_because,
+            "unreduced_reason": search.tables.unreduced_reason,
             "surprised": search.tables.surprised,
             "transitions": search.transitions,
             "actions": search.actions.sum(axis=0).tolist(),
@@ -210,7 +210,7 @@ class Checkpoint:
         if manifest["reduced"] and not search.tables.reduced:
             self._refuse("of a reduced search: resume it without --whole and --dead-end")
         if not manifest["reduced"]:
-            search.tables.take_all_steps(manifest["whole_because"])
+            search.tables.take_all_steps(manifest["unreduced_reason"])
         for name, each in manifest["files"].items():
             if not self._is_whole(name, *each):
                 self._refuse(f"damaged: {name} has changed")

@@ -27,10 +27,10 @@ from paxiom.model_check.explore.engine.tables.interning import FEW_ELEMENTS
 from paxiom.model_check.explore.engine.tracing import states_once_calm, trace_of
 from paxiom.model_check.explore.gst import continued
 from paxiom.model_check.explore.progress import Progress
-from paxiom.model_check.explore.result import Result, Violation, WholeRuns, verdict_of
+from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.semantics.global_state import World
+from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.trace import Trace
 
 MOST_MEMORY = 0.9  # of the machine's: better to stop than to be killed
@@ -77,17 +77,17 @@ def explore(
         )
     places = _directories(resume, checkpoint, checkpoint_seconds)
     with rarely_collecting(), places as (old, saved):
-        group = Symmetry.of(model) if symmetry and not (model.of_runs or model.calm) else None
+        group = Symmetry.of(model) if symmetry and not (model.is_temporal or model.calm) else None
         many = bool(group and group.order > FEW_ELEMENTS)
         began = time.monotonic()
-        special = [LARGE_GROUPS] * many + [WHOLE_RUNS] * bool(model.of_runs)
+        special = [LARGE_GROUPS] * many + [WHOLE_RUNS] * bool(model.is_temporal)
         prepare(lambda: watch(Progress("compiling")) if watch else None, special=special)
         compiled = time.monotonic() - began
         reason = "" if whole else _reason_for_all(model, dead_end=dead_end)
         reduced = not (whole or reason)
         used = group if group and group.order > 1 else None
         search = new_search(model, used, workers, reduced=reduced, peers=peers)
-        search.tables.whole_because = reason
+        search.tables.unreduced_reason = reason
         memory = max_memory or int(psutil.virtual_memory().total * MOST_MEMORY)
         limits = Limits(states=max_states, seconds=max_seconds, memory=memory)
         watcher = Watch(search, limits, watch)
@@ -102,9 +102,9 @@ def explore(
                     search.stopped = f"no room for more states in {folder()}: {error.strerror}"
                     search.findings, search.has_lost = [], True
                 runs, violation = None, None
-                if model.of_runs and not (search.findings or search.stopped):
+                if model.is_temporal and not (search.findings or search.stopped):
                     search.stopped = watcher.over_memory(graph_size(search.store))
-                if model.of_runs and not (search.findings or search.stopped):
+                if model.is_temporal and not (search.findings or search.stopped):
                     watcher.limits, watcher.phase = replace(limits, states=None), "judging"
                     runs, violation = judge_runs(search, watcher)
                 if search.stopped and saved and not search.has_lost:
@@ -122,14 +122,14 @@ def explore(
 
 def _once_calm(search: Search, result: Result, limits: Limits) -> Result:
     """Go on with a calm network, in every state that was reached."""
-    reached: dict[World, int] = {}
+    reached: dict[GlobalState, int] = {}
 
-    def starts() -> Iterator[World]:  # lazily, so that the limits apply
+    def starts() -> Iterator[GlobalState]:  # lazily, so that the limits apply
         for start, state in states_once_calm(search):
             reached.setdefault(start, state)
             yield start
 
-    def path_to(state: World) -> Trace:
+    def path_to(state: GlobalState) -> Trace:
         return trace_of(search, Finding(0, reached[state]))
 
     return continued(
@@ -194,8 +194,8 @@ def _run(search: Search, must_stop: Callable[[], str | None], old: Checkpoint | 
 
 def _reason_for_all(model: Model, *, dead_end: bool) -> str:
     """Say why a reduced search would not do, if so."""
-    if model.of_runs:
-        return f"{model.of_runs[0].name!r} is about whole runs"
+    if model.is_temporal:
+        return f"{model.is_temporal[0].name!r} is about whole runs"
     if dead_end:
         return "a dead end is wanted"
     if model.calm:
@@ -233,7 +233,7 @@ def _result(
     search: Search,
     watcher: Watch,
     compiled: float,
-    runs: WholeRuns | None,
+    runs: LivenessResult | None,
     violation: Violation | None,
 ) -> Result:
     model, store, tables = search.model, search.store, search.tables
@@ -267,7 +267,7 @@ def _result(
             name: int(cuts[number]) for number, name in enumerate(model.bound_names) if cuts[number]
         },
         reduced=tables.reduced,
-        whole_because=tables.whole_because,
+        unreduced_reason=tables.unreduced_reason,
         symmetry=tables.symmetry.order if tables.symmetry else 1,
         machines=search.peers.count,
         workers=sum(each.workers for each in parts),

@@ -42,7 +42,7 @@ class Trie:
 
 
 @dataclass(eq=False)
-class Docket:
+class PropertyGroup:
     """The properties of one subject, and what is known about them.
 
     They are evaluated together, for each group of slots that the subject defines. The observations
@@ -69,11 +69,11 @@ class Judge:
         for rank, prop in enumerate(self.model.properties):
             if prop.kind in (Kind.ALWAYS, Kind.REACHABLE):
                 ranks[prop.subject].append(rank)
-        self._known, self._dockets = Trie(), list[Docket]()
+        self._known, self._dockets = Trie(), list[PropertyGroup]()
         for subject, of in ranks.items():
             history = (tables.history_slot,) * subject.reads_history
             groups = [group + history for group in subject.groups(len(self.model.nodes))]
-            self._dockets.append(Docket(subject, of, groups, self._known.new_root()))
+            self._dockets.append(PropertyGroup(subject, of, groups, self._known.new_root()))
         self._groups = self._native_groups(tables.slots)
         self._look_up = direct(packed.judge)
 
@@ -134,7 +134,7 @@ class Judge:
         )
         return states[:count], observed[:count]
 
-    def _answer(self, docket: Docket, observed: NDArray[np.uint32]) -> bool:
+    def _answer(self, docket: PropertyGroup, observed: NDArray[np.uint32]) -> bool:
         """Evaluate the properties of a subject for what is new; return whether anything was."""
         verdicts = docket.verdicts
         keys = dict.fromkeys(
@@ -155,7 +155,7 @@ class Judge:
                 violated.update(docket.verdicts[tuple(observed[[*group]])])
         return sorted(violated)
 
-    def _judged(self, docket: Docket, key: tuple[int, ...]) -> list[int]:
+    def _judged(self, docket: PropertyGroup, key: tuple[int, ...]) -> list[int]:
         """Return the ranks of the properties that some observations violate."""
         observations, subject = self.tables.observations, docket.subject
         seen = tuple(

@@ -33,23 +33,23 @@ from paxiom.model_check.explore.liveness.check import (
     worst,
 )
 from paxiom.model_check.explore.liveness.graph import Answer, Run
-from paxiom.model_check.explore.result import Verdict, Violation, WholeRuns
+from paxiom.model_check.explore.result import LivenessResult, Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.semantics.global_state import World, initial_world, observation
+from paxiom.model_check.semantics.global_state import GlobalState, initial_world, observation
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
 
 def judge_runs(
     search: Search, interrupted: Callable[[], str | None]
-) -> tuple[WholeRuns, Violation | None]:
+) -> tuple[LivenessResult, Violation | None]:
     """Judge the properties of whole runs, given all states within the bounds.
 
     If ``interrupted`` returns a reason to stop, ``search`` keeps it, and all but the violations
     found by then is INCOMPLETE.
     """
     unknown = Answer(Verdict.INCOMPLETE, 0)
-    answers = dict.fromkeys(search.model.of_runs, unknown)
+    answers = dict.fromkeys(search.model.is_temporal, unknown)
     judge, lasting = _Judge(search, interrupted), True
     try:
         for prop in answers:
@@ -73,7 +73,7 @@ class _Judge:
         self.count_cut = int(search.cuts.sum())  # steps that bounds cut off
         self.states = States(self.model)
         self.states.begin(initial_world(self.model))
-        self.beyond: list[World] = []  # states beyond the bounds, numbered from OUTSIDE on
+        self.beyond: list[GlobalState] = []  # states beyond the bounds, numbered from OUTSIDE on
         self.shown = tables.shown[tables.c.local]  # of each component
         self.cuts = cache(self._cuts)
 
@@ -136,7 +136,7 @@ class _Judge:
                 known |= self._known(prop, group, self.progress)
                 answer = state_graph.stays_reachable(self.progress, known)
             case _:
-                answer = state_graph.at_dead_ends(self.space, known, self.terminal)
+                answer = state_graph.at_terminal_states(self.space, known, self.terminal)
         if answer.run is not None and answer.run.end == OUTSIDE:
             return replace(answer, run=self._leaving(answer.run, prop, group))
         return answer
@@ -179,7 +179,7 @@ class _Judge:
 
     # Runs.
 
-    def world(self, state: int) -> World:
+    def world(self, state: int) -> GlobalState:
         """Return a state by its number."""
         if state > OUTSIDE:
             return self.beyond[state - OUTSIDE - 1]
@@ -188,7 +188,7 @@ class _Judge:
     def _leaving(self, run: Run, prop: Property, group: tuple[int, ...]) -> Run:
         """Choose the last step of a run that leaves the bounds while something is owed."""
 
-        def labels(world: World) -> Labels:
+        def labels(world: GlobalState) -> Labels:
             seen = tuple(observation(self.model, world.locals[at]) for at in group)
             return labels_of(prop, seen, world.history)
 

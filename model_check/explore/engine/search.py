@@ -172,7 +172,7 @@ class Search:
         """Whether something was left out that matters, and there is no more to learn before."""
         if not self.tables.surprised:
             return False
-        learned = self.findings or self.tables.whole_because
+        learned = self.findings or self.tables.unreduced_reason
         return bool(learned) or self.store.count >= self.restart_threshold
 
     @property

@@ -379,7 +379,7 @@ def stays_reachable(space: Space, known: Known) -> Answer:
     return Answer(Verdict.HOLDS, walked.owed)
 
 
-def at_dead_ends(space: Space, known: Known, terminal: Flags) -> Answer:
+def at_terminal_states(space: Space, known: Known, terminal: Flags) -> Answer:
     """Check that every ``terminal`` state is a GOAL or EXEMPT."""
     count = int(np.count_nonzero(terminal))
     if (deadlocks := terminal & (known & (GOAL | EXEMPT) == 0)).any():

@@ -14,11 +14,11 @@ from paxiom.model_check.explore.engine.search import Finding, Search
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.model.model import Delivery, Model
 from paxiom.model_check.semantics.budgets import Budgets
-from paxiom.model_check.semantics.environment import Envelope, Local, OptionalEnvelope
+from paxiom.model_check.semantics.environment import Envelope, LocalState, OptionalEnvelope
 from paxiom.model_check.semantics.global_state import (
     Flight,
+    GlobalState,
     Transition,
-    World,
     calmed,
     is_gone,
     violated_by_step,
@@ -41,7 +41,7 @@ def trace_of(search: Search, finding: Finding) -> Trace:
     return replay(search.model, goals, [after - here for here, after in pairwise(depths)])
 
 
-def _reaches(search: Search, state: int) -> Callable[[World, Transition], bool]:
+def _reaches(search: Search, state: int) -> Callable[[GlobalState, Transition], bool]:
     wanted = search.ids(state)
     return lambda _, step: (
         step.world is not None
@@ -49,7 +49,7 @@ def _reaches(search: Search, state: int) -> Callable[[World, Transition], bool]:
     )
 
 
-def _representative(tables: Tables, world: World) -> NDArray[np.uint32]:
+def _representative(tables: Tables, world: GlobalState) -> NDArray[np.uint32]:
     """Return the component indices of the representative of a global state."""
     if tables.model.network.delivery is Delivery.FIFO:
         waiting = [
@@ -63,14 +63,14 @@ def _representative(tables: Tables, world: World) -> NDArray[np.uint32]:
     return tables.representative(ids)
 
 
-def _violates(search: Search, rank: int) -> Callable[[World, Transition], bool]:
+def _violates(search: Search, rank: int) -> Callable[[GlobalState, Transition], bool]:
     if rank < 0:
         return lambda _, step: step.outcome.error is not None
     prop = search.model.properties[rank]
     return lambda world, step: prop in violated_by_step(search.model, world, step)
 
 
-def states_once_calm(search: Search) -> Iterator[tuple[World, int]]:
+def states_once_calm(search: Search) -> Iterator[tuple[GlobalState, int]]:
     """Yield each initial state of the search after GST, with the nearest state before it."""
     tables, store, calm = search.tables, search.store, search.model.calm
     slots = [*range(tables.history_slot), tables.budget_slot]
@@ -102,14 +102,14 @@ def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:
         number, box = int(c.local[place]), int(c.box[place])
         inbox = [tables.envelopes[each] for each in c.pool[c.box_at[box] : c.box_at[box + 1]]]
         local = tables.locals[number][1]
-        if calm.keeps_all and isinstance(local, Local):
+        if calm.keeps_all and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_gone(calm, local, each)]
         needed = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
         found[place] = numbers.setdefault((number, needed), len(numbers))
     return found
 
 
-def world_of(tables: Tables, ids: NDArray[np.uint32]) -> World:
+def world_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
     c, places = tables.c, ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
     boxes = c.box[places[: tables.history_slot]]
@@ -117,12 +117,12 @@ def world_of(tables: Tables, ids: NDArray[np.uint32]) -> World:
     return composed(tables, c.local[places].tolist(), inboxes)
 
 
-def composed(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> World:
+def composed(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> GlobalState:
     """Return the global state with these local states, one per slot, and these inboxes."""
     *nodes, history, budgets = [tables.locals[number][1] for number in numbers]
     assert isinstance(budgets, Budgets)
-    locals_ = tuple(each for each in nodes if isinstance(each, Local))
-    return World(locals_, _flight(tables, inboxes), history, budgets)
+    locals_ = tuple(each for each in nodes if isinstance(each, LocalState))
+    return GlobalState(locals_, _flight(tables, inboxes), history, budgets)
 
 
 def _flight(tables: Tables, inboxes: list[list[int]]) -> Flight:

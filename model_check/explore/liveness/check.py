@@ -8,14 +8,14 @@ from typing import NamedTuple
 
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind, Run, fair_components
-from paxiom.model_check.explore.result import Obligation, Verdict, Violation, WholeRuns
+from paxiom.model_check.explore.result import LivenessResult, Obligation, Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
 from paxiom.model_check.semantics.environment import Deliver, Fire
 from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
 from paxiom.model_check.semantics.global_state import (
+    GlobalState,
     Transition,
-    World,
     beyond_bounds,
     link_of,
     observation,
@@ -33,16 +33,16 @@ Group = tuple[int, ...]  # positions of nodes
 
 
 def judge_runs(
-    states: States, visited: Iterable[World]
-) -> tuple[WholeRuns | None, Violation | None]:
+    states: States, visited: Iterable[GlobalState]
+) -> tuple[LivenessResult | None, Violation | None]:
     """Judge the properties of whole runs, given all states within the bounds."""
     model = states.model
-    if not model.of_runs:
+    if not model.is_temporal:
         return None, None
     worlds = [*visited]
     graph = graph_of(states, worlds)
     answers = [
-        (prop, worst(answers_to(model, graph, worlds, prop).values())) for prop in model.of_runs
+        (prop, worst(answers_to(model, graph, worlds, prop).values())) for prop in model.is_temporal
     ]
     lasting = any(True for _ in fair_components(graph, graph.reached.keys()))
     world = worlds.__getitem__
@@ -51,7 +51,7 @@ def judge_runs(
 
 def concluded(
     answers: Iterable[tuple[Property, Answer]], trace: Callable[[Run], Trace], *, lasting: bool
-) -> tuple[WholeRuns, Violation | None]:
+) -> tuple[LivenessResult, Violation | None]:
     """Return what the answers say, with the first violation and the first exit from the bounds."""
     obligations, runs = {}, dict[Verdict, tuple[Property, Trace]]()
     for prop, answer in answers:
@@ -59,10 +59,12 @@ def concluded(
         if answer.run is not None and answer.verdict not in runs:
             runs[answer.verdict] = prop, trace(answer.run)
     violated, left = runs.get(Verdict.VIOLATED), runs.get(Verdict.OPEN)
-    return WholeRuns(obligations, left and left[1], lasting), violated and Violation.of(*violated)
+    return LivenessResult(obligations, left and left[1], lasting), violated and Violation.of(
+        *violated
+    )
 
 
-def graph_of(states: States, worlds: list[World]) -> Graph:
+def graph_of(states: States, worlds: list[GlobalState]) -> Graph:
     """Return the steps from ``worlds`` on; appends all states that follow, even just beyond."""
     numbers = {world: number for number, world in enumerate(worlds)}
     steps: list[list[tuple[int, Kind]]] = []
@@ -98,7 +100,7 @@ def corruptions(model: Model) -> set[Kind]:
     return {(node, BYZANTINE.label) for node in nodes}
 
 
-def steps_from(states: States, world: World) -> Iterator[tuple[Transition, World]]:
+def steps_from(states: States, world: GlobalState) -> Iterator[tuple[Transition, GlobalState]]:
     """Yield all steps from ``world`` with the states after them, even beyond the bounds."""
     for step in states.successors(world):
         if step.cut:
@@ -123,7 +125,7 @@ def kind_of(model: Model, step: Transition) -> Kind:
     return step.node, step.event, step.outcome.fault, fairness(model, step.event, step.outcome)
 
 
-def trace_of(states: States, world: Callable[[int], World], run: Run) -> Trace:
+def trace_of(states: States, world: Callable[[int], GlobalState], run: Run) -> Trace:
     """Take the steps of ``run`` through the real handlers, and its loop again and again."""
     model, loop = states.model, run.loop or ()
     taken = (*run.stem, *loop * LAPS)
@@ -151,7 +153,7 @@ def groups_of(model: Model, prop: Property) -> list[Group]:
 
 
 def answers_to(
-    model: Model, graph: Graph, worlds: Sequence[World], prop: Property
+    model: Model, graph: Graph, worlds: Sequence[GlobalState], prop: Property
 ) -> dict[Group, Answer]:
     """Check ``prop`` for each group of nodes."""
     seen = [tuple(observation(model, local) for local in world.locals) for world in worlds]
@@ -174,7 +176,7 @@ def answers_to(
             case PropertyKind.STAYS_REACHABLE:
                 found[group] = graphs.stays_reachable(graph, goal, down)
             case _:
-                found[group] = graphs.at_dead_ends(graph, goal | down)
+                found[group] = graphs.at_terminal_states(graph, goal | down)
     return found
 
 

@@ -237,7 +237,7 @@ def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Kind] = 
     return found
 
 
-def at_dead_ends(graph: Graph, goal: AbstractSet[int]) -> Answer:
+def at_terminal_states(graph: Graph, goal: AbstractSet[int]) -> Answer:
     """Check that every state whose only steps are passive is in ``goal``."""
     ends = [
         s

@@ -17,13 +17,13 @@ from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
 from paxiom.model_check.semantics.environment import Ask, Fire, Recover
 from paxiom.model_check.semantics.fairness import Fairness, fairness
-from paxiom.model_check.semantics.global_state import Transition, World
+from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
 
 
 @dataclass(frozen=True, slots=True)
-class Duty:
+class FairnessConstraint:
     """A kind of step that is possible in a loop, or a timer that was before.
 
     The loop takes it at step number ``taken``, counted from 1, or need not, since it is not
@@ -36,7 +36,7 @@ class Duty:
     impossible: int | None = None
 
     @property
-    def is_owed(self) -> bool:
+    def is_pending(self) -> bool:
         """Whether a fair run would have to take it."""
         return self.fairness is not None and self.taken is None and self.impossible is None
 
@@ -45,7 +45,7 @@ def closes(model: Model, trace: Trace) -> bool:
     """Whether the steps of a loop can be taken again and again, always to the same states."""
     states, steps = States(model), trace.steps[trace.loop :]
     worlds = [states.renamed(world) for world in _worlds(trace)]
-    here: World | None = trace.end
+    here: GlobalState | None = trace.end
     for step, end in [*zip(steps, worlds[len(worlds) - len(steps) :], strict=True)] * (LAPS - 1):
         assert here is not None
         here = next(
@@ -61,12 +61,12 @@ def closes(model: Model, trace: Trace) -> bool:
     return worlds[trace.loop or 0] == worlds[-1]
 
 
-def duties(model: Model, trace: Trace) -> list[Duty]:
+def duties(model: Model, trace: Trace) -> list[FairnessConstraint]:
     """Return what fairness asks of a loop: first what it does, in its order."""
     return sorted(_duties(model, trace), key=lambda each: each.taken or len(trace) + 1)
 
 
-def _duties(model: Model, trace: Trace) -> Iterator[Duty]:
+def _duties(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
     assert trace.loop is not None
     states, worlds, first = States(model), _worlds(trace), trace.loop
     repeated = worlds[first:-1] or worlds[-1:]
@@ -87,12 +87,12 @@ def _duties(model: Model, trace: Trace) -> Iterator[Duty]:
             continue  # faults and losses are not missed
         if kind in taken:
             number, step = taken[kind]  # noqa: PLW2901 - as it was taken
-            yield Duty(step, how, taken=number)
+            yield FairnessConstraint(step, how, taken=number)
             continue
         without = [at for at, each in enumerate(possible) if kind not in each]
         needed = len(possible) if how is Fairness.STRONG else 1
         after = first + (without[0] or len(worlds) - 1 - first) if len(without) >= needed else None
-        yield Duty(step, how, impossible=after)
+        yield FairnessConstraint(step, how, impossible=after)
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
@@ -118,12 +118,12 @@ def _answers(model: Model, trace: Trace, prop: Property) -> dict[Group, Answer]:
     return answers_to(model, graph, worlds, prop)
 
 
-def _worlds(trace: Trace) -> list[World]:
+def _worlds(trace: Trace) -> list[GlobalState]:
     """Return the initial state, and that after each step."""
     return [trace.initial, *(step.world for step in trace.steps if step.world)]
 
 
-def _possible(states: States, world: World) -> dict[Kind, Transition]:
+def _possible(states: States, world: GlobalState) -> dict[Kind, Transition]:
     """Return a step of each kind that changes ``world``."""
     here = states.renamed(world)
     return {

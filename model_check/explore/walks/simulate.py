@@ -25,8 +25,8 @@ from paxiom.model_check.explore.simulation import Simulation
 from paxiom.model_check.explore.walks.walkers import Batch, Counts, Found, Ground, worlds_of
 from paxiom.model_check.model.model import MOST, Model, refuse_whole_runs
 from paxiom.model_check.semantics.global_state import (
+    GlobalState,
     Transition,
-    World,
     observation,
     violated_by_step,
 )
@@ -232,14 +232,14 @@ class Simulator:
         )
 
 
-Goal = Callable[[World, Transition], bool]
+Goal = Callable[[GlobalState, Transition], bool]
 
 
-def _reaches(goal: World) -> Goal:
+def _reaches(goal: GlobalState) -> Goal:
     return lambda _, step: step.world == goal
 
 
-def _violates(model: Model, goal: World) -> Goal:
+def _violates(model: Model, goal: GlobalState) -> Goal:
     """Return the goal of raising, or of reaching ``goal`` while violating a step property."""
     return lambda world, step: (
         step.outcome.error is not None
@@ -247,9 +247,9 @@ def _violates(model: Model, goal: World) -> Goal:
     )
 
 
-def _direct(worlds: list[World]) -> list[World]:
+def _direct(worlds: list[GlobalState]) -> list[GlobalState]:
     """Remove the detours that lead back to where they began."""
-    path: dict[World, None] = {}  # in the order of the walk
+    path: dict[GlobalState, None] = {}  # in the order of the walk
     for world in worlds:
         while world in path:
             path.popitem()

@@ -23,7 +23,7 @@ from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.engine.tracing import composed
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
-from paxiom.model_check.semantics.global_state import World
+from paxiom.model_check.semantics.global_state import GlobalState
 
 OPTIONS = 1 << 10  # possible steps that are listed
 BOX = 16  # messages that an inbox has room for at first
@@ -349,7 +349,7 @@ class Batch:
         self.ground.resolve(np.concatenate(questions), np.concatenate(operations), stop)
 
 
-def worlds_of(ground: Ground, key: int, length: int) -> list[World]:
+def worlds_of(ground: Ground, key: int, length: int) -> list[GlobalState]:
     """Return the states on the walk with this key, up to this length; all must be known already."""
     counts = Counts(ground.tables.model, 1)
     batch = Batch(ground, counts, np.array([key], np.uint64), 0)
@@ -364,7 +364,7 @@ def worlds_of(ground: Ground, key: int, length: int) -> list[World]:
     return worlds
 
 
-def world_of(ground: Ground, walkers: kernel.Walkers, walker: int) -> World:
+def world_of(ground: Ground, walkers: kernel.Walkers, walker: int) -> GlobalState:
     """Return the global state of a walker."""
     tables = ground.tables
     *nodes, history, budgets = walkers.ids[walker].tolist()

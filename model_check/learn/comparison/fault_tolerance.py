@@ -23,9 +23,9 @@ from paxiom.model_check.learn.comparison.protocols import ENTRIES, Entry, Nodes,
 from paxiom.model_check.learn.comparison.rounds import Rounds
 from paxiom.model_check.model.model import (
     Emitted,
-    Happening,
     Model,
     Monitor,
+    MonitorEvent,
     NoMonitor,
 )
 from paxiom.model_check.semantics.trace import Trace
@@ -146,11 +146,11 @@ class Decisions(Monitor):
         """Begin without a decision."""
         return False
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch announcements of decisions."""
         return isinstance(happening, Emitted) and isinstance(happening.effect, self.announces)
 
-    def record(self, history: Hashable, happening: Happening) -> bool:
+    def record(self, history: Hashable, happening: MonitorEvent) -> bool:
         """Record a decision."""
         return True
 

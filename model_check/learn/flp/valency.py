@@ -22,10 +22,10 @@ from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.check import graph_of
 from paxiom.model_check.explore.liveness.graph import Graph, Run
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.model.model import Bound, Model, Rounds
+from paxiom.model_check.model.model import Bound, Model, UnboundedRounds
 from paxiom.model_check.protocols.ben_or.model import ben_or
 from paxiom.model_check.semantics.environment import Ask, Fire
-from paxiom.model_check.semantics.global_state import World, initial_world, steps_at
+from paxiom.model_check.semantics.global_state import GlobalState, initial_world, steps_at
 
 Inputs = tuple[Value, ...]
 ZERO, ONE = VALUES
@@ -40,7 +40,7 @@ class Map:
     """
 
     inputs: Inputs
-    worlds: Sequence[World]
+    worlds: Sequence[GlobalState]
     graph: Graph
 
     @property
@@ -184,7 +184,7 @@ def until_decided(protocol: type[BenOr], *, apart: int) -> Model:
     return replace(
         ben_or(protocol=protocol),
         symmetry=(),
-        rounds=Rounds(last=lambda node: node.round, apart=apart, late=is_late),
+        rounds=UnboundedRounds(last=lambda node: node.round, apart=apart, late=is_late),
         bounds=(Bound("no decision yet", lambda node: node.decided is None),),
     )
 

@@ -21,7 +21,7 @@ from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Proposal, Replica, Vo
 from paxiom.impl.names import MOST_LABELS, NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
-from paxiom.model_check.model.model import Emitted, Happening, Model, require_counts
+from paxiom.model_check.model.model import Emitted, Model, MonitorEvent, require_counts
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.semantics.environment import out_of_order
 from paxiom.spec.properties.replicated_log import (
@@ -65,11 +65,11 @@ class Execute(Effect):
 class ExecutionMonitor(LogMonitor):
     """Unpacks Execute: the replicas share a node, but each has its own state machine."""
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch Execute, the only effect."""
         return isinstance(happening, Emitted)
 
-    def record(self, history: Hashable, happening: Happening) -> History:
+    def record(self, history: Hashable, happening: MonitorEvent) -> History:
         """Record the effects of one replica."""
         assert isinstance(history, History)
         assert isinstance(happening, Emitted)

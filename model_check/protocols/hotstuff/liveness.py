@@ -28,7 +28,7 @@ from paxiom.impl.byzantine.hotstuff import (
 from paxiom.impl.names import MOST_LABELS, NodeId, Round, node_ids, values
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
-from paxiom.model_check.model.model import Model, Rounds, require_counts
+from paxiom.model_check.model.model import Model, UnboundedRounds, require_counts
 from paxiom.spec.property import Subject, always_eventually
 
 
@@ -190,23 +190,25 @@ def a_block_is_decided(decided: bool) -> bool:  # noqa: FBT001
     return decided
 
 
-def hotstuff_calm(*, protocol: type[HotStuff] = HotStuff, nodes: int = 4, wild: int = 1) -> Model:
+def hotstuff_liveness(
+    *, protocol: type[HotStuff] = HotStuff, nodes: int = 4, wild: int = 1
+) -> Model:
     """Basic HotStuff among ``nodes`` until a block is decided, over any number of views.
 
     After ``wild`` views the network is calm. As many replicas are faulty as the protocol tolerates;
     the others lead in turn.
     """
-    require_counts("hotstuff-calm", 1, MOST_LABELS, nodes=nodes)
-    require_counts("hotstuff-calm", 0, wild=wild)
+    require_counts("hotstuff-liveness", 1, MOST_LABELS, nodes=nodes)
+    require_counts("hotstuff-liveness", 0, wild=wild)
     names = node_ids(nodes)
     quorum, commands = byzantine(names).first, values(1)
     replicas = protocol(nodes=names, quorum=quorum, leaders=names[:1], commands=commands)
     return Model(
-        name="hotstuff-calm",
+        name="hotstuff-liveness",
         protocol=CalmViews(protocol=replicas, wild=wild),
         properties=(a_block_is_decided,),
         observe=has_decided,
-        rounds=Rounds(last=lambda each: each.view, choices=(View,)),
+        rounds=UnboundedRounds(last=lambda each: each.view, choices=(View,)),
         scope=(
             f"{replicas.tolerates} of {nodes} replicas are faulty; the others lead in turn",
             f"views before the network is calm: {wild}; then only faulty replicas vote late",

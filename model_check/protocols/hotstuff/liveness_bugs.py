@@ -2,9 +2,9 @@
 
 from paxiom.impl.byzantine.hotstuff import HotStuff, Phase
 from paxiom.model_check.protocols.bug import Bugs
-from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_calm
+from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
 
-bugs = Bugs(hotstuff_calm)
+bugs = Bugs(hotstuff_liveness)
 
 
 @bugs.add(

@@ -28,7 +28,7 @@ Votes = frozenset[Vote]
 ONE_SLOT = {"slots": 1, "value_count": 2}
 # Two nodes: both must vote, and either can lead alone. That is a smaller search.
 TWO_NODES = {"nodes": 2, "phase1": 1, **ONE_SLOT}
-CRASH, AMNESIA, NO_FAULT = Faults(crashes=1), Faults(amnesias=1), Faults()
+CRASH, AMNESIA, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
 CLASSIC = "a classic error"
 LOST = "leader has what is applied"
 GAP = "leader leaves no gap"

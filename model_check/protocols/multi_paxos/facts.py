@@ -22,7 +22,7 @@ from paxiom.impl.multi_paxos import (
 from paxiom.impl.names import NodeId
 from paxiom.impl.names import Value as Command
 from paxiom.impl.protocol import Apply, Persist, Reply, Send
-from paxiom.model_check.model.model import Emitted, Happening
+from paxiom.model_check.model.model import Emitted, MonitorEvent
 from paxiom.model_check.protocols.rounds import RoundFacts, in_rounds
 from paxiom.model_check.refinement.facts import Fact, Facts, unknown
 from paxiom.model_check.refinement.refinement import Refinement
@@ -33,7 +33,7 @@ from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 class MultiPaxosFacts(RoundFacts):
     """Records the tuples of the spec's relations."""
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch messages, persisted votes, applied commands and replies."""
         match happening:
             case Emitted(effect=Send() | Apply() | Reply()):
@@ -43,7 +43,7 @@ class MultiPaxosFacts(RoundFacts):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: Happening) -> Facts:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
         assert isinstance(happening, Emitted)

@@ -10,8 +10,8 @@ from paxiom.model_check.model.model import (
     Model,
     Network,
     Requests,
-    Rounds,
-    once_calm,
+    UnboundedRounds,
+    after_gst,
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
@@ -111,11 +111,11 @@ def multi_paxos(
         symmetry=(values(value_count),),
     )
     if calm:
-        model = once_calm(
+        model = after_gst(
             model,
             spec.a_leader_applies_its_proposals,
             patient=(Timer.ELECTION,),
-            rounds=Rounds(last=last_round, apart=ballots + 1),
+            rounds=UnboundedRounds(last=last_round, apart=ballots + 1),
             empty_at_gst=True,
         )
     if not refinement:

@@ -1,7 +1,7 @@
 """Bugs of snapshots in Multi-Paxos; there are no published reports."""
 
 from paxiom.impl.multi_paxos import Prepare
-from paxiom.impl.multi_paxos.snapshots import ShortServer, Snapshot, SnapshotPaxos
+from paxiom.impl.multi_paxos.snapshots import CompactedServer, Snapshot, SnapshotPaxos
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.multi_paxos.snapshots import multi_paxos_snapshots
 
@@ -18,7 +18,7 @@ bugs = Bugs(multi_paxos_snapshots)
 class PromisesWithoutVotes(SnapshotPaxos):
     """A node promises though it has forgotten votes that the candidate asks for."""
 
-    def has_all_votes(self, server: ShortServer, prepare: Prepare) -> bool:
+    def has_all_votes(self, server: CompactedServer, prepare: Prepare) -> bool:
         return True
 
 
@@ -32,7 +32,7 @@ class PromisesWithoutVotes(SnapshotPaxos):
 class ForgetsBeyondGap(SnapshotPaxos):
     """A node forgets all decided slots, though one before them is still open."""
 
-    def may_forget(self, server: ShortServer) -> int:
+    def may_forget(self, server: CompactedServer) -> int:
         return max((vote.slot for vote in server.decided), default=server.applied)
 
 
@@ -46,5 +46,5 @@ class ForgetsBeyondGap(SnapshotPaxos):
 class InstallsOldSnapshot(SnapshotPaxos):
     """A node installs every snapshot, and goes back to it."""
 
-    def is_needed(self, server: ShortServer, snapshot: Snapshot) -> bool:
+    def is_needed(self, server: CompactedServer, snapshot: Snapshot) -> bool:
         return True

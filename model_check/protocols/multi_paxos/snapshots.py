@@ -8,9 +8,9 @@ from collections.abc import Hashable
 from dataclasses import replace
 from typing import Any
 
-from paxiom.impl.multi_paxos.snapshots import ShortServer, SnapshotPaxos
+from paxiom.impl.multi_paxos.snapshots import CompactedServer, SnapshotPaxos
 from paxiom.impl.protocol import SNAPSHOT
-from paxiom.impl.service import Copy, Replicated
+from paxiom.impl.service import Replica, Replicated
 from paxiom.model_check.model.model import (
     Delivery,
     Faults,
@@ -35,10 +35,10 @@ class Recorded(Replicated):
         return (entry,)
 
 
-def copy_of(copy: Copy) -> spec.Copy | Down:
+def copy_of(copy: Replica) -> spec.Copy | Down:
     """Return the part of a node that properties observe, with the decisions in its snapshot."""
     server = copy.server
-    assert isinstance(server, ShortServer)
+    assert isinstance(server, CompactedServer)
     seen = replica(server)
     if isinstance(seen, Down):
         return seen

@@ -123,7 +123,7 @@ class ForgetsVotes(Paxos):
 @bugs.add(
     "P07",
     length=19,
-    shown={"ballots": 2, "faults": Faults(amnesias=1)},
+    shown={"ballots": 2, "faults": Faults(disk_losses=1)},
     hidden={"faults": NO_FAULT},
     source="Michael et al., Recovering Shared Objects Without Stable Storage, DISC 2017",
     note="Two ballots decide; the disk is lost within a step; a recovery.",

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, replace
 
 from paxiom.impl.paxos import Paxos, Server
-from paxiom.model_check.model.model import Bound, Model, Network, NoMonitor, Rounds
+from paxiom.model_check.model.model import Bound, Model, Network, NoMonitor, UnboundedRounds
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, leads_to
 
@@ -38,7 +38,7 @@ def an_acceptor_votes(nodes: tuple[Seen, ...]) -> bool:
     return any(node.has_voted for node in nodes)
 
 
-def paxos_rivals(*, protocol: type[Paxos] = Paxos, nodes: int = 2, apart: int = 1) -> Model:
+def paxos_dueling(*, protocol: type[Paxos] = Paxos, nodes: int = 2, apart: int = 1) -> Model:
     """Paxos among ``nodes``, of which two propose, until one votes, over any number of ballots.
 
     It may take for ever, if each proposer prepares a higher ballot before the other one has its
@@ -46,11 +46,11 @@ def paxos_rivals(*, protocol: type[Paxos] = Paxos, nodes: int = 2, apart: int = 
     """
     return replace(
         paxos(protocol=protocol, nodes=nodes, value_count=1, network=Network()),
-        name="paxos-rivals",
+        name="paxos-dueling",
         properties=(an_acceptor_votes,),
         monitor=NoMonitor(),
         observe=seen,
         bounds=(Bound("no vote yet", lambda server: not has_voted(server)),),
         symmetry=(),
-        rounds=Rounds(last=last_round, apart=apart),
+        rounds=UnboundedRounds(last=last_round, apart=apart),
     )

@@ -16,7 +16,7 @@ from paxiom.impl.names import Value as Command
 from paxiom.impl.paxos import Accept, Accepted, Acceptor, Paxos, Prepare, Promise, Stable
 from paxiom.impl.paxos import Vote as Cast
 from paxiom.impl.protocol import Decide, Persist, Send
-from paxiom.model_check.model.model import Emitted, Happening
+from paxiom.model_check.model.model import Emitted, MonitorEvent
 from paxiom.model_check.protocols.rounds import RoundFacts, in_rounds
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement
@@ -27,7 +27,7 @@ from paxiom.spec.abstract.paxos import FlexiblePaxos
 class PaxosFacts(RoundFacts):
     """Records the tuples of the spec's relations."""
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch messages, persisted votes and decisions."""
         match happening:
             case Emitted(effect=Send() | Decide()):
@@ -37,7 +37,7 @@ class PaxosFacts(RoundFacts):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: Happening) -> Facts:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
         assert isinstance(happening, Emitted)

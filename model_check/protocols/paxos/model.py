@@ -9,8 +9,8 @@ from paxiom.model_check.model.model import (
     Model,
     Network,
     Requests,
-    Rounds,
-    once_calm,
+    UnboundedRounds,
+    after_gst,
     require_counts,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
@@ -103,11 +103,11 @@ def paxos(
         symmetry=(values(value_count),),
     )
     if calm:
-        model = once_calm(
+        model = after_gst(
             model,
             termination,
             observe=progress,
-            rounds=Rounds(last=last_round, apart=ballots + 1),
+            rounds=UnboundedRounds(last=last_round, apart=ballots + 1),
             empty_at_gst=True,
         )
     if not refinement:

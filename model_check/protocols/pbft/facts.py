@@ -22,7 +22,7 @@ from paxiom.impl.byzantine.pbft import (
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Reply, Restore, Send
 from paxiom.impl.requests import Request
-from paxiom.model_check.model.model import Emitted, Happening, Monitor
+from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.protocols.quorums import members, quorums
 from paxiom.model_check.refinement.facts import Fact, Facts, unknown
 from paxiom.model_check.refinement.refinement import Refinement
@@ -39,7 +39,7 @@ class PbftFacts(Monitor):
         """Return the initial facts: there are none."""
         return frozenset()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch votes, view changes, executed requests and replies."""
         match happening:
             case Emitted(effect=Send(_, PrePrepare() | Prepare() | Commit())):
@@ -49,7 +49,7 @@ class PbftFacts(Monitor):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: Happening) -> Facts:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
         facts, node = history, happening.node

@@ -26,8 +26,8 @@ from paxiom.model_check.model.model import (
     Model,
     Network,
     Requests,
-    Rounds,
-    once_calm,
+    UnboundedRounds,
+    after_gst,
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
@@ -131,12 +131,12 @@ def pbft(
         steps=tuple(f"receive {each.__name__}" for each in expected),
     )
     if calm:
-        model = once_calm(
+        model = after_gst(
             model,
             some_result_is_accepted,
             patient=(Timer.SUSPECT,),
             requests=Requests(nodes=names, commands=commands, each=None),
-            rounds=Rounds(
+            rounds=UnboundedRounds(
                 last=lambda replica: replica.view,
                 apart=views + 1,
                 period=nodes,

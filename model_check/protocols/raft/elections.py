@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from paxiom.impl.raft import Leader, Raft
-from paxiom.model_check.model.model import Bound, Model, Network, NoMonitor, Rounds
+from paxiom.model_check.model.model import Bound, Model, Network, NoMonitor, UnboundedRounds
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties.replicated_log import somebody_leads
 
@@ -21,5 +21,5 @@ def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, apart: int = 
         monitor=NoMonitor(),
         bounds=(Bound("no leader yet", lambda server: not isinstance(server.role, Leader)),),
         symmetry=(),
-        rounds=Rounds(last=lambda server: server.term, apart=apart),
+        rounds=UnboundedRounds(last=lambda server: server.term, apart=apart),
     )

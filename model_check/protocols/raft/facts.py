@@ -26,8 +26,8 @@ from collections.abc import Hashable, Iterator
 from paxiom.impl.names import NodeId
 from paxiom.impl.names import Value as Command
 from paxiom.impl.protocol import Apply, Lead, Persist, Send
-from paxiom.impl.raft import Appended, Entry, Raft, Stable, Vote
-from paxiom.model_check.model.model import Emitted, Happening, Monitor
+from paxiom.impl.raft import AppendEntriesResponse, Entry, Raft, RequestVoteResponse, Stable
+from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.protocols.quorums import members, quorums
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement
@@ -41,12 +41,16 @@ Numbered = dict[int, Entry]  # a log, by index
 class RaftMonitor(Monitor):
     """Watches the steps that specs of Raft speak of."""
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch persisted state, votes, acknowledgements, leaders and applied entries."""
         match happening:
             case Emitted(effect=Persist(Stable()) | Lead() | Apply()):
                 return True
-            case Emitted(effect=Send(_, Vote(granted=True) | Appended(success=True))):
+            case Emitted(
+                effect=Send(
+                    _, RequestVoteResponse(granted=True) | AppendEntriesResponse(success=True)
+                )
+            ):
                 return True
             case _:
                 return False
@@ -62,7 +66,7 @@ class RaftFacts(RaftMonitor):
         """Return the initial facts: all nodes are in term 0."""
         return frozenset(Fact("seen", (node, 0)) for node in self.nodes)
 
-    def record(self, history: Hashable, happening: Happening) -> Facts:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
         """Add new facts; a log may also lose entries."""
         assert isinstance(history, frozenset)
         assert isinstance(happening, Emitted)
@@ -74,9 +78,9 @@ class RaftFacts(RaftMonitor):
                 return facts | led(node, term, log_of(facts, node))
             case Apply(index, Entry() as entry, term):
                 return self.applied(self.committed(facts, term, index), node, index, entry, term)
-            case Send(to, Vote(term)):
+            case Send(to, RequestVoteResponse(term)):
                 return facts | moved(node, term) | {Fact("vote", (node, term, to))}
-            case Send(_, Appended(term, _, index)):
+            case Send(_, AppendEntriesResponse(term, _, index)):
                 up_to = (at for at in log_of_term(facts, term) if at <= index)
                 acked = {Fact("acked", (node, term, at)) for at in up_to}
                 return facts | moved(node, term) | acked

@@ -13,8 +13,8 @@ from paxiom.model_check.model.model import (
     Model,
     Network,
     Requests,
-    Rounds,
-    once_calm,
+    UnboundedRounds,
+    after_gst,
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
@@ -101,8 +101,8 @@ def raft(
         symmetry=(names, commands) if requests else (names,),
     )
     if calm:
-        unlimited = Rounds(last=lambda server: server.term, apart=terms + 1)
-        model = once_calm(
+        unlimited = UnboundedRounds(last=lambda server: server.term, apart=terms + 1)
+        model = after_gst(
             model,
             a_leader_commits_its_log,
             nobody_deposes_a_leader,

@@ -11,8 +11,8 @@ from paxiom.model_check.model.model import (
     Delivery,
     Model,
     Network,
+    after_gst,
     extended,
-    once_calm,
     require_counts,
 )
 from paxiom.model_check.protocols.raft.extensions.witness import replica_with_data
@@ -76,7 +76,7 @@ def raft_partition(
     )
     if not calm:
         return model
-    return once_calm(
+    return after_gst(
         model,
         commits_agree,
         one_history,

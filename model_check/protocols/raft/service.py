@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from paxiom.impl.requests import Client, Request
-from paxiom.impl.service import Copy, Open, Replicated, Service, Sessions
+from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions
 from paxiom.model_check.model.model import Model, Requests
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.raft.model import raft
@@ -16,7 +16,7 @@ from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Property
 
 
-def state_of(copy: Copy) -> Any:
+def state_of(copy: Replica) -> Any:
     """Return the state of the service, which is what its properties are about."""
     return copy.machine.machine
 

@@ -9,7 +9,7 @@ from paxiom.impl.names import values
 from paxiom.impl.raft import Retired, Server
 from paxiom.impl.raft.snapshots import SnapshotRaft
 from paxiom.impl.requests import Client, Request
-from paxiom.impl.service import Copy, Open, Replicated, Service, Sessions, Table, time_is
+from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions, Table, time_is
 from paxiom.model_check.model.model import (
     Delivery,
     Faults,
@@ -47,7 +47,7 @@ class After:
         return self.service.apply(state, operation)
 
 
-def copy_of(copy: Copy) -> spec.Copy | Down:
+def copy_of(copy: Replica) -> spec.Copy | Down:
     """Return the part of a copy that properties observe."""
     server, table = copy.server, copy.machine
     assert isinstance(server, Server)

@@ -29,7 +29,7 @@ from paxiom.model_check.protocols.vr.model import vr
 TWICE = Network(delivery=Delivery.DUPLICATING)
 IN_ORDER = Network(delivery=Delivery.FIFO, capacity=2)
 CRASH, TWO_CRASHES, NO_FAULT = Faults(crashes=1), Faults(crashes=2), Faults()
-LOST_DISK, TWO_LOST_DISKS = Faults(amnesias=1), Faults(amnesias=2)
+LOST_DISK, TWO_LOST_DISKS = Faults(disk_losses=1), Faults(disk_losses=2)
 # The run of VR2 needs six different messages to a node.
 SIX = {"views": 2, "network": Network(delivery=Delivery.DUPLICATING, capacity=6)}
 TWO_COMMANDS = {"clients": 2, "requests": 2}

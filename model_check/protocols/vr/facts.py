@@ -25,7 +25,7 @@ from paxiom.impl.vr import (
     StartView,
     ViewstampedReplication,
 )
-from paxiom.model_check.model.model import Emitted, Happening, Monitor, Received
+from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent, Received
 from paxiom.model_check.protocols import view_change
 from paxiom.model_check.protocols.view_change import (
     appended,
@@ -49,7 +49,7 @@ class ViewFacts(Monitor):
         """Return the initial facts: all replicas are normal in view 0."""
         return beginning(self.nodes)
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch persisted views, prepared and executed requests, and received logs."""
         match happening:
             case Received(message=StartView() | NewState()) | Emitted(effect=Apply() | Reply()):
@@ -61,7 +61,7 @@ class ViewFacts(Monitor):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: Happening) -> Facts:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
         facts, node = history, happening.node

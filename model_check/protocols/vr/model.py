@@ -18,8 +18,8 @@ from paxiom.model_check.model.model import (
     ModelError,
     Network,
     Requests,
-    Rounds,
-    once_calm,
+    UnboundedRounds,
+    after_gst,
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
@@ -87,11 +87,13 @@ def vr(
         symmetry=(client_names,),
     )
     if calm:
-        model = once_calm(
+        model = after_gst(
             model,
             a_leader_commits_its_log,
             patient=(Timer.VIEW_CHANGE,),
-            rounds=Rounds(last=lambda replica: replica.view, apart=views + 1, period=nodes),
+            rounds=UnboundedRounds(
+                last=lambda replica: replica.view, apart=views + 1, period=nodes
+            ),
             empty_at_gst=True,
         )
     if not refinement:

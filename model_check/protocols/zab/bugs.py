@@ -27,7 +27,7 @@ ONE_EPOCH = {"leaders": 1, "epochs": 1, "elections": 1}
 TWO_LEADERS = {"leaders": 2, "epochs": 1, "elections": 2}
 TWO_EPOCHS = {"leaders": 1, "epochs": 2, "elections": 2}
 THREE_EPOCHS = {"leaders": 2, "epochs": 3, "elections": 2}
-CRASH, AMNESIA, NO_FAULT = Faults(crashes=1), Faults(amnesias=1), Faults()
+CRASH, AMNESIA, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
 # One election after each start of a node.
 ONE_ELECTION: dict[str, Any] = {"leaders": 2, "epochs": 2, "elections": 1, "faults": CRASH}
 ISSUES = "Disalg-ICS-NJU/zookeeper-tla-spec, protocol-spec/issues.md"

@@ -21,7 +21,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.names import Value as Command
 from paxiom.impl.protocol import Apply, Persist
 from paxiom.impl.zab import Stable, Transaction, Zab, Zxid
-from paxiom.model_check.model.model import Emitted, Happening, Monitor
+from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.protocols import view_change
 from paxiom.model_check.protocols.view_change import (
     appended,
@@ -46,7 +46,7 @@ class EpochFacts(Monitor):
         """Return the initial facts: all nodes have joined epoch 0, whose history is empty."""
         return beginning(self.nodes)
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch persisted state and delivered transactions."""
         match happening:
             case Emitted(effect=Persist(Stable()) | Apply()):
@@ -54,7 +54,7 @@ class EpochFacts(Monitor):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: Happening) -> Facts:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
         assert isinstance(happening, Emitted)

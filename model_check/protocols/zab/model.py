@@ -12,8 +12,8 @@ from paxiom.model_check.model.model import (
     Model,
     Network,
     Requests,
-    Rounds,
-    once_calm,
+    UnboundedRounds,
+    after_gst,
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
@@ -96,12 +96,14 @@ def zab(
         symmetry=(named, names[leaders:], commands),
     )
     if calm:
-        model = once_calm(
+        model = after_gst(
             model,
             spec.an_epoch_begins,
             protocol=replace(server, leaders=names[:1]),
             patient=(Trust(names[0]),),
-            rounds=Rounds(last=lambda server: server.stable.promised, apart=epochs + nodes),
+            rounds=UnboundedRounds(
+                last=lambda server: server.stable.promised, apart=epochs + nodes
+            ),
             empty_at_gst=True,
         )
     if not refinement:

@@ -12,14 +12,14 @@ from paxiom.model_check.model.model import (
     Delivery,
     Emitted,
     Faults,
-    Happening,
     Model,
     Monitor,
+    MonitorEvent,
     Network,
     Requests,
     require_counts,
 )
-from paxiom.spec.property import Finding, Subject, always, reachable
+from paxiom.spec.property import Explanation, Subject, always, reachable
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,11 +51,11 @@ class Clients(Monitor):
         """Return no answers."""
         return Told(self.byzantine)
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch what clients are told."""
         return isinstance(happening, Emitted) and isinstance(happening.effect, Reply)
 
-    def record(self, history: Hashable, happening: Happening) -> Told:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Told:
         """Count an answer, unless its request has completed."""
         assert isinstance(history, Told)
         match happening:
@@ -94,11 +94,13 @@ def completed(honest: Honest, told: Told) -> frozenset[Answer | LocalCommit]:
     return told.completed if honest.count(None) >= told.byzantine else frozenset()
 
 
-def _completions(nodes: tuple[NodeId, ...], honest: Honest, told: Told) -> Finding:
+def _completions(nodes: tuple[NodeId, ...], honest: Honest, told: Told) -> Explanation:
     found = sorted(completed(honest, told), key=lambda each: subject(each).view)
     sentences = (f"{subject(each).request} in view {subject(each).view}" for each in found)
     lying = ", ".join(node for node, shown in zip(nodes, honest, strict=True) if shown is None)
-    return Finding(f"Completed: {', '.join(sentences)}. Byzantine: {lying or 'none'}.", (*found,))
+    return Explanation(
+        f"Completed: {', '.join(sentences)}. Byzantine: {lying or 'none'}.", (*found,)
+    )
 
 
 @always(Subject.ALL, explain=_completions)

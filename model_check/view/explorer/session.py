@@ -11,7 +11,12 @@ import msgspec
 
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model, UserError
-from paxiom.model_check.semantics.global_state import Transition, World, initial_world, successors
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    initial_world,
+    successors,
+)
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.recording import record, run_document
 from paxiom.model_check.view.page.page import Shown, page_data, parts_of
@@ -48,7 +53,7 @@ class Session:
             world = step.world or world
         return Trace(self.initial, tuple(steps))
 
-    def end(self, path: Path) -> World | None:
+    def end(self, path: Path) -> GlobalState | None:
         """Return the state at the end of a path; None after a handler has raised."""
         steps = self.trace(path).steps
         return steps[-1].world if steps else self.initial
@@ -67,7 +72,7 @@ class Session:
             self._choice(world, place, step) for place, step in enumerate(self._successors(world))
         ]
 
-    def _choice(self, world: World, place: int, step: Transition) -> dict[str, Json]:
+    def _choice(self, world: GlobalState, place: int, step: Transition) -> dict[str, Json]:
         _, (recorded,) = record(self.model, Trace(world, (step,)))
         more = {"headline": parts_of(headline(recorded)), "place": place, "cut": step.cut}
         found: dict[str, Json] = msgspec.to_builtins(recorded) | more

@@ -15,8 +15,8 @@ from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.json_values import plain, short, to_json
 from paxiom.model_check.model.model import Model, Status, UserError
 from paxiom.model_check.semantics.global_state import (
+    GlobalState,
     Transition,
-    World,
     initial_world,
     observation,
     successors,
@@ -62,7 +62,7 @@ def _too_many(model: Model, most: int) -> str:
     )
 
 
-def _attributes(model: Model, world: World) -> dict[str, str]:
+def _attributes(model: Model, world: GlobalState) -> dict[str, str]:
     """Return what is known of a state: observations, history, violations."""
     found = {}
     for node, local in zip(model.nodes, world.locals, strict=True):
@@ -76,7 +76,7 @@ def _attributes(model: Model, world: World) -> dict[str, str]:
     return {"violates": violated, **found}
 
 
-def _labels(model: Model, before: World, step: Transition) -> dict[str, str]:
+def _labels(model: Model, before: GlobalState, step: Transition) -> dict[str, str]:
     violated = ", ".join(plain(prop.name) for prop in violated_by_step(model, before, step))
     action = f"{plain(step.node)}: {plain(step.outcome.action)}"
     error = {"error": plain(step.outcome.error)} if step.outcome.error else {}

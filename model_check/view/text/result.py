@@ -219,7 +219,7 @@ def _search(result: ResultRecord) -> Iterator[Row]:
             yield f"{noun}s", f"{states:,}, {_extent(result)}"
         if calm := result.calm_states:
             yield "once calm", count(calm, "state")
-        if reason := result.whole_because:
+        if reason := result.unreduced_reason:
             yield "not reduced", reason
         if ends := result.dead_ends:
             yield "dead ends", f"{count(ends, noun)} without a next step; --dead-end shows one"

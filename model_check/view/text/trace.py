@@ -13,8 +13,8 @@ from paxiom.model_check.model.model import Status
 from paxiom.model_check.semantics.fairness import Fairness
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import (
-    Duty,
     EventRecord,
+    FairnessConstraint,
     InFlight,
     Loop,
     StepRecord,
@@ -397,7 +397,7 @@ def _duties(loop: Loop, width: int) -> Iterator[Text]:
     yield from rows([(why_fair(each), event_text(each)) for each in loop.duties], width)
 
 
-def why_fair(duty: Duty) -> str:
+def why_fair(duty: FairnessConstraint) -> str:
     """Say why a fair run owes no other step like this one."""
     if duty.taken:
         return f"step {duty.taken}"

@@ -17,8 +17,8 @@ from paxiom.impl.requests import Client
 from paxiom.impl.runtime.client import AsyncClient, connect
 from paxiom.impl.runtime.client_core import ClientCore, UnknownOutcome
 from paxiom.impl.runtime.cluster import LIFETIME, codec_of_clients
-from paxiom.impl.runtime.messages import Elsewhere, Welcome
-from paxiom.impl.service import Answer, Forgotten, Open
+from paxiom.impl.runtime.messages import NotLeader, Welcome
+from paxiom.impl.service import Open, Response, SessionExpired
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from support.processes import cluster
 from support.running import free_addresses, impatient, places, running
@@ -57,7 +57,7 @@ class Scripted:
 
     def answer(self, value: Any, at: int = -1) -> None:
         address, request = self.sent[at]
-        self.core.receive(address, Answer(request.client, request.number, value))
+        self.core.receive(address, Response(request.client, request.number, value))
 
 
 def in_a_session(operation: Any) -> Scripted:
@@ -93,7 +93,7 @@ def test_the_timeout_covers_opening_the_session_too() -> None:
 def test_a_redirect_repeats_the_same_request() -> None:
     client = in_a_session(Put("x", "1"))
     _, request = client.sent[-1]
-    client.core.receive("a", Elsewhere(request.client, request.number, N2))
+    client.core.receive("a", NotLeader(request.client, request.number, N2))
     client.world.advance(0)
     assert client.sent[-1] == ("b", request)
 
@@ -107,7 +107,7 @@ def test_after_expiry_a_call_is_repeated_only_if_that_is_harmless(
 ) -> None:
     client = in_a_session(operation)
     client.world.advance(1.5 if is_resent else 0)
-    client.answer(Forgotten())
+    client.answer(SessionExpired())
     assert (client.sent[-1][1].operation == Open()) is is_repeated
     assert [type(error) for _, error in client.outcomes] == (
         [] if is_repeated else [UnknownOutcome]

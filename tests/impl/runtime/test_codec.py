@@ -95,7 +95,10 @@ def test_messages_of_protocols() -> None:
     n1, n2 = node_ids(2)
     ballot = Ballot(2, n1)
     for protocol, messages in {
-        raft: (AppendEntries(3, 1, 2, (Entry(3, put), Entry(3)), 1), raft.Vote(2, granted=True)),
+        raft: (
+            AppendEntries(3, 1, 2, (Entry(3, put), Entry(3)), 1),
+            raft.RequestVoteResponse(2, granted=True),
+        ),
         vr: (vr.Prepare(1, 2, put, 1), vr.RecoveryResponse(1, 2, vr.State((put,), 1))),
         multi_paxos: (multi_paxos.Promise(ballot, frozenset({multi_paxos.Vote(1, ballot, put)})),),
     }.items():

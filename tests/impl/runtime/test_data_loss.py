@@ -20,7 +20,7 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
-from paxiom.impl.runtime.node import Node, Place
+from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.targets.models import import_file
@@ -77,7 +77,7 @@ def version(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Versions:
     return Versions(tmp_path)
 
 
-def deposit(cluster: Cluster, where: list[Place], cents: int, *, upgrade: bool = False) -> Any:
+def deposit(cluster: Cluster, where: list[NodeConfig], cents: int, *, upgrade: bool = False) -> Any:
     """Start the nodes, deposit, wait until all have applied that, and stop them cleanly."""
 
     async def run() -> Any:
@@ -228,7 +228,7 @@ def test_a_node_restored_from_an_old_copy_stops_and_shows_in_the_status(
 # --- forcing a new cluster ------------------------------------------------------------------------
 
 
-async def force(place: Place) -> list[str]:
+async def force(place: NodeConfig) -> list[str]:
     """Force a new cluster, with no address but the node's own, and return who was asked."""
     asked: list[str] = []
     alone = replace(place, peers={place.node: place.listen})

@@ -11,7 +11,7 @@ import pytest
 
 from paxiom import RefusedError, connect, serve
 from paxiom.impl.names import NodeId
-from paxiom.impl.requests import Change
+from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime.disk import disk
 from paxiom.impl.runtime.disk.data_dir import began_with
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
@@ -44,7 +44,7 @@ def test_embedded_nodes_serve_join_and_leave_nothing_behind(tmp_path: Path) -> N
         ):
             loop.call_soon(lambda: 1 / 0)
             await store.call(Put("x", "1"))
-            await store.change(Change(learners=frozenset({n2}), addresses=((n2, two),)))
+            await store.change(ConfChange(learners=frozenset({n2}), addresses=((n2, two),)))
             await until(lambda: joined.status().leader == "n1")
             assert await store.call(Get("x")) == "1"
         assert footprint() == before

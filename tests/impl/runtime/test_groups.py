@@ -17,7 +17,7 @@ from paxiom.impl.runtime.disk.shared_journal import SharedJournal
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.encoding.differences import Difference
 from paxiom.impl.runtime.groups import group_of
-from paxiom.impl.runtime.node import Place
+from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.service import Failure
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from support.running import free_addresses, impatient, running
@@ -146,7 +146,7 @@ def test_clients_find_the_groups(tmp_path: Path) -> None:
     store = replace(impatient(names, Countable()), groups=3)
     addresses = dict(zip(names, free_addresses(3), strict=True))
     places = [
-        Place(node=name, peers=addresses, listen=address, data=tmp_path / name)
+        NodeConfig(node=name, peers=addresses, listen=address, data=tmp_path / name)
         for name, address in addresses.items()
     ]
 

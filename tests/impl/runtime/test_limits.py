@@ -16,16 +16,23 @@ import pytest
 import trustme
 
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.requests import Change, Client, Request
+from paxiom.impl.requests import Client, ConfChange, Request
 from paxiom.impl.runtime import server
 from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
-from paxiom.impl.runtime.messages import MAX_ANSWER, MAX_OPERATION, VERSION, Hello, Peek, Refusal
+from paxiom.impl.runtime.messages import (
+    MAX_ANSWER,
+    MAX_OPERATION,
+    VERSION,
+    Hello,
+    Refusal,
+    StaleRead,
+)
 from paxiom.impl.runtime.network import handlers, listener
 from paxiom.impl.runtime.network.addresses import Certificates, parse
 from paxiom.impl.runtime.network.frames import HEAD, Connection, dial
-from paxiom.impl.runtime.node import Place
+from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.targets.models import import_file
 from support.processes import cluster as cluster_process
@@ -57,7 +64,7 @@ async def raw_client(address: str) -> Connection:
 def test_a_client_certificate_allows_client_operations_only(tmp_path: Path) -> None:
     issue_certificates(tls := tmp_path / "tls", "n1", "alice")
     (where,), cluster, alice = places(tmp_path, 1), impatient(), NodeId("alice")
-    add_alice = Change(learners=frozenset({alice}), addresses=((alice, "127.0.0.1:1"),))
+    add_alice = ConfChange(learners=frozenset({alice}), addresses=((alice, "127.0.0.1:1"),))
 
     async def refusal(name: NodeId) -> str:
         line, answers = await dial(parse(where.listen), Certificates(tls / "alice")), list[bytes]()
@@ -100,7 +107,7 @@ def test_a_client_that_may_sign_cannot_issue_itself_a_nodes_certificate(tmp_path
             connect(KeyValueStore, where.listen, certificates=tmp_path / "tls-forged") as client,
         ):
             with pytest.raises(RefusedError, match="needs the certificate of a node"):
-                await client.change(Change(learners=frozenset({NodeId("alice")})))
+                await client.change(ConfChange(learners=frozenset({NodeId("alice")})))
 
     asyncio.run(run())
 
@@ -128,9 +135,9 @@ def test_a_node_that_missed_a_change_learns_of_the_new_member_and_its_move(tmp_p
     (first, second, third), cluster = places(tmp_path), impatient(node_ids(3))
     n4, (old, new) = NodeId("n4"), free_addresses(2)
 
-    def fourth(at: str) -> Place:
+    def fourth(at: str) -> NodeConfig:
         members = tuple(first.peers.items())
-        return Place(node=n4, peers={n4: at}, listen=at, data=tmp_path / n4, members=members)
+        return NodeConfig(node=n4, peers={n4: at}, listen=at, data=tmp_path / n4, members=members)
 
     async def run() -> None:
         async with (
@@ -138,7 +145,7 @@ def test_a_node_that_missed_a_change_learns_of_the_new_member_and_its_move(tmp_p
             connect(KeyValueStore, first.listen, timeout=60) as store,
         ):
             async with running(cluster, fourth(old)):
-                await store.change(Change(learners=frozenset({n4}), addresses=((n4, old),)))
+                await store.change(ConfChange(learners=frozenset({n4}), addresses=((n4, old),)))
             async with running(cluster, fourth(new), third) as (moved, late):
                 await store.call(Put("x", "1"))
                 await until(lambda: state_of(moved) == {"x": "1"} and late.addresses.get(n4) == new)
@@ -177,7 +184,7 @@ def test_bad_requests_fail_at_once_and_change_nothing(tmp_path: Path) -> None:
             assert state_of(node) == ()
             for address in ("nowhere", "a:99999"):
                 with pytest.raises(RefusedError, match="is no address"):
-                    await client.change(Change(addresses=((N1, address),)))
+                    await client.change(ConfChange(addresses=((N1, address),)))
             await client.call(bytes(MAX_OPERATION - 5))
             assert len(await client.call(MAX_ANSWER - 5)) == MAX_ANSWER - 5
 
@@ -214,7 +221,9 @@ def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_sta
             for number in range(2, 1_000):
                 greedy.send(
                     encode(
-                        Peek(number, Get("x")) if is_stale else Request(session, number, Get("x"))
+                        StaleRead(number, Get("x"))
+                        if is_stale
+                        else Request(session, number, Get("x"))
                     )
                 )
             await until(lambda: any(each.is_congested for each in node.reception.clients))
@@ -302,7 +311,9 @@ def test_idle_strangers_hold_a_bounded_number_of_descriptors(
     issue_certificates(tmp_path / "tls", "n1")
     tls = tmp_path / "tls" / "n1" if port == "tls" else None
     listen, metrics = free_addresses(2)
-    where = Place(node=N1, peers={N1: listen}, listen=listen, data=tmp_path / N1, metrics=metrics)
+    where = NodeConfig(
+        node=N1, peers={N1: listen}, listen=listen, data=tmp_path / N1, metrics=metrics
+    )
     where = replace(where, certificates=Certificates(tls) if tls else None)
     descriptors = psutil.Process().num_fds
 

@@ -21,13 +21,13 @@ from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.digests import DivergedError
 from paxiom.impl.runtime.disk import disk
-from paxiom.impl.runtime.disk.data_dir import Folder, RefusedError
+from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.messages import VERSION, Hello, Refusal
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.network.frames import Connection, dial
 from paxiom.impl.runtime.network.links import Link
-from paxiom.impl.runtime.node import Node, Place
+from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import CLOCK
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from support.running import N1, free_addresses, impatient, issue_certificates, place, running
@@ -105,7 +105,7 @@ def test_each_call_counts_once_though_the_leader_stops(
     async def run() -> None:
         addresses = dict(zip(names, free_addresses(3), strict=True))
         places = [
-            Place(node=name, peers=addresses, listen=address, data=tmp_path / name)
+            NodeConfig(node=name, peers=addresses, listen=address, data=tmp_path / name)
             for name, address in addresses.items()
         ]
         async with (
@@ -132,7 +132,7 @@ def test_a_node_that_was_away_gets_a_snapshot(
     cluster = impatient(names)
     addresses = dict(zip(names, free_addresses(3), strict=True))
     *most, last = [
-        Place(node=name, peers=addresses, listen=address, data=tmp_path / name)
+        NodeConfig(node=name, peers=addresses, listen=address, data=tmp_path / name)
         for name, address in addresses.items()
     ]
 
@@ -219,7 +219,7 @@ def test_strangers_are_refused_with_a_reason(tmp_path: Path) -> None:
 
     async def run() -> None:
         here, there = free_addresses(2)
-        where = Place(node=N1, peers={N1: here, n2: there}, listen=here, data=tmp_path / "n1")
+        where = NodeConfig(node=N1, peers={N1: here, n2: there}, listen=here, data=tmp_path / "n1")
         async with running(cluster, where) as (node,):
             assert node.reception.folder.has_met(n2, "old")
             for hello, reason in reasons.items():
@@ -233,7 +233,7 @@ def test_without_an_answer_nothing_is_guessed(tmp_path: Path) -> None:
 
     async def run() -> None:
         here, there = free_addresses(2)
-        where = Place(node=N1, peers={N1: here, N2: there}, listen=here, data=tmp_path / "n1")
+        where = NodeConfig(node=N1, peers={N1: here, N2: there}, listen=here, data=tmp_path / "n1")
         async with running(impatient(node_ids(2)), where):
             async with connect(KeyValueStore, here, timeout=0.1) as store:
                 with pytest.raises(UnknownOutcome, match="no answer within"):
@@ -309,7 +309,7 @@ def test_a_service_that_is_not_deterministic_is_stopped(
     names = node_ids(2)
     addresses = dict(zip(names, free_addresses(2), strict=True))
     places = [
-        Place(node=name, peers=addresses, listen=address, data=tmp_path / name)
+        NodeConfig(node=name, peers=addresses, listen=address, data=tmp_path / name)
         for name, address in addresses.items()
     ]
 
@@ -352,7 +352,7 @@ def test_a_folder_has_the_data_of_one_node(tmp_path: Path) -> None:
     assert "has the data of another cluster: test on raft, nodes n1; this" in refused(data, other)
     bad = replace(cluster, without="raft.may_commit")
     assert "this one is test on raft without raft.may_commit, nodes n1" in refused(data, bad)
-    held = Folder(data, str(cluster), N1, (N1,))
+    held = DataDirectory(data, str(cluster), N1, (N1,))
     assert refused(data, cluster) == f"{data} is in use: n1 seems to be running"
     held.close()
 

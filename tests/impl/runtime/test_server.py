@@ -8,16 +8,16 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import SNAPSHOT
-from paxiom.impl.raft import Appended, AppendEntries, Vote
+from paxiom.impl.raft import AppendEntries, AppendEntriesResponse, RequestVoteResponse
 from paxiom.impl.raft.pre_vote import PreVote
-from paxiom.impl.raft.reads import AskIndex, MustSee
-from paxiom.impl.requests import Change, Client, Request
+from paxiom.impl.raft.reads import ReadIndex, ReadIndexResponse
+from paxiom.impl.requests import Client, ConfChange, Request
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.runtime.messages import Elsewhere, Ping, Probe, ProbeReply, RolledBack, Stamp
+from paxiom.impl.runtime.messages import NotLeader, Ping, Probe, ProbeReply, RolledBack, Stamp
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import BATCH_BYTES, FEW, MAX_WAIT, Server
-from paxiom.impl.service import Answer, Failure, Open, Service
+from paxiom.impl.service import Failure, Open, Response, Service
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from support.still_world import StillWorld
 
@@ -80,7 +80,7 @@ def leader(nodes: int = 1, one: OneServer | None = None) -> OneServer:
     one = one or OneServer(nodes)
     one.advance()
     one.advance(2)
-    for kind in (PreVote, Vote):
+    for kind in (PreVote, RequestVoteResponse):
         for node in node_ids(nodes)[1:]:
             one.receive(node, kind(one.server.driver.state.server.term, granted=True))
         one.advance()
@@ -91,9 +91,9 @@ def leader(nodes: int = 1, one: OneServer | None = None) -> OneServer:
 def test_a_request_is_answered_once_it_is_applied() -> None:
     one = leader()
     name = one.ask(STRANGER, 1, Open()).value
-    assert one.ask(name, 1, Put("x", "1")) == Answer(name, 1, None)
-    assert one.ask(name, 1, Cas("x", "1", "2")) == Answer(name, 1, None), "the answer is repeated"
-    assert one.ask(name, 2, Get("x")) == Answer(name, 2, "1")
+    assert one.ask(name, 1, Put("x", "1")) == Response(name, 1, None)
+    assert one.ask(name, 1, Cas("x", "1", "2")) == Response(name, 1, None), "the answer is repeated"
+    assert one.ask(name, 2, Get("x")) == Response(name, 2, "1")
     assert one.server.peek(Get("x")) == "1"
 
 
@@ -102,7 +102,7 @@ def test_reads_take_neither_an_entry_of_the_log_nor_a_write_to_disk() -> None:
     name = one.ask(STRANGER, 1, Open()).value
     one.ask(name, 1, Put("x", "1"))
     applied, content = one.server.applied, one.world.content
-    assert one.ask(name, 2, Get("x")) == Answer(name, 2, "1")
+    assert one.ask(name, 2, Get("x")) == Response(name, 2, "1")
     assert (one.server.applied, one.world.content) == (applied, content)
 
 
@@ -115,9 +115,9 @@ def test_a_follower_answers_reads_when_the_leader_has_said_what_they_must_see() 
     for number in (1, 2):
         one.server.request(Request(STRANGER, number, Get("x")), number)
         one.advance()
-    assert {AskIndex(9, 1), AskIndex(9, 2)} <= set(one.sent(N2))
+    assert {ReadIndex(9, 1), ReadIndex(9, 2)} <= set(one.sent(N2))
     assert one.answers == []
-    one.receive(N2, MustSee(9, 2, index=0))
+    one.receive(N2, ReadIndexResponse(9, 2, index=0))
     one.advance()
     assert [connection for connection, _ in one.answers] == [1, 2]
 
@@ -151,11 +151,11 @@ def test_the_first_session_does_not_expire_at_once() -> None:
     ((_, answer),) = one.answers
     one.answers.clear()
     one.advance(100)
-    assert one.ask(answer.value, 1, Put("x", "1")) == Answer(answer.value, 1, None)
+    assert one.ask(answer.value, 1, Put("x", "1")) == Response(answer.value, 1, None)
 
 
 def test_without_a_leader_the_client_is_sent_elsewhere() -> None:
-    assert OneServer().ask(STRANGER, 1, Open()) == Elsewhere(STRANGER, 1, None)
+    assert OneServer().ask(STRANGER, 1, Open()) == NotLeader(STRANGER, 1, None)
 
 
 def test_who_waits_at_a_deposed_leader_is_sent_to_the_new_one() -> None:
@@ -165,7 +165,7 @@ def test_who_waits_at_a_deposed_leader_is_sent_to_the_new_one() -> None:
     assert not one.answers, "no other node has the entry"
     one.receive(N2, AppendEntries(9, 0, 0, (), 0))
     one.advance()
-    assert one.answers == [("line", Elsewhere(STRANGER, 7, N2))]
+    assert one.answers == [("line", NotLeader(STRANGER, 7, N2))]
 
 
 def test_nothing_is_told_on_a_closed_connection() -> None:
@@ -253,7 +253,7 @@ def test_acknowledged_entries_are_not_resent() -> None:
     one, append = leader_with_unacknowledged_entry()
     one.advance(0.5)
     (probe,) = set(one.sent(N2))
-    one.receive(N2, Appended(append.term, success=True, index=1))
+    one.receive(N2, AppendEntriesResponse(append.term, success=True, index=1))
     one.receive(N2, ProbeReply(probe.number))
     one.advance(0.2)
     assert {each.entries for each in one.sent(N2)} == {()}
@@ -267,7 +267,10 @@ def test_a_follower_replies_to_a_probe_after_its_write() -> None:
     one.world.advance(0)
     assert one.sent(N2) == []
     one.advance()
-    assert one.sent(N2) == [Appended(append.term, success=True, index=1), ProbeReply(7)]
+    assert one.sent(N2) == [
+        AppendEntriesResponse(append.term, success=True, index=1),
+        ProbeReply(7),
+    ]
 
 
 def test_a_message_carries_a_bounded_number_of_bytes() -> None:
@@ -275,7 +278,7 @@ def test_a_message_carries_a_bounded_number_of_bytes() -> None:
     for number in range(6):
         one.server.request(Request(STRANGER, number, Open()), "line", BATCH_BYTES // 2)
     one.advance()
-    one.receive(N2, Appended(append.term, success=True, index=1))
+    one.receive(N2, AppendEntriesResponse(append.term, success=True, index=1))
     one.advance()
     assert [len(each.entries) for each in one.sent(N2)] == [1]
     assert one.server.driver.state.server.last_index == 4, "the no-op, and three pairs"
@@ -323,20 +326,22 @@ def test_only_the_accused_start_of_a_node_stops() -> None:
 @pytest.mark.parametrize(
     ("change", "is_safe"),
     [
-        (Change(remove=frozenset({N3})), True),
-        (Change(learners=frozenset({NodeId("n4")})), True),
-        (Change(remove=frozenset({N2})), False),
-        (Change(remove=frozenset({N1})), False),
-        (Change(add=frozenset({NodeId("n4")})), False),
-        (Change(add=frozenset({NodeId("n4")}), remove=frozenset({N2})), False),
+        (ConfChange(remove=frozenset({N3})), True),
+        (ConfChange(learners=frozenset({NodeId("n4")})), True),
+        (ConfChange(remove=frozenset({N2})), False),
+        (ConfChange(remove=frozenset({N1})), False),
+        (ConfChange(add=frozenset({NodeId("n4")})), False),
+        (ConfChange(add=frozenset({NodeId("n4")}), remove=frozenset({N2})), False),
     ],
 )
-def test_a_change_needs_a_live_majority_of_the_new_voters(change: Change, *, is_safe: bool) -> None:
+def test_a_change_needs_a_live_majority_of_the_new_voters(
+    change: ConfChange, *, is_safe: bool
+) -> None:
     """n3 has died just before the request, and n4 has never run."""
     one, append = leader_with_unacknowledged_entry()
     objection = None
     for _ in range(30):
-        one.receive(N2, Appended(append.term, success=True, index=1))
+        one.receive(N2, AppendEntriesResponse(append.term, success=True, index=1))
         one.advance(0.1)
         objection = one.server.change(change).objection
         if not (objection and objection.passes):

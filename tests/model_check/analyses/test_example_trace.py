@@ -53,4 +53,4 @@ def test_what_a_tour_does_not_reach_is_named(
 
 
 def test_a_model_that_calls_nothing_reachable_has_no_tour(paxiom: Run) -> None:
-    assert "with @reachable" in refused(paxiom("tour", "paxos-rivals"))
+    assert "with @reachable" in refused(paxiom("tour", "paxos-dueling"))

@@ -11,7 +11,7 @@ from hypothesis import assume, given
 from paxiom.model_check.analyses.replay import SecondRun, compared, replay, replayed
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.rerun import MisfitError
+from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import RAISED, Result
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Faults, Model
@@ -92,25 +92,27 @@ def test_the_repaired_protocol_passes(number: str) -> None:
 
 def test_a_run_that_is_no_longer_possible_names_the_step() -> None:
     """Two votes that Raft would not give: the first of them cannot be counted."""
-    with pytest.raises(MisfitError, match=r"step \d of 8 is not possible .*: receive \w+ at n\d"):
+    with pytest.raises(
+        TraceMismatchError, match=r"step \d of 8 is not possible .*: receive \w+ at n\d"
+    ):
         replay(zoo.bug("R05").correct(), of("R05"))
 
 
 def test_a_fault_that_the_model_does_not_allow_is_not_possible() -> None:
     model = replace(zoo.bug("R07").broken(), faults=Faults())
 
-    with pytest.raises(MisfitError, match=r"step \d of 7 is not possible .*crash at n\d"):
+    with pytest.raises(TraceMismatchError, match=r"step \d of 7 is not possible .*crash at n\d"):
         replay(model, of("R07"))
 
 
 def test_a_step_outside_the_bounds_is_not_possible() -> None:
-    with pytest.raises(MisfitError, match="fire election at n"):
+    with pytest.raises(TraceMismatchError, match="fire election at n"):
         replay(zoo.bug("R05").too_small(), of("R05"))
 
 
 def test_a_fault_after_other_effects_is_another_step() -> None:
     """The answer is sent before the crash; with the rule, the write comes first."""
-    with pytest.raises(MisfitError, match=r"crash at n\d after 1 of its effects"):
+    with pytest.raises(TraceMismatchError, match=r"crash at n\d after 1 of its effects"):
         replay(zoo.bug("R13b").correct(), of("R13b"))
 
 
@@ -119,9 +121,9 @@ def test_a_node_or_a_property_that_is_not_there_is_named() -> None:
     fewer = replace(zoo.bug("R31b").broken(), properties=())
     document["steps"][0]["node"] = "n9"
 
-    with pytest.raises(MisfitError, match="raft has no property 'election safety'"):
+    with pytest.raises(TraceMismatchError, match="raft has no property 'election safety'"):
         replay(fewer, read(document))
-    with pytest.raises(MisfitError, match=r"step 1 of 7 is not possible in raft: .* at n9"):
+    with pytest.raises(TraceMismatchError, match=r"step 1 of 7 is not possible in raft: .* at n9"):
         replay(zoo.bug("R31b").broken(), read(document))
 
 

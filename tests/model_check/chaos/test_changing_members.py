@@ -8,10 +8,10 @@ import pytest
 
 from paxiom.impl.names import node_ids
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft.full import WholeRaft
+from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.membership import Membership
-from paxiom.impl.raft.transfer import HandOver
-from paxiom.impl.requests import Change
+from paxiom.impl.raft.transfer import TransferLeadership
+from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime import driver
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
@@ -48,12 +48,12 @@ class Restless(Simulation):
         old = frozenset(random.sample(members, random.randint(0, min(2, len(members)))))
         what = random.random()
         if what < 0.2:
-            server.driver.add(driver.Request(HandOver()))
+            server.driver.add(driver.Request(TransferLeadership()))
         else:
-            change = Change(learners=new) if what < 0.4 else Change(add=new, remove=old)
+            change = ConfChange(learners=new) if what < 0.4 else ConfChange(add=new, remove=old)
             self.request(change, server)
 
-    def request(self, change: Change, server: Server) -> None:
+    def request(self, change: ConfChange, server: Server) -> None:
         """The leader objects until it has heard from the new voters: ask again, as clients do."""
         begun = server.change(change)
         self.changes += begun.leader == server.node and begun.objection is None
@@ -61,14 +61,14 @@ class Restless(Simulation):
             server.clock.call_at(server.clock.now() + 0.1, partial(self.request, change, server))
 
 
-def kv(protocol: type[Membership] = WholeRaft) -> Cluster:
+def kv(protocol: type[Membership] = FullRaft) -> Cluster:
     """Return a cluster that begins with three of five nodes."""
     made = cluster(KeyValueStore(), "kv", NODES, without=("a rule", protocol))
-    assert isinstance(made.log, WholeRaft)
+    assert isinstance(made.log, FullRaft)
     return replace(made, log=replace(made.log, quorum=majority(NODES[:3])))
 
 
-def restless(seed: int, protocol: type[Membership] = WholeRaft) -> Run:
+def restless(seed: int, protocol: type[Membership] = FullRaft) -> Run:
     """Without restores: in the configuration of an old copy, the node alone may be a quorum."""
     drawn = schedule(KeyValueStore(), seed)
     given = (each for each in drawn if not (isinstance(each, Strike) and each.fault == "restore"))

@@ -17,7 +17,7 @@ from paxiom.model_check.chaos.histories.history import (
     read_history,
 )
 from paxiom.model_check.chaos.histories.models import Function, calls_of, check_history
-from paxiom.spec.properties.histories import Judgement
+from paxiom.spec.properties.histories import LinearizabilityResult
 from paxiom.spec.properties.linearizability import Returned
 
 
@@ -32,7 +32,7 @@ def file(tmp_path: Path) -> Path:
 
 
 def is_linearizable(history: History) -> bool:
-    return check_history(history)[1] == Judgement()
+    return check_history(history)[1] == LinearizabilityResult()
 
 
 @pytest.mark.thorough

@@ -21,7 +21,7 @@ from paxiom.impl.runtime.digests import PERIOD, DivergedError
 from paxiom.impl.runtime.disk.journal import DamagedJournalError, Journal
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.peers import Peers, RolledBackError
-from paxiom.impl.service import Answer, Forgotten, Service, Sessions, Table
+from paxiom.impl.service import Response, Service, SessionExpired, Sessions, Table
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from paxiom.model_check.chaos.short_logs import ShortJournal
 from paxiom.model_check.chaos.simulated import cluster as simulator
@@ -269,7 +269,7 @@ def a_session_outlives_a_restore_of_the_cluster() -> None:
 def sessions_are_only_numbered(patch: Patch) -> None:
     open_session = Sessions.open
 
-    def numbered(sessions: Sessions, table: Table, request: Request) -> tuple[Table, Answer]:
+    def numbered(sessions: Sessions, table: Table, request: Request) -> tuple[Table, Response]:
         table, answer = open_session(sessions, table, replace(request, client=Client("c")))
         return table, replace(answer, client=request.client)
 
@@ -290,8 +290,8 @@ def a_session_expires_before_a_retry() -> None:
 def clients_retry_in_a_new_session(patch: Patch) -> None:
     answered = ClientCore.answered
 
-    def careless(core: ClientCore, call: Call, operation: Any, answer: Answer) -> None:
-        if isinstance(answer.value, Forgotten):
+    def careless(core: ClientCore, call: Call, operation: Any, answer: Response) -> None:
+        if isinstance(answer.value, SessionExpired):
             call.sends = 1
         answered(core, call, operation, answer)
 

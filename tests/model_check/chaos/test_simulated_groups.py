@@ -15,7 +15,7 @@ from paxiom.model_check.chaos.histories.history import SECOND
 from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
 from paxiom.model_check.chaos.simulated.schedules import run
 from paxiom.model_check.chaos.workloads import KEYS
-from paxiom.spec.properties.histories import Judgement
+from paxiom.spec.properties.histories import LinearizabilityResult
 
 GROUPS = 4
 STORE = cluster(KeyValueStore(), "kv", node_ids(3), groups=GROUPS)
@@ -71,7 +71,7 @@ def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
     """Under all faults; each group loses its leader at least once, as all machines do."""
     ran = run(STORE, seed)
 
-    assert ran.judgement == Judgement()
+    assert ran.judgement == LinearizabilityResult()
     assert ran.simulation.failures == []
     assert ran.is_telling
 

@@ -17,13 +17,13 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Persist
 from paxiom.impl.raft.core import Stable
 from paxiom.impl.raft.snapshots import SnapshotRaft, short
-from paxiom.impl.raft.transfer import HandOver
+from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import Request
 from paxiom.impl.runtime import driver
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import PROTOCOLS, AnyProtocol, cluster
 from paxiom.impl.runtime.server import Server
-from paxiom.impl.service import Answer
+from paxiom.impl.service import Response
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from paxiom.model_check.chaos.histories.recorder import NotLinearizableError
 from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
@@ -34,7 +34,7 @@ from paxiom.model_check.protocols.raft.bugs.elections import AnswersBeforeDisk
 from paxiom.model_check.protocols.raft.bugs.logs import AppliesBeforeDisk
 from paxiom.model_check.protocols.raft.bugs.pre_vote import LeadsNobody
 from paxiom.model_check.protocols.raft.bugs.sessions import AppliesAgain
-from paxiom.spec.properties.histories import Judgement
+from paxiom.spec.properties.histories import LinearizabilityResult
 from support.command import Run
 
 
@@ -49,7 +49,7 @@ class ReadsItsOwnState(Server):
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
         if isinstance(request.operation, Get) and self.leader == self.node:
             value = self.peek(request.operation)
-            self.tell(connection, Answer(request.client, request.number, value))
+            self.tell(connection, Response(request.client, request.number, value))
         else:
             super().request(request, connection, size)
 
@@ -66,7 +66,7 @@ def test_every_call_is_answered_as_if_there_were_one_store(protocol: str, seed: 
     """Each schedule has 200 calls and 7 faults, and ends with a read of every key."""
     ran = run(cluster(KeyValueStore(), "kv", node_ids(3), protocol), seed)
 
-    assert ran.judgement == Judgement()
+    assert ran.judgement == LinearizabilityResult()
     assert ran.simulation.failures == []
     assert {call.operation for call in ran.final if call.result} == set(map(Get, KEYS))
     if protocol != "vr":  # which is spared a crash while another node is down
@@ -94,7 +94,7 @@ def test_a_run_fails_if_a_final_read_is_not_answered() -> None:
     calls = Call(SECONDS + REST, 0, Put("x", "a")), Call(SECONDS + REST, 1, Get("x"))
     ran = run(kv(nodes=1), 0, calls, IgnoresReads)
 
-    assert ran.judgement == Judgement()
+    assert ran.judgement == LinearizabilityResult()
     assert ran.is_wrong
 
 
@@ -219,7 +219,7 @@ def test_a_leader_that_is_to_stop_is_replaced_before_anybody_times_out() -> None
     simulation = OverWires(kv(), seed=1)
     simulation.world.run(3)
     old = simulation.leader
-    old.do(lambda server: server.driver.add(driver.Request(HandOver())))
+    old.do(lambda server: server.driver.add(driver.Request(TransferLeadership())))
     simulation.world.run(simulation.cluster.timing.patience[0] / 2)
 
     assert simulation.leader is not old
@@ -242,7 +242,7 @@ class ReadsNothing(Server):
 
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
         if isinstance(request.operation, Get):
-            self.tell(connection, Answer(request.client, request.number, None))
+            self.tell(connection, Response(request.client, request.number, None))
         else:
             super().request(request, connection, size)
 

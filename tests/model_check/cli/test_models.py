@@ -18,7 +18,7 @@ def test_options_reach_the_model(paxiom: Run) -> None:
     ran = paxiom("check", *SMALL, *options, "--proposers", "1", "--max-states", "9", "--json")
     model = json.loads(ran.out)["model"]
 
-    assert model["faults"] == {"crashes": 1, "stops": 0, "amnesias": 0, "byzantine": 0}
+    assert model["faults"] == {"crashes": 1, "stops": 0, "disk_losses": 0, "byzantine": 0}
     assert model["network"] == {
         "delivery": "fifo",
         "lossy": True,
@@ -39,7 +39,7 @@ def test_options_after_two_dashes_belong_to_the_model(paxiom: Run) -> None:
 @pytest.mark.parametrize(
     ("words", "reasons"),
     [
-        (["paxos", "--nods", "3"], ["no option --nods", "did you mean --nodes?", "--amnesias"]),
+        (["paxos", "--nods", "3"], ["no option --nods", "did you mean --nodes?", "--disk-losses"]),
         (["paxos", "--nodes"], ["--nodes INT"]),
         (["paxos", "--nodes", "--lossy"], ["--nodes INT"]),
         (["paxos", "--nodes", "three"], ["--nodes takes a whole number, not 'three'"]),

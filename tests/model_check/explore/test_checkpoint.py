@@ -71,8 +71,8 @@ class Greeting(Protocol):
         return {frozenset({word, "all"}) for word in self.words} if state < 1 else ()
 
     def fire(self, state, timer):
-        to_all = [Send(node, timer) for node in frozenset(self.nodes)]
-        return Step(1, (*to_all, *(Send(self.nodes[0], word) for word in self.words)))
+        broadcast_types = [Send(node, timer) for node in frozenset(self.nodes)]
+        return Step(1, (*broadcast_types, *(Send(self.nodes[0], word) for word in self.words)))
 
     def receive(self, state, source, message):
         return Step(2)

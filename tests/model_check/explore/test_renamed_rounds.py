@@ -18,22 +18,22 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.learn.flp.valency import until_decided
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_calm
+from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
 from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
-from paxiom.model_check.protocols.paxos.dueling import paxos_rivals
+from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
-from paxiom.model_check.semantics.global_state import World, initial_world, satisfied
+from paxiom.model_check.semantics.global_state import GlobalState, initial_world, satisfied
 from support.random.rounds import counting_models
 
 MODELS: dict[str, Callable[[], Model]] = {
     "coins": lambda: until_decided(BenOr, apart=2),
     "elections": lambda: raft_elections(nodes=3, apart=2),
-    "rivals": lambda: paxos_rivals(apart=2),
-    "views": lambda: hotstuff_calm(protocol=TwoPhases),
+    "rivals": lambda: paxos_dueling(apart=2),
+    "views": lambda: hotstuff_liveness(protocol=TwoPhases),
 }
 
 
-def judged(model: Model, world: World) -> list[bool]:
+def judged(model: Model, world: GlobalState) -> list[bool]:
     """Ask each property about a state."""
     return [satisfied(model, world, prop) for prop in model.properties]
 
@@ -41,7 +41,7 @@ def judged(model: Model, world: World) -> list[bool]:
 class Trusting(States):
     """States that are renamed without a check that it makes no difference."""
 
-    def _require_same(self, world: World, renamed: World) -> None: ...
+    def _require_same(self, world: GlobalState, renamed: GlobalState) -> None: ...
 
 
 def first_difference(
@@ -88,14 +88,14 @@ def test_random_protocols_cannot_tell_which_rounds_they_are_in(model: Model, see
 class ClosesEveryGap(Trusting):
     """Keeps nothing but the order, so that a round started later may tie with another."""
 
-    def _lowest(self, world: World) -> int | None:
+    def _lowest(self, world: GlobalState) -> int | None:
         return None
 
 
 class LooksAtTheHighest(Trusting):
     """Closes gaps in which a node that lags behind may still start a round."""
 
-    def _lowest(self, world: World) -> int | None:
+    def _lowest(self, world: GlobalState) -> int | None:
         last = [self.model.rounds.last(each.state) for each in world.locals if self.model.rounds]
         return max(each or 0 for each in last)
 
@@ -103,7 +103,7 @@ class LooksAtTheHighest(Trusting):
 class ForgetsWhatIsInFlight(Trusting):
     """Leaves messages out, as if they had arrived."""
 
-    def _with_low_rounds(self, world: World) -> World:
+    def _with_low_rounds(self, world: GlobalState) -> GlobalState:
         return super()._with_low_rounds(replace(world, flight=frozenset()))
 
 

@@ -20,7 +20,7 @@ from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Emitted, ModelError, Received, Status
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.budgets import Budgets, Loss
-from paxiom.model_check.semantics.environment import Deliver, Envelope, Local
+from paxiom.model_check.semantics.environment import Deliver, Envelope, LocalState
 from paxiom.spec.properties.consensus import Decision, History
 from support.rumours import Gossip, Rumour, Tell, rumours
 from support.symmetric import renaming, renamings
@@ -83,8 +83,8 @@ Pair = namedtuple("Pair", "left right")  # noqa: PYI024 - as users may write it
         (Pair(N1, b"n1"), Pair(N2, b"n1")),
         (frozendict({N1: A, N3: (N2,)}), frozendict({N2: B, N3: (N1,)})),
         (
-            Local(Status.UP, Gossip(N1, A, frozenset({N2}), frozenset({(N2, B)})), A),
-            Local(Status.UP, Gossip(N2, B, frozenset({N1}), frozenset({(N1, A)})), B),
+            LocalState(Status.UP, Gossip(N1, A, frozenset({N2}), frozenset({(N2, B)})), A),
+            LocalState(Status.UP, Gossip(N2, B, frozenset({N1}), frozenset({(N1, A)})), B),
         ),
         (Deliver(Envelope(N1, N2, Rumour(A))), Deliver(Envelope(N2, N1, Rumour(B)))),
         (
@@ -152,7 +152,7 @@ nested = st.recursive(
         | st.frozensets(parts, max_size=3)
         | st.builds(Pair, parts, parts)
         | st.builds(Decision, parts, parts)
-        | st.builds(Local, st.sampled_from(Status), parts, parts)
+        | st.builds(LocalState, st.sampled_from(Status), parts, parts)
     ),
     max_leaves=12,
 )

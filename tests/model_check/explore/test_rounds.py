@@ -13,7 +13,7 @@ from paxiom.model_check.model.model import (
     ModelError,
     Network,
 )
-from paxiom.model_check.protocols.paxos.dueling import paxos_rivals
+from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.property import Subject, always_eventually
@@ -39,7 +39,7 @@ def test_votes_may_be_split_for_ever(nodes: int) -> None:
 @pytest.mark.thorough
 def test_proposers_may_duel_for_ever() -> None:
     """Two proposers interrupt each other before any acceptor votes (PMS §2.4)."""
-    steps = loop_of(reference.explore(paxos_rivals()))
+    steps = loop_of(reference.explore(paxos_dueling()))
 
     assert {"n1 fire retry", "n2 fire retry"} <= set(steps)
 

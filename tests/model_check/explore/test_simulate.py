@@ -81,7 +81,9 @@ def essence(result: Simulation) -> Simulation:
 
 
 @pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("faults", [Faults(), CRASH, Faults(stops=1), Faults(amnesias=1)], ids=str)
+@pytest.mark.parametrize(
+    "faults", [Faults(), CRASH, Faults(stops=1), Faults(disk_losses=1)], ids=str
+)
 @pytest.mark.parametrize("network", NETWORKS, ids=str)
 def test_walks_take_steps_of_the_reference(network: Network, faults: Faults) -> None:
     """From each state of a walk the next one is a successor, beginning with the initial state."""

@@ -15,8 +15,13 @@ from paxiom.model_check.explore.symmetry import Symmetry, move, rename_world, wa
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network, Status
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.budgets import Budgets
-from paxiom.model_check.semantics.environment import Envelope, Local
-from paxiom.model_check.semantics.global_state import World, initial_world, satisfied, successors
+from paxiom.model_check.semantics.environment import Envelope, LocalState
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    initial_world,
+    satisfied,
+    successors,
+)
 from paxiom.spec.properties.consensus import History
 from paxiom.spec.property import Subject, always
 from support.agreement import stands
@@ -63,8 +68,11 @@ def test_items_per_node_are_permuted_with_the_nodes() -> None:
 
 def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
     budgets = Budgets(frozenset({(N2, 1)}))
-    world = World(
-        (Local(Status.UP, Gossip(N1, A, frozenset({N2})), A), Local(Status.UP, Gossip(N2))),
+    world = GlobalState(
+        (
+            LocalState(Status.UP, Gossip(N1, A, frozenset({N2})), A),
+            LocalState(Status.UP, Gossip(N2)),
+        ),
         frozenset({(Envelope(N1, N2, Rumour(A)), 1)}),
         History(frozenset({A})),
         budgets,
@@ -72,8 +80,11 @@ def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
 
     swap = renaming(rumours(2), "n1 to n2, n2 to n1, a to b and b to a")
 
-    assert rename_world(rumours(2), swap, world) == World(
-        (Local(Status.UP, Gossip(N1)), Local(Status.UP, Gossip(N2, B, frozenset({N1})), B)),
+    assert rename_world(rumours(2), swap, world) == GlobalState(
+        (
+            LocalState(Status.UP, Gossip(N1)),
+            LocalState(Status.UP, Gossip(N2, B, frozenset({N1})), B),
+        ),
         frozenset({(Envelope(N2, N1, Rumour(B)), 1)}),
         History(frozenset({B})),
         Budgets(frozenset({(N1, 1)})),
@@ -86,7 +97,7 @@ networks = st.builds(
     st.booleans(),
 )
 some_faults = st.builds(
-    Faults, crashes=st.integers(0, 1), stops=st.integers(0, 1), amnesias=st.integers(0, 1)
+    Faults, crashes=st.integers(0, 1), stops=st.integers(0, 1), disk_losses=st.integers(0, 1)
 )
 
 
@@ -100,7 +111,7 @@ def test_steps_commute_with_renaming(data: st.DataObject, network: Network, faul
         world = choices[data.draw(st.integers(0, len(choices) - 1), "choice")] if choices else world
     rename = renamings(model)[data.draw(st.integers(1, 11), "renaming")]
 
-    def after(start: World) -> Counter[tuple[NodeId, World | None]]:
+    def after(start: GlobalState) -> Counter[tuple[NodeId, GlobalState | None]]:
         return Counter((each.node, each.world) for each in successors(model, start))
 
     there = rename_world(model, rename, world)

@@ -41,7 +41,7 @@ def test_a_node_without_a_disk_that_proposed_again_would_break_agreement() -> No
             ballots=1,
             requests=2,
             network=DUPLICATING,
-            faults=Faults(amnesias=1),
+            faults=Faults(disk_losses=1),
         )
         for protocol in (ProposesWithoutDisk, Paxos)
     )

@@ -31,7 +31,7 @@ ENVIRONMENTS: dict[str, dict[str, Any]] = {
     "a crash": {"faults": Faults(crashes=1)},
     "two crashes": {"faults": Faults(crashes=2), "ballots": 1},
     "a stop": {"faults": Faults(stops=1)},
-    "a disk lost": {"faults": Faults(amnesias=1)},
+    "a disk lost": {"faults": Faults(disk_losses=1)},
     "duplicates": {"network": Network(delivery=Delivery.DUPLICATING)},
     "in order": {"network": Network(delivery=Delivery.FIFO, lossy=True, drops=1)},
     "any lost": {"network": Network(lossy=True)},

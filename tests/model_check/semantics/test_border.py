@@ -17,10 +17,10 @@ from paxiom.model_check.model.model import (
     Delivery,
     Emitted,
     Faults,
-    Happening,
     Model,
     ModelError,
     Monitor,
+    MonitorEvent,
     Network,
     Requests,
 )
@@ -165,10 +165,10 @@ class Last(Monitor):
     def initial(self) -> Hashable:
         return self.first
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         return isinstance(happening, Emitted) and isinstance(happening.effect, Decide)
 
-    def record(self, history: Hashable, happening: Happening) -> Hashable:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
         assert isinstance(happening, Emitted)
         assert isinstance(happening.effect, Decide)
         return self.like(happening.effect.value)

@@ -15,7 +15,12 @@ from paxiom.model_check.explore.result import RAISED, Result
 from paxiom.model_check.model.model import Delivery, Faults, Model, ModelError, Network, Status
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.semantics.environment import Envelope
-from paxiom.model_check.semantics.global_state import World, initial_world, steps_at, successors
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    initial_world,
+    steps_at,
+    successors,
+)
 from paxiom.model_check.testing.stateful import run as run_at_random
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.spec.properties.consensus import agreement, some_decision
@@ -53,15 +58,17 @@ def told_one_by_one(model: Model, liar: NodeId) -> set[Seen]:
     return {_seen(world, liar, model.nodes.index(liar)) for world in seen}
 
 
-def _lies(model: Model, here: World, liar: NodeId) -> Iterator[Envelope]:
+def _lies(model: Model, here: GlobalState, liar: NodeId) -> Iterator[Envelope]:
     """Yield all that the liar can sign, and what it was sent, to pass on."""
     heard = [each for each, _ in here.flight if each.to == liar and each.source != liar]
     for to in model.protocol.others(liar):
-        yield from (Envelope(liar, to, message) for message in model.protocol.signable(liar))
+        yield from (
+            Envelope(liar, to, message) for message in model.protocol.byzantine_messages(liar)
+        )
         yield from (replace(each, to=to) for each in heard)
 
 
-def _seen(world: World, liar: NodeId, place: int) -> Seen:
+def _seen(world: GlobalState, liar: NodeId, place: int) -> Seen:
     others = (*world.locals[:place], *world.locals[place + 1 :])
     return liar, others, world.history
 
@@ -144,7 +151,7 @@ class Broadcast(Protocol[Listener, Say | Echo]):
         """The first node says a."""
         return Step(Listener(node), broadcast(self.nodes, Say("a")) if node == "n1" else ())
 
-    def signable(self, node: NodeId) -> Iterable[Say | Echo]:
+    def byzantine_messages(self, node: NodeId) -> Iterable[Say | Echo]:
         """Either value; only the first node says one."""
         kinds = (Say, Echo) if node == "n1" else (Echo,)
         return [kind(value) for kind in kinds for value in "ab"]
@@ -268,7 +275,7 @@ def test_random_tests_have_liars() -> None:
 class Silent(Broadcast):
     """Does not say what a faulty node can sign."""
 
-    signable = Protocol.signable
+    byzantine_messages = Protocol.byzantine_messages
 
 
 class Hasty(Broadcast):
@@ -282,7 +289,7 @@ class Hasty(Broadcast):
 @pytest.mark.parametrize(
     ("protocol", "parts", "complaint"),
     [
-        (Silent, {}, "does not define signable"),
+        (Silent, {}, "does not define byzantine_messages"),
         (Hasty, {}, "before it is known whether n1 is Byzantine"),
         (Broadcast, {"network": Network()}, "need Network\\(delivery=Delivery.DUPLICATING"),
         (Broadcast, {"network": replace(ANY_TIME, capacity=3)}, "leave out Network\\(capacity"),

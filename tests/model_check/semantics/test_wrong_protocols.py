@@ -287,7 +287,7 @@ class Homeless(Protocol[Any, Any]):
             id="no recover",
         ),
         pytest.param(
-            {"faults": Faults(amnesias=1)},
+            {"faults": Faults(disk_losses=1)},
             r"it allows crashes, but Ticking does not define recover\(node, record\)",
             id="no recover after amnesia",
         ),

@@ -13,7 +13,7 @@ import pytest
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.analyses.record import ModelCheckWarning
-from paxiom.model_check.explore.rerun import MisfitError
+from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.testing.saved_run import check_saved_run, require_holds
@@ -73,7 +73,7 @@ def test_a_run_without_a_possible_step_is_refused() -> None:
     document = zoo_run("R07")
     document["property"]["name"] = "agreement"
 
-    with pytest.raises(MisfitError, match="none of 7 steps is possible in paxos"):
+    with pytest.raises(TraceMismatchError, match="none of 7 steps is possible in paxos"):
         require_holds(paxos(), read(document))
 
 
@@ -105,7 +105,7 @@ def test_a_run_whose_message_is_no_longer_sent_fails() -> None:
 
     with pytest.raises(AssertionError, match="Counterexample to silence"):
         require_holds(model, document)
-    with pytest.raises(MisfitError, match="counter no longer sends hello x"):
+    with pytest.raises(TraceMismatchError, match="counter no longer sends hello x"):
         require_holds(replace(model, protocol=Renamed()), document)
 
 

@@ -30,7 +30,7 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
 from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.semantics.global_state import Transition, World, successors
+from paxiom.model_check.semantics.global_state import GlobalState, Transition, successors
 from paxiom.model_check.semantics.trace import Trace, replay
 from paxiom.model_check.testing.schedule import Move, Schedule
 from paxiom.model_check.testing.stateful import Tally, Violated, machine, run
@@ -43,7 +43,7 @@ STORMY = Network(delivery=Delivery.DUPLICATING, lossy=True)
 def taken_again(model: Model, trace: Trace) -> Trace:
     """Take the same steps through the real handlers once more."""
 
-    def same(step: Transition) -> Callable[[World, Transition], bool]:
+    def same(step: Transition) -> Callable[[GlobalState, Transition], bool]:
         key = step.node, step.event, step.outcome
         return lambda _, each: (each.node, each.event, each.outcome) == key
 
@@ -109,9 +109,9 @@ def test_bounded_runs_keep_to_the_budgets() -> None:
 
 def test_what_the_model_forbids_stays_forbidden() -> None:
     """How many disks may be lost is part of the claim, and so is that nothing gets lost."""
-    free = unbounded(paxos(faults=Faults(amnesias=1, stops=2)), 50)
+    free = unbounded(paxos(faults=Faults(disk_losses=1, stops=2)), 50)
 
-    assert free.faults == Faults(amnesias=1, stops=2)
+    assert free.faults == Faults(disk_losses=1, stops=2)
     assert not free.network.lossy
     assert free.bounds == ()
     assert free.requests is not None

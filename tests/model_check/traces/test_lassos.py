@@ -14,7 +14,7 @@ from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.explore.rerun import MisfitError
+from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Delivery, Model, Network
 from paxiom.model_check.model.unbounded import unbounded
@@ -114,7 +114,7 @@ def test_what_a_replay_can_tell_of_each_kind(name: str) -> None:
     found = explore(model).violation
 
     if name == "there is hope":
-        with pytest.raises(MisfitError, match="ask paxiom check"):
+        with pytest.raises(TraceMismatchError, match="ask paxiom check"):
             replay(model, shown(model))
     else:
         assert replay(model, shown(model)) == found
@@ -124,7 +124,7 @@ def test_a_loop_that_does_not_close_is_refused(models: dict[str, Any]) -> None:
     document = as_json(shown(models["polite"]))
     del document["steps"][1]
 
-    with pytest.raises(MisfitError, match="step 1 does not lead back"):
+    with pytest.raises(TraceMismatchError, match="step 1 does not lead back"):
         replay(models["polite"], read(document))
 
 
@@ -132,7 +132,7 @@ def test_a_loop_that_leaves_out_what_must_happen_is_refused(models: dict[str, An
     """With a timer that asks again, the run that waits is not fair."""
     document, better = shown(models["asking"]()), models["asking"](patient=False)
 
-    with pytest.raises(MisfitError, match="not fair: 'fire again' at n1 is possible"):
+    with pytest.raises(TraceMismatchError, match="not fair: 'fire again' at n1 is possible"):
         replay(better, document)
 
 
@@ -143,7 +143,7 @@ def test_a_timer_that_is_possible_now_and_then_must_fire(models: dict[str, Any])
     assert document.loop is not None
     assert document.loop.first < len(document.steps)
     assert explore(models["impatient"]).verdict is Verdict.HOLDS
-    with pytest.raises(MisfitError, match="not fair: 'fire leave' at n1 is possible"):
+    with pytest.raises(TraceMismatchError, match="not fair: 'fire leave' at n1 is possible"):
         replay(models["impatient"], document)
 
 
@@ -157,7 +157,7 @@ def test_a_step_that_changes_nothing_is_none(models: dict[str, Any]) -> None:
     assert document.loop is not None
     assert document.loop.first == 2
     assert replay(model, document) == explore(model).violation
-    with pytest.raises(MisfitError, match="step 1 does not lead back"):
+    with pytest.raises(TraceMismatchError, match="step 1 does not lead back"):
         replay(model, read(repeated))
 
 
@@ -166,7 +166,7 @@ def test_a_loop_without_one_of_its_steps_owes_it(models: dict[str, Any]) -> None
     document = as_json(shown(models["polite"]))
     document["steps"] = []
 
-    with pytest.raises(MisfitError, match="'receive after you' at n2 is possible"):
+    with pytest.raises(TraceMismatchError, match="'receive after you' at n2 is possible"):
         replay(models["polite"], read(document))
 
 

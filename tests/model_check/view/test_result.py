@@ -98,11 +98,11 @@ def test_an_incomplete_search_claims_nothing() -> None:
 
 def test_the_environment_is_described_in_words() -> None:
     network = Network(lossy=True, drops=2)
-    model = paxos(network=network, faults=Faults(crashes=1, amnesias=2))
+    model = paxos(network=network, faults=Faults(crashes=1, disk_losses=2))
     output = " ".join(text_of(model, result_of(model)).split())
 
     assert "in any order, each message at most once, up to 2 lost" in output
-    assert "up to 1 crash, 2 amnesias" in output
+    assert "up to 1 crash, 2 disk_losses" in output
     assert "each of n1 and n2: up to 1 request for a or b" in output
 
 
@@ -144,7 +144,7 @@ def test_a_property_never_reached_is_the_verdict() -> None:
     [
         ({"faults": Faults(crashes=1)}, ["crashes", "restarted"]),
         ({"faults": Faults(stops=1)}, ["stops"]),
-        ({"faults": Faults(amnesias=1)}, ["amnesias", "restarted"]),
+        ({"faults": Faults(disk_losses=1)}, ["disk_losses", "restarted"]),
         ({"network": Network(lossy=True)}, ["lose"]),
     ],
 )

@@ -94,12 +94,12 @@ def test_an_axiom_on_changing_relations_is_refused() -> None:
 
 
 def test_the_initial_state_depends_on_rigid_symbols_only() -> None:
-    class Begun(Losing):
+    class ConfChangeResponse(Losing):
         def initial(self) -> tuple[Update, ...]:
             return (self.lost.becomes(lambda n: ~self.lost(n)),)
 
     with pytest.raises(LogicError, match="the initial value of lost depends on lost"):
-        _ = Begun().system
+        _ = ConfChangeResponse().system
 
 
 def test_only_relations_of_the_spec_have_initial_values() -> None:
@@ -272,7 +272,7 @@ def test_of_two_bases_neither_hides_the_other() -> None:
         def kept_things_stay(self, n: Thing) -> Formula:
             return ~self.lost(n)
 
-    class Begun(Losing):
+    class ConfChangeResponse(Losing):
         def initial(self) -> tuple[Update, ...]:
             return (self.lost.becomes(self.kept),)
 
@@ -288,7 +288,10 @@ def test_of_two_bases_neither_hides_the_other() -> None:
             return super().kept_things_stay(n)
 
     assert Decided().system.safety
-    for bases, name in {(Strict, Other): "kept_things_stay", (Begun, Other): "initial"}.items():
+    for bases, name in {
+        (Strict, Other): "kept_things_stay",
+        (ConfChangeResponse, Other): "initial",
+    }.items():
         with pytest.raises(LogicError, match=f"inherits {name} from {bases[0].__name__} and from"):
             _ = type("Both", bases, {})().system
 

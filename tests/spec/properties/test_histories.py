@@ -6,7 +6,7 @@ from math import inf
 from hypothesis import given
 from hypothesis import strategies as st
 
-from paxiom.spec.properties.histories import Judgement, Recorded, judge
+from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, judge
 from paxiom.spec.properties.linearizability import (
     Calls,
     Read,
@@ -63,7 +63,7 @@ def in_models(calls: tuple[Recorded, ...] | list[Recorded]) -> Calls:
 def test_it_decides_like_the_search_of_models(table: Table, drawn: list[tuple[str, int]]) -> None:
     calls = recorded(drawn)
 
-    is_linearizable = judge(calls, table) == Judgement()
+    is_linearizable = judge(calls, table) == LinearizabilityResult()
 
     assert is_linearizable == (linearization(in_models(calls), table) is not None)
 
@@ -83,9 +83,11 @@ def test_an_unknown_result_may_be_any(
         for guess in range(3)
     ]
 
-    is_linearizable = judge(unknown, table) == Judgement()
+    is_linearizable = judge(unknown, table) == LinearizabilityResult()
 
-    assert is_linearizable == any(judge(guess, table) == Judgement() for guess in guesses)
+    assert is_linearizable == any(
+        judge(guess, table) == LinearizabilityResult() for guess in guesses
+    )
 
 
 @given(tables, events)
@@ -102,7 +104,7 @@ def test_calls_that_are_not_explained_cannot_be(table: Table, drawn: list[tuple[
             for call in calls
             if call.called < last
         ]
-        assert judge(before, table) == Judgement()
+        assert judge(before, table) == LinearizabilityResult()
         renamed = tuple(replace(call, client=i) for i, call in enumerate(found.calls))
         for state in found.states:
             assert isinstance(state, int)
@@ -115,10 +117,11 @@ def test_keys_are_judged_apart(
 ) -> None:
     first, second = recorded(one), [replace(call, key="other") for call in recorded(other)]
 
-    is_linearizable = judge([*first, *second], table) == Judgement()
+    is_linearizable = judge([*first, *second], table) == LinearizabilityResult()
 
     assert is_linearizable == (
-        judge(first, table) == Judgement() and judge(second, table) == Judgement()
+        judge(first, table) == LinearizabilityResult()
+        and judge(second, table) == LinearizabilityResult()
     )
 
 
@@ -150,7 +153,7 @@ def test_a_hard_key_does_not_hide_a_violation_on_another() -> None:
     easy = [Recorded("e", Read(), 300 + i, 400 + i, Returned(None)) for i in range(80)]
     stale = Recorded("e", Read(), 500, 501, Returned("stale"))
 
-    assert judge(hard, Register(), effort=1_000) == Judgement(undecided=("hard",))
+    assert judge(hard, Register(), effort=1_000) == LinearizabilityResult(undecided=("hard",))
     found = judge([*hard, *easy, stale], Register(), effort=1_000).unexplained
     assert found
     assert found.impossible == stale

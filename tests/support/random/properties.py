@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from paxiom.impl.names import NodeId, Value
 from paxiom.impl.protocol import Decide
-from paxiom.model_check.model.model import Emitted, Happening, Monitor, Requested
+from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent, Requested
 from paxiom.spec.property import Kind, Property, Subject
 
 PHASES = 3
@@ -50,11 +50,11 @@ class TallyMonitor(Monitor):
         """Nothing yet."""
         return Tally()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Whether it is of one of the kinds."""
         return self._kind(happening) in self.kinds
 
-    def record(self, history: Hashable, happening: Happening) -> Tally:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Tally:
         """Count it; remember a decision."""
         assert isinstance(history, Tally)
         decisions = history.decisions
@@ -64,7 +64,7 @@ class TallyMonitor(Monitor):
             decisions |= {(happening.node, value)}
         return Tally(min(history.count + 1, 3), self._kind(happening), decisions)
 
-    def _kind(self, happening: Happening) -> str:
+    def _kind(self, happening: MonitorEvent) -> str:
         if isinstance(happening, Emitted):
             return type(happening.effect).__name__
         return "Requested" if isinstance(happening, Requested) else "Received"
@@ -170,7 +170,7 @@ def properties_of_runs(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[
     one = f"in phase {phase}", lambda node: phase_of(node) == phase
     two = "in a later phase", lambda node, other: phase_of(node) > phase_of(other)
     found += [(Subject.NODE, one), (Subject.PAIR, two)] if shown else []
-    kinds = [kind for kind in Kind if kind.of_runs]
+    kinds = [kind for kind in Kind if kind.is_temporal]
     drawn: list[Property] = []
     for kind in draw(st.lists(st.sampled_from(kinds), min_size=1, max_size=2, unique=True)):
         subject, (sentence, predicate) = draw(st.sampled_from(found))

@@ -175,7 +175,7 @@ class TableProtocol(Protocol[Node, Note]):
         assert step is not None, "only what has a reaction is offered"
         return step
 
-    def signable(self, node: NodeId) -> Iterable[Note]:
+    def byzantine_messages(self, node: NodeId) -> Iterable[Note]:
         """Sign every note."""
         return {Note(kind, value) for kind in (0, 1) for value in (None, *NAMES)}
 
@@ -312,7 +312,7 @@ def faults() -> st.SearchStrategy[Faults]:
             Faults(),
             Faults(crashes=1),
             Faults(stops=1),
-            Faults(amnesias=1),
+            Faults(disk_losses=1),
             Faults(crashes=1, stops=1),
             Faults(byzantine=1),
         ]

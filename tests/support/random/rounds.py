@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from paxiom.impl.names import NodeId, Round, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.model.model import Model, Rounds
+from paxiom.model_check.model.model import Model, UnboundedRounds
 from paxiom.spec.property import Subject, always_eventually
 
 Order = int  # how one round compares with another: -1, 0 or 1
@@ -105,7 +105,7 @@ def counting_models() -> st.SearchStrategy[Model]:
             protocol=Counting(table=table),
             properties=(both_are_marked,),
             observe=lambda node: node.mark,
-            rounds=Rounds(last=lambda node: node.round, apart=apart),
+            rounds=UnboundedRounds(last=lambda node: node.round, apart=apart),
         ),
         tables,
         st.integers(1, 3),

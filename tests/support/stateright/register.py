@@ -18,7 +18,7 @@ from typing import Any
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.model.model import Emitted, Happening, Model, Monitor, Network, Received
+from paxiom.model_check.model.model import Emitted, Model, Monitor, MonitorEvent, Network, Received
 from paxiom.spec.properties.linearizability import (
     Calls,
     Read,
@@ -135,14 +135,14 @@ class CallMonitor(Monitor):
         """No calls yet."""
         return Calls()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Requests sent, responses taken up."""
         match happening:
             case Emitted(_, Send(_, Put() | Get())) | Received(_, _, PutOk() | GetOk()):
                 return True
         return False
 
-    def record(self, history: Hashable, happening: Happening) -> Calls:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Calls:
         """Add a call or a response."""
         assert isinstance(history, Calls)
         match happening:

@@ -31,7 +31,7 @@ from paxiom.model_check.model.model import Emitted, Model, ModelError, Received,
 from paxiom.model_check.semantics.environment import (
     Deliver,
     Event,
-    Local,
+    LocalState,
     Lose,
     answers_by,
     is_watched,
@@ -104,7 +104,7 @@ class Answers(Outcomes):
         if answer.effects is None:
             return None
         model, (slot, local) = self.model, self.locals[there >> 32]
-        assert isinstance(local, Local)
+        assert isinstance(local, LocalState)
         node, before = model.nodes[slot], model.nodes[self.locals[here >> 32][0]]
         effects = self._renamed_effects(generator, before, node, answer.effects)
         if effects is None or not self._is_alike(generator, here & LOW, there & LOW):
@@ -113,7 +113,7 @@ class Answers(Outcomes):
         if after is not None:
             after = self._local_images.image(generator, after)
             state = self.locals[after][1]
-            assert isinstance(state, Local)
+            assert isinstance(state, LocalState)
             if self.exceeded_bound(state):
                 return None
             step = Step(state.state, effects)
@@ -156,7 +156,7 @@ class Answers(Outcomes):
         """Repeat a call and its image to describe how they differ."""
         assert self.symmetry
         slot, local = self.locals[key >> 32]
-        assert isinstance(local, Local)
+        assert isinstance(local, LocalState)
         question = self.generators[generator], self.model.nodes[slot], local
         if key & LOW == LOCAL_EVENTS:
             self.symmetry.check_local_events(*question)
@@ -172,7 +172,7 @@ class Answers(Outcomes):
         """Find the outcomes of an event at a local state."""
         number, event_number = key >> 32, key & LOW
         slot, local = self.locals[number]
-        assert isinstance(local, Local)
+        assert isinstance(local, LocalState)
         node, lose = self.model.nodes[slot], list[Event]()
         events: Iterable[Event]
         if event_number == LOCAL_EVENTS:
@@ -193,7 +193,7 @@ class Answers(Outcomes):
                 words += self.encode(number, cause, outcome)
                 words[0] += 1
                 noticed |= has_effect(local, outcome)
-            if isinstance(event, Deliver) and local.status is Status.UP and not self.of_runs:
+            if isinstance(event, Deliver) and local.status is Status.UP and not self.is_temporal:
                 if not first or first.action.startswith("discard "):
                     effects = ()
                 elif not words[2] >> 16 & NO_STATE:
@@ -228,7 +228,7 @@ class Answers(Outcomes):
 
     def _would_notice(self, key: int) -> bool:
         slot, local = self.locals[key >> 32]
-        assert isinstance(local, Local)
+        assert isinstance(local, LocalState)
         event = Deliver(self.envelopes[key & LOW])
         self.handler_calls += 1
         try:

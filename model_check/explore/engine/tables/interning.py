@@ -24,7 +24,7 @@ from paxiom.model_check.explore.symmetry import Symmetry, walk
 from paxiom.model_check.model.model import Delivery, Model, ModelError
 from paxiom.model_check.semantics.environment import (
     Envelope,
-    Local,
+    LocalState,
     violated_bound,
 )
 from paxiom.model_check.semantics.global_state import observation
@@ -134,21 +134,21 @@ class Interned(NativeTables):
             self.c = self.c._replace(silent=larger(self.c.silent, 0))
         if slot == self.budget_slot:
             return number
-        seen = self._observation(value) if isinstance(value, Local) else value
+        seen = self._observation(value) if isinstance(value, LocalState) else value
         key = slot == self.history_slot, seen
         self.shown[number] = self._observation_ids.setdefault(key, len(self.observations))
         if self.shown[number] == len(self.observations):
             self.observations.append(seen)
         return number
 
-    def _observation(self, local: Local) -> Hashable:
+    def _observation(self, local: LocalState) -> Hashable:
         try:
             violated_bound(self.model, local)
             return observation(self.model, local)
         except UserCodeError:
             return Observation.UNDEFINED
 
-    def exceeded_bound(self, local: Local) -> str | None:
+    def exceeded_bound(self, local: LocalState) -> str | None:
         """Return the name of the bound that a local state exceeds; None also if a bound raises."""
         try:
             return violated_bound(self.model, local)
@@ -166,7 +166,7 @@ class Interned(NativeTables):
             images[before] = self._observation_ids.get((is_history, image), -1)
         if images[before] != after:
             local = self.locals[here][1]
-            assert isinstance(local, Local)
+            assert isinstance(local, LocalState)
             self.symmetry.refuse(
                 f"observe({local.state!r})",
                 self.generators[generator],

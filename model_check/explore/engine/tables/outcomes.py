@@ -24,7 +24,7 @@ from paxiom.model_check.semantics.budgets import FirstStep, Loss
 from paxiom.model_check.semantics.environment import (
     Envelope,
     Event,
-    Local,
+    LocalState,
     Lose,
     Outcome,
     duplicate_left,
@@ -57,11 +57,11 @@ class Outcomes(Interned):
 
     def __init__(self, model: Model, symmetry: Symmetry | None) -> None:
         super().__init__(model, symmetry)
-        self.reduced, self.whole_because = False, ""
+        self.reduced, self.unreduced_reason = False, ""
         self.surprised = False  # the search must start again
         self.evaluations = Evaluations(self)
         self.handler_calls = 0
-        self.of_runs = bool(model.of_runs)  # then actions tell all apart that fairness does
+        self.is_temporal = bool(model.is_temporal)  # then actions tell all apart that fairness does
         self.fair: dict[int, Fairness] = {}  # action -> how fair runs treat it
         self.progress = set[int]()  # actions that rule out a deadlock
         self.after: dict[int, int] = {}  # local << 32 | action -> local, even beyond a bound
@@ -94,19 +94,19 @@ class Outcomes(Interned):
             flags = int(maps.CUT)
         elif isinstance(event, Lose) or duplicate:
             flags = int(maps.LOST)
-        if outcome.seen and (self.of_runs or not flags & NO_STATE):
+        if outcome.seen and (self.is_temporal or not flags & NO_STATE):
             operations.append(self._operation("see", outcome.seen, self.history_slot))
         if not flags & NO_STATE:
             operations += self._additions(sent)
         operations.sort(reverse=True)  # budgets, which may disable the step, come first
         action, after = self._action(slot, event, outcome), outcome.local
-        if self.of_runs and not flags & maps.RAISED:
+        if self.is_temporal and not flags & maps.RAISED:
             self.after[before << 32 | action] = self.local(slot, after)
         if flags & maps.RAISED:
             there = 0
         elif flags & maps.CUT:
             names = [bound.name for bound in self.model.bounds]
-            if self.of_runs:  # temporal properties also look one step beyond the bounds
+            if self.is_temporal:  # temporal properties also look one step beyond the bounds
                 observation(self.model, after)
             there = names.index(self.exceeded_bound(after) or "")
         else:
@@ -130,7 +130,7 @@ class Outcomes(Interned):
             yield self._addition(map(self.envelope, added), self.slot_of[node])
 
     def _action(self, slot: int, event: Event, outcome: Outcome) -> int:
-        if not self.of_runs:
+        if not self.is_temporal:
             return self.action(outcome.action)
         step = Transition(self.model.nodes[slot], event, outcome, None)
         action = self.action(outcome.action, kind_of(self.model, step))
@@ -150,7 +150,7 @@ class Outcomes(Interned):
         except UserCodeError:  # raised again if the step is ever taken
             violated = "an action property that raises"
         if violated and before == after and self.reduced:
-            self.whole_because = f"a step that shows nothing can violate {violated}"
+            self.unreduced_reason = f"a step that shows nothing can violate {violated}"
             self.surprised = True
         return bool(violated)
 
@@ -256,7 +256,7 @@ def _may_be_refused(operation: Iterable[Hashable]) -> bool:
     return any(not isinstance(cost, FirstStep | Loss) for cost in operation)
 
 
-def has_effect(before: Local, outcome: Outcome) -> bool:
+def has_effect(before: LocalState, outcome: Outcome) -> bool:
     """Whether an outcome makes a difference that a fault alone would not."""
     if outcome.sent or outcome.seen or outcome.error:
         return True

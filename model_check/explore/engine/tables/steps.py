@@ -17,7 +17,7 @@ from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.environment import (
     Envelope,
-    Local,
+    LocalState,
     Seen,
     boot_node,
     violated_bound,
@@ -225,12 +225,12 @@ class Tables(Answers):
 
     def take_all_steps(self, reason: str) -> None:
         """Search without a reduction."""
-        self.reduced, self.interest, self.whole_because = False, None, reason
+        self.reduced, self.interest, self.unreduced_reason = False, None, reason
 
     def forget_components(self) -> None:
         """Start with empty inboxes again; what Python has answered stays."""
-        if self.whole_because:
-            self.take_all_steps(self.whole_because)
+        if self.unreduced_reason:
+            self.take_all_steps(self.unreduced_reason)
         self.c = self._empty()._replace(**{name: getattr(self.c, name) for name in _ANSWERS})
         self.surprised = False
         if self.interest:
@@ -310,7 +310,7 @@ class Tables(Answers):
         before = c.local[int(ids[slot]) * self.slots + slot]
         after = c.local[int(c.rows[row]) * self.slots + slot]
         local = self.locals[after][1]
-        assert isinstance(local, Local)
+        assert isinstance(local, LocalState)
         violated_bound(self.model, local)
         observation(self.model, local)
         pair = int(self.shown[before]), int(self.shown[after])

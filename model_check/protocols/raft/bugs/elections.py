@@ -15,9 +15,9 @@ from paxiom.impl.raft import (
     Log,
     Raft,
     RequestVote,
+    RequestVoteResponse,
     Server,
     Stable,
-    Vote,
     term_at,
 )
 from paxiom.model_check.model.model import Delivery, Faults, Network
@@ -218,7 +218,7 @@ class CountsOldVotes(Raft):
     term again.
     """
 
-    def is_current_vote(self, server: Server, vote: Vote) -> bool:
+    def is_current_vote(self, server: Server, vote: RequestVoteResponse) -> bool:
         return vote.granted
 
 
@@ -239,7 +239,9 @@ class CountsVotesTwice(Raft):
     election.
     """
 
-    def on_vote(self, server: Server, source: NodeId, vote: Vote) -> Step[Server] | None:
+    def on_vote(
+        self, server: Server, source: NodeId, vote: RequestVoteResponse
+    ) -> Step[Server] | None:
         match server.role:
             case Candidate(votes) if source in votes and self.is_current_vote(server, vote):
                 one_more = (Candidate(votes | {node}) for node in self.nodes)
@@ -326,7 +328,7 @@ class VotesAfterLosingTail(Raft):
 @bugs.add(
     "R31b",
     length=7,
-    shown={**ONE_TERM, "faults": Faults(amnesias=1)},
+    shown={**ONE_TERM, "faults": Faults(disk_losses=1)},
     hidden={"faults": NO_FAULT},
     source="eBay/NuRaft#185, with an empty disk",
     note=TWO_IN_A_TERM,

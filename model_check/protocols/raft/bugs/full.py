@@ -1,14 +1,14 @@
 """Mutants that take several extensions of Raft."""
 
 from paxiom.impl.raft import Server
-from paxiom.impl.raft.full import WholeRaft
-from paxiom.impl.raft.membership import Members
+from paxiom.impl.raft.full import FullRaft
+from paxiom.impl.raft.membership import Configuration
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.bugs.membership import SWAP
-from paxiom.model_check.protocols.raft.extensions.full import raft_whole
+from paxiom.model_check.protocols.raft.extensions.full import raft_full
 
-bugs = Bugs(raft_whole)
+bugs = Bugs(raft_full)
 
 
 @bugs.add(
@@ -20,10 +20,10 @@ bugs = Bugs(raft_whole)
     source="async-raft#133; moby/swarmkit#238; databendlabs/openraft#1808",
     note="A server that was replaced restarts, and takes itself for the only one.",
 )
-class SnapshotWithoutMembers(WholeRaft):
+class SnapshotWithoutMembers(FullRaft):
     """A snapshot does not contain the members."""
 
-    def members_for_snapshot(self, server: Server) -> Members | None:
+    def members_for_snapshot(self, server: Server) -> Configuration | None:
         return None
 
 
@@ -36,8 +36,8 @@ class SnapshotWithoutMembers(WholeRaft):
     source="canonical/raft#250; ClickHouse/ClickHouse#105784",
     note="If the entry with these members is replaced by another, the snapshot stays.",
 )
-class SnapshotWithLatestMembers(WholeRaft):
+class SnapshotWithLatestMembers(FullRaft):
     """A snapshot contains members that are not committed yet."""
 
-    def members_for_snapshot(self, server: Server) -> Members | None:
+    def members_for_snapshot(self, server: Server) -> Configuration | None:
         return self.members_of(server)

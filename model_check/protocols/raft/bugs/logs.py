@@ -11,8 +11,8 @@ from itertools import takewhile
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Send, Step
 from paxiom.impl.raft import (
-    Appended,
     AppendEntries,
+    AppendEntriesResponse,
     Entry,
     Leader,
     Log,
@@ -67,7 +67,7 @@ def resumed(protocol: Raft, node: NodeId, stable: Stable, left: Log) -> Server:
 
 def is_answer(effect: Effect) -> bool:
     """Return whether ``effect`` answers a leader."""
-    return isinstance(effect, Send) and isinstance(effect.message, Appended)
+    return isinstance(effect, Send) and isinstance(effect.message, AppendEntriesResponse)
 
 
 @bugs.add(

@@ -3,7 +3,7 @@
 from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import QuorumSystem, majority
 from paxiom.impl.raft import Candidate, RequestVote, Server
-from paxiom.impl.raft.membership import Members, Membership
+from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import Nodes
 from paxiom.model_check.model.model import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
@@ -122,7 +122,7 @@ class CountsOutsiders(Membership):
 class WaitsForApplication(Membership):
     """A server goes by the members that it has applied, not by those in its log."""
 
-    def members_of(self, server: Server) -> Members:
+    def members_of(self, server: Server) -> Configuration:
         return self.settled_members(server)
 
 
@@ -161,7 +161,7 @@ class LeavesToItsPredecessor(Membership):
     """A new leader does not end the joint consensus that another has begun."""
 
     def may_leave_joint(self, server: Server) -> bool:
-        changes = [each for each in server.log if isinstance(each.command, Members)]
+        changes = [each for each in server.log if isinstance(each.command, Configuration)]
         return super().may_leave_joint(server) and changes[-1].term == server.term
 
 

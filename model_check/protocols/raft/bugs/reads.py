@@ -1,7 +1,7 @@
 """Mutants of reads in Raft that do not use the log: most return an old value."""
 
 from paxiom.impl.raft import Server
-from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndexRaft, Reading, ReadServer
+from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft, ReadServer
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 
@@ -31,7 +31,7 @@ class ReadsBeforeFirstCommit(ReadIndexRaft):
 class DoesNotAskWhetherItLeads(ReadIndexRaft):
     """A leader reads its own state, though there may be a later leader."""
 
-    def is_confirmed(self, server: ReadServer, read: Reading) -> bool:
+    def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         return True
 
 
@@ -45,7 +45,7 @@ class DoesNotAskWhetherItLeads(ReadIndexRaft):
 class CountsOldConfirmations(ReadIndexRaft):
     """A leader counts confirmations of earlier rounds, from before the read was asked."""
 
-    def is_confirmed(self, server: ReadServer, read: Reading) -> bool:
+    def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         loyal = {node for node, _ in server.confirmed}
         return self.quorum_of(server).is_quorum({server.id, *loyal})
 
@@ -60,7 +60,7 @@ class CountsOldConfirmations(ReadIndexRaft):
 class ReadsBeforeApplying(FollowerReadRaft):
     """A follower that knows what it has to see reads before it has applied that."""
 
-    def is_applied(self, server: Server, read: Reading) -> bool:
+    def is_applied(self, server: Server, read: PendingRead) -> bool:
         return read.index is not None
 
 

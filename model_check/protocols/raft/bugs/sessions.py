@@ -6,7 +6,16 @@ from dataclasses import replace
 from paxiom.impl.maps import Map
 from paxiom.impl.protocol import Step
 from paxiom.impl.requests import Client, Request
-from paxiom.impl.service import CLOCK, Answer, Copy, Replicated, Session, Sessions, Table, attempt
+from paxiom.impl.service import (
+    CLOCK,
+    Replica,
+    Replicated,
+    Response,
+    Session,
+    Sessions,
+    Table,
+    attempt,
+)
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
@@ -43,9 +52,9 @@ class AppliesAgain(Sessions):
 class SnapshotWithoutAnswers(Replicated):
     """A snapshot has the clients of a service, but not the last request of each."""
 
-    def snapshot(self, copy: Copy) -> Table:
+    def snapshot(self, copy: Replica) -> Table:
         table: Table = copy.machine
-        opened = {client: Session(Answer(client, 0, None), 0) for client in table.sessions}
+        opened = {client: Session(Response(client, 0, None), 0) for client in table.sessions}
         return replace(table, sessions=Map(opened))
 
 
@@ -60,7 +69,7 @@ class SnapshotWithoutAnswers(Replicated):
 class ExpiresByOwnClock(Replicated):
     """A copy expires sessions when its own clock says so, not at a place in the log."""
 
-    def request(self, state: Copy, command: Hashable) -> Step[Copy] | None:
+    def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
         if not isinstance(command, Request) or command.client != CLOCK:
             return super().request(state, command)
         return Step(replace(state, machine=attempt(self.service, state.machine, command)[0]))
@@ -94,7 +103,7 @@ class StartsNewSession(Sessions):
     """A client whose session has expired gets a new one, which does not know its requests."""
 
     def session_of(self, table: Table, client: Client) -> Session | None:
-        return table.sessions.get(client, Session(Answer(client, 0, None), table.time))
+        return table.sessions.get(client, Session(Response(client, 0, None), table.time))
 
 
 @bugs.add(
@@ -108,5 +117,5 @@ class StartsNewSession(Sessions):
 class KeepsNoAnswers(Sessions):
     """A request that a client sends again is answered, but not as it was the first time."""
 
-    def answer_again(self, session: Session, request: Request) -> Answer:
-        return Answer(request.client, request.number, None)
+    def answer_again(self, session: Session, request: Request) -> Response:
+        return Response(request.client, request.number, None)

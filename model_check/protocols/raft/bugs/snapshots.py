@@ -6,12 +6,12 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Persist, Restore, Send, Step
 from paxiom.impl.raft import AppendEntries, Log, Peer, Raft, Server, Stable
 from paxiom.impl.raft.snapshots import (
+    CompactedLog,
+    CompactedStable,
     InstallSnapshot,
     Message,
     Part,
     Received,
-    ShortLog,
-    ShortStable,
     Snapshot,
     SnapshotRaft,
     SnapshotServer,
@@ -78,7 +78,7 @@ class SendsEntriesThatAreGone(SnapshotRaft):
 class TakesTermOfSnapshot(SnapshotRaft):
     """A server that installs a snapshot returns to the term of the last entry in it."""
 
-    def stable_after_install(self, stable: ShortStable, log: ShortLog) -> ShortStable:
+    def stable_after_install(self, stable: CompactedStable, log: CompactedLog) -> CompactedStable:
         return replace(stable, term=log.term, log=log)
 
 
@@ -93,8 +93,8 @@ class TakesTermOfSnapshot(SnapshotRaft):
 class ForgetsNewerEntries(SnapshotRaft):
     """A server that installs a snapshot discards its whole log, also what it has acknowledged."""
 
-    def log_after_install(self, log: Log, snapshot: Snapshot) -> ShortLog:
-        return ShortLog(snapshot.index, snapshot.term, (), snapshot)
+    def log_after_install(self, log: Log, snapshot: Snapshot) -> CompactedLog:
+        return CompactedLog(snapshot.index, snapshot.term, (), snapshot)
 
 
 @bugs.add(
@@ -108,10 +108,10 @@ class ForgetsNewerEntries(SnapshotRaft):
 class KeepsConflictingEntry(SnapshotRaft):
     """A server keeps an entry that conflicts with the last one in the snapshot it installs."""
 
-    def log_after_install(self, log: Log, snapshot: Snapshot) -> ShortLog:
+    def log_after_install(self, log: Log, snapshot: Snapshot) -> CompactedLog:
         index = snapshot.index
         term = log[index - 1].term if index <= len(log) else snapshot.term
-        return ShortLog(index, term, log[index : len(log)], snapshot)
+        return CompactedLog(index, term, log[index : len(log)], snapshot)
 
 
 @bugs.add(
@@ -210,7 +210,7 @@ class TruncatesFirst(SnapshotRaft):
     """A server discards entries on disk before the snapshot that replaces them is there."""
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
-        assert isinstance(after, ShortStable)
+        assert isinstance(after, CompactedStable)
         truncated = replace(after, log=replace(after.log, snapshot=short(before.log).snapshot))
         first = (Persist(truncated),) if truncated != after else ()
         return (*first, *super().persist(before, after))
@@ -269,5 +269,5 @@ class RestartsWithoutIndex(SnapshotRaft):
     """A server restarts with commit index 0, and applies again what is in its snapshot."""
 
     def after_restart(self, node: NodeId, stable: Stable) -> Server:
-        assert isinstance(stable, ShortStable)
+        assert isinstance(stable, CompactedStable)
         return SnapshotServer(node, stable)

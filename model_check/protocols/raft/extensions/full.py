@@ -5,10 +5,10 @@ from functools import partial
 from typing import Any
 
 from paxiom.impl.protocol import SNAPSHOT
-from paxiom.impl.raft.full import WholeRaft
-from paxiom.impl.raft.transfer import HandOver
-from paxiom.impl.requests import Change
-from paxiom.impl.service import Copy
+from paxiom.impl.raft.full import FullRaft
+from paxiom.impl.raft.transfer import TransferLeadership
+from paxiom.impl.requests import ConfChange
+from paxiom.impl.service import Replica
 from paxiom.model_check.model.model import Faults, Model, Network, extended, require_counts
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.raft.extensions.membership import member, raft_membership, shown
@@ -35,7 +35,7 @@ from paxiom.spec.properties.services import Queue
 from paxiom.spec.property import Down
 
 
-def copy_of(protocol: WholeRaft, copy: Copy) -> spec.Copy | Down:
+def copy_of(protocol: FullRaft, copy: Replica) -> spec.Copy | Down:
     """Return the part of a server and its service that properties observe."""
     first = frozenset(protocol.quorum.members)
     seen = member(first, replace(copy.server, stable=whole(copy.server.stable)))
@@ -43,9 +43,9 @@ def copy_of(protocol: WholeRaft, copy: Copy) -> spec.Copy | Down:
     return with_more(seen, spec.Copy, machine=tuple(map(shown, copy.machine)), asks=asks)
 
 
-def raft_whole(
+def raft_full(
     *,
-    protocol: type[Any] = WholeRaft,
+    protocol: type[Any] = FullRaft,
     nodes: int = 2,
     spare: int = 1,
     add: int = 1,
@@ -65,8 +65,8 @@ def raft_whole(
     raft-pre-vote and raft-transfer. With ``refinement``, check instead that every step is a step of
     the spec that is proved for any number of servers.
     """
-    require_counts("raft-whole", 1, every=every)
-    require_counts("raft-whole", 0, keep=keep)
+    require_counts("raft-full", 1, every=every)
+    require_counts("raft-full", 0, keep=keep)
     plain = raft_membership(
         nodes=nodes,
         spare=spare,
@@ -80,12 +80,14 @@ def raft_whole(
     )
     commands = plain.requests.commands if plain.requests else ()
     if plain.requests:
-        plain = replace(plain, requests=replace(plain.requests, commands=(*commands, HandOver())))
-    server = extended(plain, WholeRaft, every=every, keep=keep, cut=halves, join=joined).protocol
-    assert isinstance(server, WholeRaft)
+        plain = replace(
+            plain, requests=replace(plain.requests, commands=(*commands, TransferLeadership()))
+        )
+    server = extended(plain, FullRaft, every=every, keep=keep, cut=halves, join=joined).protocol
+    assert isinstance(server, FullRaft)
     model = replace(
         plain,
-        name="raft-whole",
+        name="raft-full",
         protocol=with_rules(Recorded(log=server, service=Queue()), protocol),
         observe=partial(copy_of, server),
         properties=(*plain.properties, machine_has_applied, spec.goes_by_its_log),
@@ -94,6 +96,6 @@ def raft_whole(
     )
     if not refinement:
         return model
-    changes = tuple(each for each in commands if isinstance(each, Change))
+    changes = tuple(each for each in commands if isinstance(each, ConfChange))
     facts = MembershipFacts(server, terms + 1, log + 1)
     return refined(model, SnapshotFacts(facts), refinement_of(server, changes, terms + 1, log + 1))

@@ -7,8 +7,8 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Candidate
 from paxiom.impl.raft.lease import LeaseRaft
 from paxiom.impl.raft.pre_vote import PreCandidate
-from paxiom.impl.raft.transfer import HandOver, TransferRaft, TransferServer
-from paxiom.impl.service import Copy
+from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
+from paxiom.impl.service import Replica
 from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, require_counts
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 
@@ -47,7 +47,7 @@ def raft_leases(
     assert model.requests
     kind: type = protocol
     first, leaves = model.nodes[:2], issubclass(kind, TransferRaft)
-    commands = (*model.requests.commands, *((HandOver(),) if leaves else ()))
+    commands = (*model.requests.commands, *((TransferLeadership(),) if leaves else ()))
     return replace(
         model,
         name="raft-leases",
@@ -61,7 +61,7 @@ def raft_leases(
 def only_time_out(nodes: tuple[NodeId, ...]) -> Bound:
     """Let only these servers time out; any may stand if a leader tells it to."""
 
-    def within(copy: Copy) -> bool:
+    def within(copy: Replica) -> bool:
         server = copy.server
         stands = PreCandidate if isinstance(server, TransferServer) else Candidate
         return server.id in nodes or not isinstance(server.role, stands)

@@ -8,15 +8,15 @@ from typing import Any
 from paxiom.impl.names import MOST_LABELS, NodeId
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Entry, Raft, Server
-from paxiom.impl.raft.membership import Members, Membership
-from paxiom.impl.requests import Change
+from paxiom.impl.raft.membership import Configuration, Membership
+from paxiom.impl.requests import ConfChange
 from paxiom.model_check.model.model import (
     Delivery,
     Faults,
     Model,
     Network,
     Requests,
-    Rounds,
+    UnboundedRounds,
     extended,
     require_counts,
 )
@@ -41,7 +41,7 @@ Nodes = tuple[NodeId, ...]
 
 def shown(entry: Entry) -> plain_spec.Entry:
     """Return the part of an entry that properties observe."""
-    if isinstance(entry.command, Members):
+    if isinstance(entry.command, Configuration):
         return spec.Members(entry.term, voters=majorities(entry.command))
     return shown_command(entry)
 
@@ -52,10 +52,10 @@ def member(first: frozenset[NodeId], server: Server) -> spec.Replica | Down:
     return with_more(replica(server), spec.Replica, log=log, node=server.id, first=first)
 
 
-def changes(old: Nodes, new: Nodes, add: int, remove: int) -> tuple[Change, ...]:
+def changes(old: Nodes, new: Nodes, add: int, remove: int) -> tuple[ConfChange, ...]:
     """Return all changes that add so many of the ``new`` servers, and remove so many others."""
     found = product(combinations(new, add), combinations(old, remove))
-    return tuple(Change(frozenset(some), frozenset(others)) for some, others in found)
+    return tuple(ConfChange(frozenset(some), frozenset(others)) for some, others in found)
 
 
 def raft_membership(
@@ -98,7 +98,7 @@ def raft_membership(
     old, new = plain.nodes[:nodes], plain.nodes[nodes:]
     commands = changes(old, new, add, remove)
     if learners:
-        commands += tuple(Change(learners=each.add, remove=each.remove) for each in commands)
+        commands += tuple(ConfChange(learners=each.add, remove=each.remove) for each in commands)
     assert isinstance(plain.protocol, Raft)
     of_old = replace(plain, protocol=replace(plain.protocol, quorum=majority(old)))
     changing = extended(of_old, protocol).protocol
@@ -112,7 +112,7 @@ def raft_membership(
         else None,
     }
     if plain.calm:
-        rounds = Rounds(
+        rounds = UnboundedRounds(
             last=lambda server: server.term if changing.may_stand(server) else None, apart=terms + 1
         )
         members["calm"] = replace(plain.calm, properties=spec.CALM, rounds=rounds, **members)

@@ -23,10 +23,10 @@ from typing import Any
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Lead, Persist, Send
-from paxiom.impl.raft import Appended, Entry, Stable, Vote
-from paxiom.impl.raft.membership import Members, Membership
-from paxiom.impl.requests import Change
-from paxiom.model_check.model.model import Emitted, Happening
+from paxiom.impl.raft import AppendEntriesResponse, Entry, RequestVoteResponse, Stable
+from paxiom.impl.raft.membership import Configuration, Membership
+from paxiom.impl.requests import ConfChange
+from paxiom.model_check.model.model import Emitted, MonitorEvent
 from paxiom.model_check.protocols.quorums import members as members_of_sets
 from paxiom.model_check.protocols.raft.facts import RaftMonitor, moved
 from paxiom.model_check.refinement.facts import Fact, Facts
@@ -54,7 +54,7 @@ class MembershipFacts(RaftMonitor):
         seen = (Fact("seen", (node, 0)) for node in self.nodes)
         return frozenset((*begun, first, *ends, *seen))
 
-    def record(self, history: Hashable, happening: Happening) -> Facts:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
         """Add new facts; a log may also end elsewhere."""
         assert isinstance(history, frozenset)
         assert isinstance(happening, Emitted)
@@ -67,9 +67,9 @@ class MembershipFacts(RaftMonitor):
             case Apply(index, Entry(term), now):
                 facts = self.covered(facts, now, (term, index))
                 return facts | {Fact("applied", (node, (term, index)))}
-            case Send(to, Vote(term)):
+            case Send(to, RequestVoteResponse(term)):
                 return facts | moved(node, term) | {Fact("vote", (node, term, to))}
-            case Send(_, Appended(term, _, index)):
+            case Send(_, AppendEntriesResponse(term, _, index)):
                 return facts | moved(node, term) | acked(facts, node, (term, index))
             case _:
                 return facts
@@ -100,7 +100,7 @@ class MembershipFacts(RaftMonitor):
         term, _ = place
         facts = self.led(facts, node, term)
         last = only(facts, "last_change", before)
-        if isinstance(entry.command, Members):
+        if isinstance(entry.command, Configuration):
             facts = self.committed(facts, term, last)
             facts |= {Fact("members", (place, majorities(entry.command)))}
             last = place
@@ -191,7 +191,7 @@ def only(facts: Facts, relation: str, *to: Hashable) -> Any:
 # --- the scope of the spec ---------------------------------------------------------------------
 
 
-def majorities(members: Members) -> Voters:
+def majorities(members: Configuration) -> Voters:
     """Return the sets of which majorities are needed."""
     return tuple(filter(None, (members.outgoing, members.voters)))
 
@@ -206,7 +206,7 @@ def places(terms: int, log: int) -> tuple[Place, ...]:
     return (ORIGIN, *product(range(1, terms + 1), range(1, log + 1)))
 
 
-def possible_members(first: Members, changes: Iterable[Change]) -> tuple[Voters, ...]:
+def possible_members(first: Configuration, changes: Iterable[ConfChange]) -> tuple[Voters, ...]:
     """Return all members that the changes can lead to, at once or by joint consensus."""
     found, waiting = {majorities(first): first}, [first]
     while waiting:
@@ -221,7 +221,7 @@ def possible_members(first: Members, changes: Iterable[Change]) -> tuple[Voters,
 
 
 def refinement(
-    protocol: Membership, changes: tuple[Change, ...], terms: int, log: int
+    protocol: Membership, changes: tuple[ConfChange, ...], terms: int, log: int
 ) -> Refinement:
     """Return the refinement of the spec with terms 0 to ``terms``, and indexes up to ``log``."""
     nodes, entries = protocol.nodes, places(terms, log)

@@ -7,8 +7,15 @@ from typing import Any, ClassVar
 from paxiom.impl.names import values
 from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.impl.requests import Client, Read, Request, Write
-from paxiom.impl.service import Answer, Copy, Replicated
-from paxiom.model_check.model.model import Faults, Model, Network, Requests, Rounds, require_counts
+from paxiom.impl.service import Replica, Replicated, Response
+from paxiom.model_check.model.model import (
+    Faults,
+    Model,
+    Network,
+    Requests,
+    UnboundedRounds,
+    require_counts,
+)
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.replicas import of_server
@@ -37,10 +44,10 @@ class Named(Variable):
     def apply(self, state: Hashable, operation: Any) -> tuple[Hashable, Hashable]:
         """Apply the operation of a request."""
         after, value = Variable.apply(self, state, operation.operation)
-        return after, Answer(operation.client, operation.number, value)
+        return after, Response(operation.client, operation.number, value)
 
 
-def waiting(copy: Copy) -> int:
+def waiting(copy: Replica) -> int:
     """Return how many reads wait at a server."""
     return len(copy.server.reads)
 
@@ -89,7 +96,7 @@ def raft_reads(
         "observe": waiting,
     }
     if plain.calm:
-        rounds = Rounds(last=lambda copy: copy.server.term, apart=terms + 1)
+        rounds = UnboundedRounds(last=lambda copy: copy.server.term, apart=terms + 1)
         then = replace(plain.calm, properties=(no_read_waits,), rounds=rounds, **copies)
         plain = replace(plain, calm=then)
     return replace(

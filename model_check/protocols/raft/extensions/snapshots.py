@@ -11,17 +11,17 @@ from typing import Any
 from paxiom.impl.names import values
 from paxiom.impl.protocol import SNAPSHOT, Apply, Persist, Reply, Restore
 from paxiom.impl.raft import Raft, Stable
-from paxiom.impl.raft.snapshots import ShortStable, SnapshotRaft
-from paxiom.impl.service import Copy, Replicated
+from paxiom.impl.raft.snapshots import CompactedStable, SnapshotRaft
+from paxiom.impl.service import Replica, Replicated
 from paxiom.model_check.model.model import (
     Delivery,
     Emitted,
     Faults,
-    Happening,
     Model,
     Monitor,
+    MonitorEvent,
     Network,
-    Rounds,
+    UnboundedRounds,
     extended,
     require_counts,
 )
@@ -46,7 +46,7 @@ class Recorded(Replicated):
         return entry
 
 
-def whole(stable: ShortStable) -> Stable:
+def whole(stable: CompactedStable) -> Stable:
     """Return persistent state with the entries that are gone: they are in the snapshot."""
     log = stable.log
     gone = (log.snapshot.machine or ())[: log.gone]
@@ -76,7 +76,7 @@ class SnapshotFacts(Monitor):
         """Return the initial facts."""
         return self.facts.initial()
 
-    def watches(self, happening: Happening) -> bool:
+    def watches(self, happening: MonitorEvent) -> bool:
         """Watch also state machines that are restored, and answers."""
         match happening:
             case Emitted(effect=Restore() | Reply()):
@@ -84,11 +84,11 @@ class SnapshotFacts(Monitor):
             case _:
                 return self.facts.watches(happening)
 
-    def record(self, history: Hashable, happening: Happening) -> Hashable:
+    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
         """Add new facts; the answer to an entry adds nothing to its application."""
         assert isinstance(history, frozenset)
         match happening:
-            case Emitted(node, Persist(ShortStable() as stable)):
+            case Emitted(node, Persist(CompactedStable() as stable)):
                 return self.facts.record(history, Emitted(node, Persist(whole(stable))))
             case Emitted(node, Restore(machine=tuple(entries))):
                 seen = (fact.terms for fact in history if fact.relation == "seen")
@@ -103,7 +103,7 @@ class SnapshotFacts(Monitor):
                 return self.facts.record(history, happening)
 
 
-def copy_of(copy: Copy) -> spec.Copy | Down:
+def copy_of(copy: Replica) -> spec.Copy | Down:
     """Return the part of a server and its service that properties observe."""
     seen = replica(replace(copy.server, stable=whole(copy.server.stable)))
     return with_more(seen, spec.Copy, machine=tuple(map(shown, copy.machine)))
@@ -152,7 +152,7 @@ def raft_snapshots(
         "observe": copy_of,
     }
     if plain.calm:
-        rounds = Rounds(last=lambda copy: copy.server.term, apart=terms + 1)
+        rounds = UnboundedRounds(last=lambda copy: copy.server.term, apart=terms + 1)
         all_catch_up = (*plain.calm.properties, spec.a_leader_sees_all_catch_up)
         copies["calm"] = replace(plain.calm, rounds=rounds, properties=all_catch_up, **copies)
     model = replace(

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from paxiom.impl.raft import Timer
-from paxiom.impl.raft.transfer import HandOver, TransferRaft, TransferServer
-from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, once_calm
+from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
+from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, after_gst
 from paxiom.model_check.protocols.raft.extensions.pre_vote import only_stand
 from paxiom.model_check.protocols.raft.model import raft, replica, with_more
 from paxiom.spec.properties import raft as spec
@@ -48,7 +48,7 @@ def raft_transfer(
         faults=faults,
         refinement=refinement,
     )
-    commands = (*(plain.requests.commands if plain.requests else ()), HandOver())
+    commands = (*(plain.requests.commands if plain.requests else ()), TransferLeadership())
     asked = Requests(nodes=plain.nodes, commands=commands, each=requests)
     model = replace(plain, name="raft-transfer", requests=asked)
     if refinement:
@@ -58,7 +58,7 @@ def raft_transfer(
     if not calm:
         return model
     stays = Bound("nobody is to leave at first", lambda server: not server.leaving)
-    return once_calm(
+    return after_gst(
         replace(model, bounds=(*model.bounds, only_stand(model.nodes[0]), stays), symmetry=()),
         spec.leaves_for_a_successor,
         patient=(Timer.ELECTION,),

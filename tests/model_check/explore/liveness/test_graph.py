@@ -83,14 +83,14 @@ def test_what_stays_reachable_and_what_ends() -> None:
     graph = graph_of("0a1 1b0 1a2", "")
     assert graphs.stays_reachable(graph, {0}).verdict is Verdict.VIOLATED
     assert graphs.stays_reachable(graph, {2}).verdict is Verdict.HOLDS
-    assert graphs.at_dead_ends(graph, {2}).verdict is Verdict.HOLDS
-    ended = graphs.at_dead_ends(graph, {1})
+    assert graphs.at_terminal_states(graph, {2}).verdict is Verdict.HOLDS
+    ended = graphs.at_terminal_states(graph, {1})
     assert (ended.verdict, ended.owed) == (Verdict.VIOLATED, 1)
     assert ended.run == Run(((0, "a"), (1, "a")), (), 2)
 
     leaving = graph_of("0a1 1b0 1aX", "")
     assert graphs.stays_reachable(leaving, {0}).verdict is Verdict.OPEN
-    assert graphs.at_dead_ends(leaving, set()).verdict is Verdict.HOLDS
+    assert graphs.at_terminal_states(leaving, set()).verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize(

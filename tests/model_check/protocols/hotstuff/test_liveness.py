@@ -7,14 +7,14 @@ import pytest
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.protocols.hotstuff.liveness import Replicas, hotstuff_calm, pruned
+from paxiom.model_check.protocols.hotstuff.liveness import Replicas, hotstuff_liveness, pruned
 from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
 
 
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("bounds", [{"wild": 0}, {"wild": 2}, {"nodes": 5}, {"nodes": 7}])
 def test_three_phases_decide(bounds: dict[str, Any]) -> None:
-    result = reference.explore(hotstuff_calm(**bounds))
+    result = reference.explore(hotstuff_liveness(**bounds))
 
     assert result.verdict is Verdict.HOLDS
     assert not result.cuts
@@ -22,7 +22,7 @@ def test_three_phases_decide(bounds: dict[str, Any]) -> None:
 
 def test_with_two_phases_a_lock_stays_hidden_for_ever() -> None:
     """Each leader alone sees its certificate, and only two honest replicas vote in time."""
-    violation = reference.explore(hotstuff_calm(protocol=TwoPhases)).violation
+    violation = reference.explore(hotstuff_liveness(protocol=TwoPhases)).violation
     assert violation is not None
     run = violation.trace
     assert run.loop is not None

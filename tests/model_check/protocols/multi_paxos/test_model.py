@@ -72,7 +72,7 @@ def test_two_leaders_with_a_crash() -> None:
 
 
 def test_a_lost_disk() -> None:
-    holds(multi_paxos(ballots=1, slots=1, faults=Faults(amnesias=1)))
+    holds(multi_paxos(ballots=1, slots=1, faults=Faults(disk_losses=1)))
 
 
 # --- flexible quorums -----------------------------------------------------------------------------

@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft.full import WholeLeaseRaft, WholeRaft
-from paxiom.impl.raft.transfer import HandOver
-from paxiom.impl.requests import Change
+from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
+from paxiom.impl.raft.transfer import TransferLeadership
+from paxiom.impl.requests import ConfChange
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Faults, Model, Network
-from paxiom.model_check.protocols.raft.extensions.full import raft_whole
+from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.raft.extensions.snapshots import copy_of, raft_snapshots
@@ -23,22 +23,22 @@ from support.mutants import assert_holds
 
 @pytest.mark.thorough
 def test_a_server_joins_another() -> None:
-    assert_holds(raft_whole(nodes=1))
+    assert_holds(raft_full(nodes=1))
 
 
 @pytest.mark.thorough
 def test_a_server_joins_by_a_snapshot() -> None:
-    assert_holds(raft_whole())
+    assert_holds(raft_full())
 
 
 def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
     """The whole with a variable: to write, to read, to hand over, to add or remove a server."""
-    whole: Any = partial(WholeRaft, every=1, keep=0)
+    whole: Any = partial(FullRaft, every=1, keep=0)
     made: Any = raft_reads(protocol=whole, nodes=nodes, requests=2, **bounds)
     first, new = made.nodes[:members], frozenset(made.nodes[members:])
-    change = Change(add=new) if new else Change(remove=frozenset(first[-1:]))
+    change = ConfChange(add=new) if new else ConfChange(remove=frozenset(first[-1:]))
     log = replace(made.protocol.log, quorum=majority(first))
-    asked = replace(made.requests, commands=(*made.requests.commands, HandOver(), change))
+    asked = replace(made.requests, commands=(*made.requests.commands, TransferLeadership(), change))
     return replace(made, protocol=replace(made.protocol, log=log), requests=asked, symmetry=())
 
 
@@ -62,7 +62,7 @@ def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
     """Three servers, of which one may crash, and a fourth; several terms and snapshots."""
     large: dict[str, Any] = {"nodes": 3, "terms": 3, "log": 5, "requests": 2}
     for model in (
-        raft_whole(**large, faults=Faults(crashes=1)),
+        raft_full(**large, faults=Faults(crashes=1)),
         with_reads(members=3, nodes=4, terms=3, log=5),
     ):
         found = simulate(model, walks=walks, depth=120)
@@ -72,15 +72,15 @@ def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
-    both_hold(raft_whole(nodes=1, log=3))
+    both_hold(raft_full(nodes=1, log=3))
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     "model",
     [
-        raft_reads(protocol=WholeRaft, nodes=2, log=1, noop=False),
-        raft_leases(protocol=WholeLeaseRaft, nodes=2, requests=1),
+        raft_reads(protocol=FullRaft, nodes=2, log=1, noop=False),
+        raft_leases(protocol=FullLeaseRaft, nodes=2, requests=1),
     ],
     ids=["ReadIndex", "leases"],
 )
@@ -93,7 +93,7 @@ def test_the_whole_holds_with_a_witness() -> None:
     """Properties do not look at it, as in raft-witness."""
     one_at_a_time = Network(lossy=True, capacity=1)
     plain = raft_snapshots(
-        protocol=WholeRaft, terms=2, log=1, requests=1, noop=False, network=one_at_a_time
+        protocol=FullRaft, terms=2, log=1, requests=1, noop=False, network=one_at_a_time
     )
     protocol: Any = plain.protocol
     *others, last = plain.nodes
@@ -113,7 +113,7 @@ def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, t
     one_at_a_time = Network(lossy=True, capacity=1)
     assert_holds(
         raft_snapshots(
-            protocol=WholeRaft,
+            protocol=FullRaft,
             nodes=nodes,
             terms=terms,
             log=1,
@@ -133,9 +133,9 @@ def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, t
     ],
 )
 def test_the_whole_refines_the_spec_of_changing_members(bounds: dict[str, Any]) -> None:
-    assert_holds(raft_whole(refinement=True, **bounds))
+    assert_holds(raft_full(refinement=True, **bounds))
 
 
 @pytest.mark.slow
 def test_the_whole_holds_though_a_server_crashes() -> None:
-    assert_holds(raft_whole(terms=2, faults=Faults(crashes=1)))
+    assert_holds(raft_full(terms=2, faults=Faults(crashes=1)))

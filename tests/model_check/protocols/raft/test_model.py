@@ -108,7 +108,7 @@ def test_clients() -> None:
 
 def test_a_lost_disk() -> None:
     """A server without its disk does not participate; the other two continue."""
-    holds(raft(terms=1, log=1, faults=Faults(amnesias=1)))
+    holds(raft(terms=1, log=1, faults=Faults(disk_losses=1)))
 
 
 @pytest.mark.thorough

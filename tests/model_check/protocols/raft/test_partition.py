@@ -6,7 +6,7 @@ from paxiom.impl.raft import Leader, Server
 from paxiom.model_check.analyses.example_trace import tour
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.raft.partition import raft_partition
-from paxiom.model_check.semantics.global_state import World
+from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.trace import Trace
 from support.agreement import both_hold
 from support.mutants import assert_holds, explore
@@ -48,7 +48,7 @@ def test_the_old_leader_cannot_commit_and_then_follows() -> None:
     assert seen(trace.end) == [(node == 2, new, 1) for node in range(5)]
 
 
-def seen(world: World) -> list[tuple[bool, list[tuple[object, int]], int]]:
+def seen(world: GlobalState) -> list[tuple[bool, list[tuple[object, int]], int]]:
     """Of each server: whether it leads, its log, how much of it is committed."""
     servers = [each.state for each in world.locals]
     return [

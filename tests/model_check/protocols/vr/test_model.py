@@ -88,7 +88,7 @@ def test_recovery_and_a_view_change() -> None:
 @pytest.mark.slow
 def test_a_lost_disk() -> None:
     """2,556,640 states: what is left is a quorum, and goes on."""
-    holds(vr(faults=Faults(amnesias=1)))
+    holds(vr(faults=Faults(disk_losses=1)))
 
 
 # --- at random, beyond bounds ---------------------------------------------------------------------

@@ -28,7 +28,7 @@ ZOO = {bug.number: bug for bug in bugs.listed}
         pytest.param({"nodes": 2, "views": 3}, id="three views"),
         pytest.param({"nodes": 2, "operations": 2, "requests": 2}, id="two requests"),
         pytest.param({"faults": Faults(stops=1)}, id="a stop", marks=pytest.mark.slow),
-        pytest.param({"faults": Faults(amnesias=1)}, id="a lost disk", marks=pytest.mark.slow),
+        pytest.param({"faults": Faults(disk_losses=1)}, id="a lost disk", marks=pytest.mark.slow),
     ],
 )
 def test_viewstamped_replication_refines_its_spec(bounds: dict[str, Any]) -> None:

@@ -62,7 +62,11 @@ def test_two_epochs_under_one_leader() -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     "faults",
-    [pytest.param(Faults(crashes=1), marks=pytest.mark.slow), Faults(stops=1), Faults(amnesias=1)],
+    [
+        pytest.param(Faults(crashes=1), marks=pytest.mark.slow),
+        Faults(stops=1),
+        Faults(disk_losses=1),
+    ],
     ids=str,
 )
 def test_two_epochs_with_a_fault(faults: Faults) -> None:
