@@ -108,10 +108,10 @@ bench: $(INSTALLED)  ## the benchmarks
 	$(BIN)/python benchmarks/run.py
 
 # From inside tests/, where support/ is.
-kill-table: $(INSTALLED)  ## update the tables in docs/zoo.md of which property catches which bug: some minutes
+kill-table: $(INSTALLED)  ## update the tables in docs/reference/zoo.md of which property catches which bug: some minutes
 	cd tests && ../$(BIN)/python -m support.kill_table
 
-claims: $(INSTALLED)  ## update the tables in docs/claims.md
+claims: $(INSTALLED)  ## update the tables in docs/explanation/claims.md
 	cd tests && ../$(BIN)/python -m support.claims_page
 
 # In a copy: mutants are written over the source.

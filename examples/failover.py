@@ -1,6 +1,6 @@
 """A standby takes a slow primary for dead: paxiom check examples/failover.py:model.
 
-Both write to a store outside their cluster. docs/split-brain.md compares what prevents harm.
+Both write to a store outside their cluster. docs/explanation/split-brain.md compares what prevents harm.
 """
 # ruff: noqa: D102 - the methods are those of Protocol, explained there
 

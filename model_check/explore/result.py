@@ -97,7 +97,7 @@ class Result:
     copies: int = 0  # of one message in flight at once; if FIFO, messages in one queue
     warnings: tuple[str, ...] = ()  # of what made no difference or may never end: see covered()
     calm_states: int = 0  # visited after the network became calm
-    reduced: bool = False  # each state stands for many: see docs/reduction.md
+    reduced: bool = False  # each state stands for many: see docs/explanation/reduction.md
     unreduced_reason: str = (
         ""  # why the engine did not reduce the search, unless it was asked not to
     )

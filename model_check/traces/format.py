@@ -1,6 +1,6 @@
 """The trace format, one record for each object of a trace file.
 
-docs/trace-format.md explains the fields. Files are validated against these records, and
+docs/reference/trace-format.md explains the fields. Files are validated against these records, and
 ``msgspec.json.schema(TraceDocument)`` returns the JSON Schema. A ``Json`` field is a value of the
 protocol in the JSON form of :mod:`paxiom.model_check.model.json_values`.
 """

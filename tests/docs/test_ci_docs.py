@@ -1,4 +1,4 @@
-"""docs/ci.md: its workflows are workflows, and its commands do what it says."""
+"""docs/how-to/ci.md: its workflows are workflows, and its commands do what it says."""
 
 import os
 import re
@@ -16,7 +16,7 @@ from support.command import Run
 from support.counter import COUNTER
 from support.junit_schema import read
 
-PAGE = (SOURCE / "docs" / "ci.md").read_text()
+PAGE = (SOURCE / "docs/how-to/ci.md").read_text()
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 ON = True  # how YAML 1.1 reads the key ``on``
 

@@ -1,4 +1,4 @@
-"""docs/cluster.md: who follows it has a running service at the end."""
+"""docs/tutorial/cluster.md: who follows it has a running service at the end."""
 
 import re
 import shlex
@@ -14,7 +14,7 @@ from support.command import spawn
 from support.processes import cluster, patiently, port_of_three
 from support.shown import require_shown
 
-PAGE = (SOURCE / "docs" / "cluster.md").read_text()
+PAGE = (SOURCE / "docs/tutorial/cluster.md").read_text()
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SHOWN = re.compile(r"^ {4}\$ paxiom (.*)\n((?: {4}(?!\$).*\n)*)", re.MULTILINE)
 PID = re.compile(r"(?<=process )\d+")

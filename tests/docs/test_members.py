@@ -1,4 +1,4 @@
-"""docs/members.md: who follows it has replaced a dead node, and restored a cluster."""
+"""docs/how-to/members.md: who follows it has replaced a dead node, and restored a cluster."""
 
 import re
 import shlex
@@ -13,7 +13,7 @@ from support.command import COMMAND, spawn
 from support.running import free_addresses
 from support.shown import require_shown
 
-PAGE = (SOURCE / "docs" / "members.md").read_text()
+PAGE = (SOURCE / "docs/how-to/members.md").read_text()
 EVENT = re.compile(r"\*\*(n\d) dies\*\*|^ {4}\$ paxiom (.*)\n((?: {4}(?!\$).*\n)*)", re.MULTILINE)
 
 

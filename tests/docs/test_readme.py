@@ -10,7 +10,7 @@ from support.checkout import SOURCE
 from support.command import Run
 from support.shown import require_shown
 
-PAGES = (SOURCE / "README.md", *sorted((SOURCE / "docs").glob("*.md")))
+PAGES = (SOURCE / "README.md", *sorted((SOURCE / "docs").rglob("*.md")))
 LINES = r" {4}(?!\$).*\n"  # of what comes
 SHOWN = re.compile(rf"^ {{4}}\$ \.venv/bin/paxiom (.*)\n((?:{LINES}|\n(?={LINES}))*)", re.MULTILINE)
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -35,7 +35,7 @@ def beside_the_examples(tmp_path: Path) -> None:
     """Set the directory up as a reader who has come so far."""
     shutil.copytree(SOURCE / "examples", tmp_path / "examples")
     (tmp_path / "broken.py").write_text(python("README.md")[0])
-    (tmp_path / "hasty.py").write_text(python("docs/byzantine.md")[1])
+    (tmp_path / "hasty.py").write_text(python("docs/how-to/byzantine.md")[1])
     shutil.copy(SOURCE / "examples" / "two_phase_commit.py", tmp_path / "my_protocol.py")
 
 
@@ -64,13 +64,16 @@ def test_the_states_of_tlc_are_counted(paxiom: Run, states: str, words: str) -> 
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("words", CHECKED.findall((SOURCE / "docs/byzantine.md").read_text()))
+@pytest.mark.parametrize(
+    "words", CHECKED.findall((SOURCE / "docs/how-to/byzantine.md").read_text())
+)
 def test_byzantine_protocols_hold(paxiom: Run, words: str) -> None:
     assert paxiom(*words.split()).code == 0
 
 
 @pytest.mark.parametrize(
-    ("page", "example"), [("byzantine", "reliable_broadcast"), ("liveness", "corridor")]
+    ("page", "example"),
+    [("how-to/byzantine", "reliable_broadcast"), ("tutorial/liveness", "corridor")],
 )
 def test_what_is_quoted_of_an_example_is_there(page: str, example: str) -> None:
     assert python(f"docs/{page}.md")[0] in (SOURCE / "examples" / f"{example}.py").read_text()
@@ -83,7 +86,7 @@ def test_there_are_examples() -> None:
 
 @pytest.mark.thorough(after=1)
 @pytest.mark.usefixtures("beside_the_examples")
-@pytest.mark.parametrize("block", python("docs/protocols.md"))
+@pytest.mark.parametrize("block", python("docs/reference/protocols.md"))
 def test_python_that_is_shown_runs(
     paxiom: Run, block: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -93,7 +96,7 @@ def test_python_that_is_shown_runs(
 
 
 @pytest.mark.parametrize(
-    "page", sorted([*SOURCE.glob("*.md"), *SOURCE.glob("docs/*.md")]), ids=lambda page: page.name
+    "page", sorted([*SOURCE.glob("*.md"), *SOURCE.glob("docs/*/*.md")]), ids=lambda page: page.name
 )
 def test_what_is_linked_is_there(page: Path) -> None:
     links = LINK.findall(page.read_text())

@@ -1,4 +1,4 @@
-"""docs/split-brain.md: what its tables say of each strategy is what a search finds."""
+"""docs/explanation/split-brain.md: what its tables say of each strategy is what a search finds."""
 
 import re
 
@@ -8,7 +8,7 @@ from paxiom.model_check.protocols import zoo
 from support.checkout import SOURCE
 from support.command import Run
 
-PAGE = (SOURCE / "docs" / "split-brain.md").read_text()
+PAGE = (SOURCE / "docs/explanation/split-brain.md").read_text()
 MODEL = str(SOURCE / "examples" / "failover.py:model")
 STRATEGIES = re.findall(r"^\| (?:none|`(--.*)`) \| (\w+) \| (\w+) \|$", PAGE, re.MULTILINE)
 BUGS = re.findall(r"`paxiom bugs (\w+)`, (\d+) steps? \|$", PAGE, re.MULTILINE)

@@ -1,4 +1,4 @@
-"""The tables in docs/claims.md, one for each topic. ``make claims`` writes them again."""
+"""The tables in docs/explanation/claims.md, one for each topic. ``make claims`` writes them again."""
 
 import re
 from collections import Counter
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from paxiom.model_check.learn.claims import Claim, Verdict, topics
 from support.checkout import SOURCE
 
-PAGE = SOURCE / "docs" / "claims.md"
+PAGE = SOURCE / "docs/explanation/claims.md"
 BEGIN = "<!-- claims, from model_check/learn/claims/ -->\n"
 END = "<!-- end of claims -->\n"
 HEAD = "| | claim | verdict | shown by | more |\n|---:|---|---|---|---|\n"
@@ -29,7 +29,7 @@ def _row(claim: Claim) -> str:
     answer = f"**{verdict}**{claim.answer[len(verdict) :]}"
     evidence = f"`paxiom {claim.run}`: {claim.scope}"
     more = "; ".join(filter(None, (claim.tutorial, claim.source)))
-    more = re.sub(r"docs/([\w-]+\.md)", r"[\1](\1)", more)
+    more = re.sub(r"docs/([\w-]+)/([\w-]+\.md)", r"[\2](../\1/\2)", more)
     return f"| {claim.number} | {claim.says} | {answer} | {evidence} | {more} |\n"
 
 

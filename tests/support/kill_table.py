@@ -1,4 +1,4 @@
-"""Which property kills which bug of the zoo: the tables in docs/zoo.md.
+"""Which property kills which bug of the zoo: the tables in docs/reference/zoo.md.
 
 ``make kill-table`` writes them again.
 """
@@ -20,7 +20,7 @@ from paxiom.spec.properties import vr as vr_spec
 from paxiom.spec.property import Kind, Property
 from support.checkout import SOURCE
 
-README = SOURCE / "docs" / "zoo.md"
+README = SOURCE / "docs/reference/zoo.md"
 END = "<!-- end of table -->\n"
 MOST_STATES = 1_000_000  # beyond them, a property that has not fallen is not known to hold
 UNKNOWN = "?"

@@ -59,7 +59,7 @@ RAFT = Preset(
     ),
     TransferLeadership(),
 )
-TICK, LEASE = 0.05, {"term": 10, "margin": 2}  # seconds, and ticks: see docs/cluster.md
+TICK, LEASE = 0.05, {"term": 10, "margin": 2}  # seconds, and ticks: see docs/tutorial/cluster.md
 
 PROTOCOLS = {
     "raft": RAFT,

@@ -112,7 +112,7 @@ def run(
     :param nodes: How many nodes to run on this machine.
     :param port: The port of the first node; the others have those that follow.
     :param data: The folder for the data; default: one named after the service.
-    :param upgrade: Accept data that another version of SERVICE has written: see docs/members.md.
+    :param upgrade: Accept data that another version of SERVICE has written: see docs/how-to/members.md.
     """
     if one.name is None and one != OneNode():
         raise UserError("only one node by itself has options such as --listen: add --name")

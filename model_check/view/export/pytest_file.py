@@ -24,7 +24,7 @@ def to_pytest(trace: TraceDocument) -> bytes:
     if trace.property.kind.is_temporal and trace.loop is None:
         raise UserError(
             f"{trace.property.name!r} is about all that can follow this run, and a test would only "
-            "repeat the run: check the whole model under pytest, as in docs/ci.md"
+            "repeat the run: check the whole model under pytest, as in docs/how-to/ci.md"
         )
     name = re.sub(r"[^0-9a-z]+", "_", trace.property.name.lower()).strip("_") or "property"
     origin = trace.made_by

@@ -1,4 +1,4 @@
-"""Changing the nodes of a running service: what is refused. docs/members.md shows what works."""
+"""Changing the nodes of a running service: what is refused. docs/how-to/members.md shows what works."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""The tables in docs/zoo.md are generated, and agree with the recorded facts."""
+"""The tables in docs/reference/zoo.md are generated, and agree with the recorded facts."""
 
 import pytest
 

@@ -19,7 +19,7 @@ from support.random.protocols import random_models
 from support.traces import as_json, read
 from support.zoo_runs import EACH_BUG, zoo_run
 
-TEXT = (SOURCE / "docs" / "trace-format.md").read_text()
+TEXT = (SOURCE / "docs/reference/trace-format.md").read_text()
 SCHEMA: dict[str, Any] = msgspec.json.schema(TraceDocument)
 VALID = jsonschema_rs.validator_for(SCHEMA)
 

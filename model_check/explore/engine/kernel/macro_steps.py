@@ -2,7 +2,7 @@
 
 A step is private if it sends nothing, records nothing, costs nothing and shows nothing. So votes
 stay in the inbox until a quorum of them makes a difference, and then count in one step.
-docs/reduction.md argues why nothing is lost.
+docs/explanation/reduction.md argues why nothing is lost.
 """
 
 from numpy import int64, uint32

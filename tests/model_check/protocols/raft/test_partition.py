@@ -38,7 +38,7 @@ def test_engine_and_oracle_agree() -> None:
 
 @pytest.mark.thorough
 def test_the_old_leader_cannot_commit_and_then_follows() -> None:
-    """The run of docs/split-brain.md: five servers, of which the leader reaches one."""
+    """The run of docs/explanation/split-brain.md: five servers, of which the leader reaches one."""
     trace = tour(raft_partition(calm=True)).trace
     assert trace.calm is not None
     apart = Trace(trace.initial, trace.steps[: trace.calm]).end
