@@ -40,12 +40,12 @@ check: $(INSTALLED)  ## model-check Paxos: 3 nodes, 2 ballots
 # A search that reaches its limits reports INCOMPLETE, and the next one starts.
 DEEP := --network duplicating --lossy --max-memory 10GB --max-seconds 1200
 check-deep: $(INSTALLED)  ## model-check Raft at larger bounds: 90 seconds, 2 GB
-	$(call deep,--terms 3 --log 2)
-	$(call deep,--terms 2 --log 2 --crashes 3)
-	$(call deep,--nodes 5 --terms 1 --log 2)
-	$(call deep,--terms 3 --log 2 --capacity 1 --crashes 2)
-	$(call deep,--terms 4 --log 2 --capacity 1)
-	$(call deep,--nodes 5 --terms 2 --log 1 --capacity 1)
+	$(call deep,--terms 3 --max-log 2)
+	$(call deep,--terms 2 --max-log 2 --crashes 3)
+	$(call deep,--nodes 5 --terms 1 --max-log 2)
+	$(call deep,--terms 3 --max-log 2 --capacity 1 --crashes 2)
+	$(call deep,--terms 4 --max-log 2 --capacity 1)
+	$(call deep,--nodes 5 --terms 2 --max-log 1 --capacity 1)
 deep = $(BIN)/paxiom check raft $(1) $(DEEP) || test $$? -eq 3
 
 PARALLEL = -n $(JOBS) --dist worksteal

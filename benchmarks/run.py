@@ -169,7 +169,7 @@ def with_symmetry() -> None:
     commit = import_file(Path(__file__).parents[1] / "examples" / "transaction_commit.py").model
     models = {f"two-phase commit, {n} managers": commit(managers=n) for n in range(3, 9)}
     models |= {f"Paxos, {n} values": paxos(nodes=2, ballots=2, value_count=n) for n in (2, 6, 10)}
-    models |= {"Raft, 3 servers": raft(), "Raft, 5 servers": raft(nodes=5, terms=1, log=1)}
+    models |= {"Raft, 3 servers": raft(), "Raft, 5 servers": raft(nodes=5, terms=1, max_log=1)}
     for name, each in models.items():
         seconds, states = [], []
         for symmetry in (False, True):

@@ -5,7 +5,7 @@ Perspective", PODC 2007, section 5.2 (cited as PML); the idea is that of Cary Gr
 Cheriton, "Leases: An Efficient Fault-Tolerant Mechanism for Distributed File Cache Consistency",
 SOSP 1989.
 
-With each promise and each vote, an acceptor *grants* a lease to the leader: for ``term`` ticks of
+With each promise and each vote, an acceptor *grants* a lease to the leader: for ``lease_ticks`` ticks of
 its own clock it promises nothing to others. The leader *holds* the lease that the answers of a
 quorum grant for ``margin`` ticks less, by its own clock and from the moment it sent its request.
 
@@ -77,12 +77,12 @@ class LeasedServer(Server):
 
 @dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
 class LeasedMultiPaxos(MultiPaxos):
-    """Multi-Paxos with leases of ``term`` ticks, held for ``margin`` ticks less.
+    """Multi-Paxos with leases of ``lease_ticks`` ticks, held for ``margin`` ticks less.
 
     The margin must be at least twice the ``skew`` of the clocks.
     """
 
-    term: int
+    lease_ticks: int
     margin: int
 
     # Rules.
@@ -95,11 +95,11 @@ class LeasedMultiPaxos(MultiPaxos):
 
     def grant_after_restart(self) -> Grant | None:
         """After a restart, wait until every grant that was forgotten has expired."""
-        return Grant(None, self.term)
+        return Grant(None, self.lease_ticks)
 
     def lease_duration(self) -> int:
         """Hold a lease for less time than it was granted, because clocks drift (PML §5.2)."""
-        return self.term - self.margin
+        return self.lease_ticks - self.margin
 
     def remaining_lease(self, server: LeasedServer, slot: int) -> int:
         """Count a lease from the request, which precedes every grant."""
@@ -224,7 +224,7 @@ class LeasedMultiPaxos(MultiPaxos):
                 after.id, after.stable, after.role, after.received, after.decided, after.applied
             )
         to = acceptor.promised.proposer if acceptor.promised else None
-        return replace(after, grant=Grant(to, self.term))
+        return replace(after, grant=Grant(to, self.lease_ticks))
 
 
 def leased(server: Server) -> LeasedServer:

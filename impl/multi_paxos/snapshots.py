@@ -105,9 +105,9 @@ class CompactedServer(Server):
 
 @dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
 class SnapshotPaxos(MultiPaxos):
-    """Multi-Paxos with snapshots, which may be taken once ``every`` more slots are applied."""
+    """Multi-Paxos with snapshots, which may be taken once ``snapshot_every`` more slots are applied."""
 
-    every: int = 1
+    snapshot_every: int = 1
 
     # Rules.
 
@@ -144,7 +144,7 @@ class SnapshotPaxos(MultiPaxos):
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Take a snapshot whenever there is enough to forget."""
         assert isinstance(state, CompactedServer)
-        due = self.may_forget(state) >= state.forgotten + self.every
+        due = self.may_forget(state) >= state.forgotten + self.snapshot_every
         return (*super().timers(state), *((SNAPSHOT,) if due else ()))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:

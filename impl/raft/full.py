@@ -55,10 +55,10 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
         if not self.size:
             return super().compact(state, machine)
         index = self.compactible(state)
-        trailing = state.log[max(short(state.log).gone, index - self.keep) : index]
+        trailing = state.log[max(short(state.log).gone, index - self.trailing_entries) : index]
         totals = accumulate(self.size(entry.command) for entry in reversed(trailing))
         keep = sum(total <= TRAILING_BATCHES * self.batch_bytes for total in totals)
-        return super(FullRaft, replace(self, keep=keep)).compact(state, machine)
+        return super(FullRaft, replace(self, trailing_entries=keep)).compact(state, machine)
 
     def may_stand(self, server: Server) -> bool:
         """Only voters that have the data stand for elections."""

@@ -3,7 +3,7 @@
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section
 6.4.1 (cited as OD); leases for Multi-Paxos are in :mod:`paxiom.impl.multi_paxos.lease`.
 
-A server that confirms a round of :mod:`paxiom.impl.raft.reads` also *grants* a lease: for ``term``
+A server that confirms a round of :mod:`paxiom.impl.raft.reads` also *grants* a lease: for ``lease_ticks``
 ticks of its own clock it votes for nobody. A leader *holds* the lease that a quorum has granted,
 for ``margin`` ticks less, by its own clock and from the moment it began the round.
 
@@ -41,13 +41,13 @@ class LeaseServer(ReadServer):
 
 @dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
 class LeaseRaft(ReadIndexRaft):
-    """Raft with leases of ``term`` ticks, which leaders hold for ``margin`` ticks less.
+    """Raft with leases of ``lease_ticks`` ticks, which leaders hold for ``margin`` ticks less.
 
     The margin must be at least twice the ``skew`` of the clocks.
     """
 
     state: ClassVar[type[Server]] = LeaseServer
-    term: int
+    lease_ticks: int
     margin: int
 
     # Rules.
@@ -62,11 +62,11 @@ class LeaseRaft(ReadIndexRaft):
 
     def grant_after_restart(self) -> int:
         """After a restart, wait until every grant that was forgotten has expired."""
-        return self.term
+        return self.lease_ticks
 
     def lease_duration(self) -> int:
         """Hold a lease for less time than it was granted, because clocks drift (OD §6.4.1)."""
-        return self.term - self.margin
+        return self.lease_ticks - self.margin
 
     def holds_lease(self, server: LeaseServer) -> bool:
         """Read only under a lease that has not expired (OD §6.4.1)."""
@@ -118,7 +118,11 @@ class LeaseRaft(ReadIndexRaft):
         """Grant a lease with each confirmation."""
         step = super().on_confirm(server, source, question)
         granted = question.term == server.term
-        return Step(replace(leased(step.state), grant=self.term), step.effects) if granted else step
+        return (
+            Step(replace(leased(step.state), grant=self.lease_ticks), step.effects)
+            if granted
+            else step
+        )
 
     def on_confirmed(
         self, server: Server, source: NodeId, answer: Confirmed

@@ -156,15 +156,15 @@ def short(log: Any) -> CompactedLog:
 
 @dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
 class SnapshotRaft(Raft):
-    """Raft with snapshots, which a server may take once it has applied ``every`` more entries.
+    """Raft with snapshots, which a server may take once it has applied ``snapshot_every`` more entries.
 
-    It keeps the last ``keep`` entries of those in the snapshot. ``cut`` cuts the state of a machine
+    It keeps the last ``trailing_entries`` entries of those in the snapshot. ``cut`` cuts the state of a machine
     into chunks, and ``join`` puts them together.
     """
 
     state: ClassVar[type[Server]] = SnapshotServer
-    every: int = 1
-    keep: int = 0
+    snapshot_every: int = 1
+    trailing_entries: int = 0
     cut: Callable[[Any], Sequence[Any]] = one_chunk
     join: Callable[[tuple[Any, ...]], Any] = itemgetter(0)
 
@@ -233,7 +233,7 @@ class SnapshotRaft(Raft):
 
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Take a snapshot whenever there is enough to discard."""
-        due = self.compactible(state) >= short(state.log).snapshot.index + self.every
+        due = self.compactible(state) >= short(state.log).snapshot.index + self.snapshot_every
         return (*super().timers(state), *((SNAPSHOT,) if due else ()))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
@@ -242,7 +242,7 @@ class SnapshotRaft(Raft):
         index, log = self.compactible(state), state.log
         members = self.members_for_snapshot(state)
         snapshot = Snapshot(index, core.term_at(log, index), machine, members)
-        gone = max(state.stable.log.gone, index - self.keep)
+        gone = max(state.stable.log.gone, index - self.trailing_entries)
         left = CompactedLog(gone, core.term_at(log, gone), log[gone : len(log)], snapshot)
         return self.finish_step(state, Step(replace(state, stable=replace(state.stable, log=left))))
 

@@ -90,8 +90,8 @@ def final_record(drivers: Sequence[Driver[Any]]) -> Hashable:
     records = []
     for driver in drivers:
         protocol: Any = driver.protocol
-        if hasattr(protocol.log, "keep"):
-            protocol = replace(protocol, log=replace(protocol.log, keep=0))
+        if hasattr(protocol.log, "trailing_entries"):
+            protocol = replace(protocol, log=replace(protocol.log, trailing_entries=0))
         effects = protocol.fire(driver.state, SNAPSHOT).effects
         persisted = [each.record for each in effects if isinstance(each, Persist)]
         records.append(persisted[-1] if persisted else driver.record)

@@ -31,19 +31,19 @@ class BugRecord(Struct, frozen=True, kw_only=True):
     rule: str
     title: str
     explanation: str
-    breaks: str
+    violates: str
     length: int
     source: str
     wrong: Options
-    shown: Options
-    hidden: Options
+    found_at: Options
+    missed_at: Options
     examples: int | None
-    unseen: str
+    random_miss: str
     note: str
     slow: bool
 
 
-class ControlRecord(Struct, frozen=True):
+class SurvivorRecord(Struct, frozen=True):
     """A deviation that breaks nothing."""
 
     number: str
@@ -71,7 +71,7 @@ class ZooRecord(Document, frozen=True, kw_only=True):
 
     bugs: list[BugRecord]
     omitted: list[OmittedRecord]
-    controls: list[ControlRecord]
+    survivors: list[SurvivorRecord]
 
 
 class BugSearchRecord(Document, frozen=True, kw_only=True):
@@ -86,7 +86,7 @@ def bug_record(bug: Bug) -> BugRecord:
     """Return the record of a bug."""
     facts: dict[str, Any] = {"protocol": name_of(bug)}
     for name in BugRecord.__struct_fields__:
-        if name in {"wrong", "shown", "hidden"}:
+        if name in {"wrong", "found_at", "missed_at"}:
             facts[name] = options(bug, getattr(bug, name))
         elif name not in facts:
             facts[name] = getattr(bug, name)
@@ -98,7 +98,7 @@ def zoo_record() -> ZooRecord:
     return ZooRecord(
         bugs=[bug_record(bug) for bug in zoo.BUGS],
         omitted=[OmittedRecord(*each) for each in zoo.OMITTED.items()],
-        controls=[ControlRecord(bug.number, name_of(bug), bug.title) for bug in zoo.CONTROLS],
+        survivors=[SurvivorRecord(bug.number, name_of(bug), bug.title) for bug in zoo.SURVIVORS],
     )
 
 
@@ -150,8 +150,8 @@ class BugSearch:
         violation = self.result.violation
         if violation is None:
             return "no property is violated"
-        if violation.name != self.bug.breaks:
-            return f"{violation.name} is violated, not {self.bug.breaks}"
+        if violation.name != self.bug.violates:
+            return f"{violation.name} is violated, not {self.bug.violates}"
         if len(violation.trace) != self.bug.length:
             return f"the shortest run has {len(violation.trace)} steps, not {self.bug.length}"
         return ""

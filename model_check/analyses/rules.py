@@ -76,9 +76,9 @@ class Rule:
         return tuple(sorted(found.values(), key=_ease))
 
     @property
-    def controls(self) -> tuple[Bug, ...]:
+    def survivors(self) -> tuple[Bug, ...]:
         """The harmless deviations from this rule."""
-        return self._among(zoo.CONTROLS)
+        return self._among(zoo.SURVIVORS)
 
     def _among(self, bugs: Iterable[Bug]) -> tuple[Bug, ...]:
         return tuple(b for b in bugs if b.original is self.protocol and b.rule == self.name)

@@ -96,7 +96,7 @@ def family_of(made_by: Origin | None, words: Sequence[str] = ()) -> Family:
 
 def _values(bug: Bug) -> Iterator[tuple[Option, object]]:
     """Return the options of the model that shows a bug."""
-    given = {**bug.shown, **bug.wrong}
+    given = {**bug.found_at, **bug.wrong}
     for option in options_of(bug.model):
         value = given.get(option.parameter, option.record if option.field else option.default)
         yield option, getattr(value, option.field) if option.field else value

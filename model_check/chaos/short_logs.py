@@ -21,4 +21,8 @@ class ShortJournal(Journal):
 def with_short_log(cluster: Logged) -> Logged:
     """Return the same cluster, whose nodes keep few entries after a snapshot, if it has any."""
     log: Any = cluster.log
-    return replace(cluster, log=replace(log, keep=KEPT)) if hasattr(log, "keep") else cluster
+    return (
+        replace(cluster, log=replace(log, trailing_entries=KEPT))
+        if hasattr(log, "trailing_entries")
+        else cluster
+    )

@@ -20,13 +20,13 @@ class Bug:
 
     ``source`` names a report of the same bug, or the paper that states the rule, if one is known.
 
-    ``shown`` and ``hidden`` are arguments of ``model``: the smallest bounds known to show the bug,
-    and smaller ones at which no run shows it. At ``shown`` the property ``breaks`` is violated, by
+    ``found_at`` and ``missed_at`` are arguments of ``model``: the smallest bounds known to show the bug,
+    and smaller ones at which no run shows it. At ``found_at`` the property ``violates`` is violated, by
     a shortest run of ``length`` steps. If the bug is a configuration, the subclass overrides
     nothing, and ``wrong`` is the argument of ``model`` that causes it.
 
     Random tests, ``run(bug.broken(), runs=examples, seed=1)``, find the bug within ``examples``
-    runs, or ``unseen`` says how many did not, and perhaps why. That is at least three times the
+    runs, or ``random_miss`` says how many did not, and perhaps why. That is at least three times the
     most runs needed with any of three seeds, and with or without the constants that Hypothesis
     takes from the code of packages under development.
     """
@@ -34,16 +34,16 @@ class Bug:
     number: str
     protocol: type[Any]
     model: Callable[..., Model]
-    shown: Mapping[str, Any]
-    hidden: Mapping[str, Any]
-    breaks: str
+    found_at: Mapping[str, Any]
+    missed_at: Mapping[str, Any]
+    violates: str
     length: int
     source: str = "no known report"
     wrong: Mapping[str, Any] = field(default_factory=dict)
     note: str = ""
-    slow: bool = False  # more than ten seconds at ``shown`` on one core
+    slow: bool = False  # more than ten seconds at ``found_at`` on one core
     examples: int | None = None
-    unseen: str = ""
+    random_miss: str = ""
 
     @property
     def title(self) -> str:
@@ -70,7 +70,7 @@ class Bug:
 
     def broken(self) -> Model:
         """Return the mutant at the smallest bounds that show the bug."""
-        model = self.model(protocol=self.protocol, **self.wrong, **self.shown)
+        model = self.model(protocol=self.protocol, **self.wrong, **self.found_at)
         return replace(model, made_by={"bug": self.summary()})
 
     def summary(self) -> dict[str, str]:
@@ -88,11 +88,11 @@ class Bug:
 
     def too_small(self) -> Model:
         """Return the mutant at bounds that hide the bug."""
-        return self.model(protocol=self.protocol, **self.wrong, **self.hidden)
+        return self.model(protocol=self.protocol, **self.wrong, **self.missed_at)
 
     def correct(self) -> Model:
         """Return the protocol with its rule, at the bounds that show the bug."""
-        return self.model(protocol=self.original, **self.shown)
+        return self.model(protocol=self.original, **self.found_at)
 
 
 class Bugs:
@@ -104,27 +104,27 @@ class Bugs:
         """``omitted`` says why a known bug has no mutant; ``defaults`` are facts of most bugs."""
         self.model, self.omitted, self.defaults = model, omitted, defaults
         self.listed: list[Bug] = []
-        self.controls: list[Bug] = []  # harmless deviations
+        self.survivors: list[Bug] = []  # harmless deviations
 
     def add(self, number: str, **facts: Any) -> Callable[[Mutant], Mutant]:
         """List the decorated class as a bug; ``facts`` are the other fields of :class:`Bug`.
 
-        ``hidden`` names only the arguments that differ from those in ``shown``.
+        ``missed_at`` names only the arguments that differ from those in ``found_at``.
         """
-        facts = {"shown": {}, **self.defaults, **facts}
-        facts["hidden"] = {**facts["shown"], **facts["hidden"]}
-        if "unseen" in facts:
+        facts = {"found_at": {}, **self.defaults, **facts}
+        facts["missed_at"] = {**facts["found_at"], **facts["missed_at"]}
+        if "random_miss" in facts:
             facts["examples"] = None
 
         def listed(protocol: Mutant) -> Mutant:
             bug = Bug(number=number, protocol=protocol, model=self.model, **facts)
-            (self.listed if bug.breaks else self.controls).append(bug)
+            (self.listed if bug.violates else self.survivors).append(bug)
             return protocol
 
         return listed
 
-    def harmless(self, number: str, **facts: Any) -> Callable[[Mutant], Mutant]:
-        """List the decorated class as a control: within the bounds ``shown`` it breaks nothing."""
+    def survivor(self, number: str, **facts: Any) -> Callable[[Mutant], Mutant]:
+        """List the decorated class as a control: within the bounds ``found_at`` it breaks nothing."""
         return self.add(
-            number, **{"hidden": {}, "breaks": "", "length": 0, "examples": None, **facts}
+            number, **{"missed_at": {}, "violates": "", "length": 0, "examples": None, **facts}
         )

@@ -13,17 +13,17 @@ Quorums = tuple[frozenset[NodeId], ...]
 
 
 def phases(
-    names: tuple[NodeId, ...], phase1: int | None, phase2: int | None, rows: int | None
+    names: tuple[NodeId, ...], phase1: int | None, phase2: int | None, grid_rows: int | None
 ) -> QuorumPair:
     """Return the quorums of two phases: majorities, or the rows and columns of a grid.
 
     ``phase1`` and ``phase2`` are sizes that replace them, even if quorums no longer intersect.
     """
     usual = majorities(names)
-    if rows is not None:
-        if rows < 1 or len(names) % rows:
-            raise ModelError(f"{len(names)} nodes cannot form a grid of {rows} rows")
-        wide = len(names) // rows
+    if grid_rows is not None:
+        if grid_rows < 1 or len(names) % grid_rows:
+            raise ModelError(f"{len(names)} nodes cannot form a grid of {grid_rows} rows")
+        wide = len(names) // grid_rows
         usual = row_and_column(tuple(names[at : at + wide] for at in range(0, len(names), wide)))
     return QuorumPair(
         usual.first if phase1 is None else Threshold(names, phase1),

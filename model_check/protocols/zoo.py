@@ -10,7 +10,7 @@ from paxiom.model_check.protocols.bug import Bug, UnknownNameError
 LISTS = [import_module(f"{protocols.__name__}.{name}").bugs for name in protocols.BUGS]
 
 BUGS: tuple[Bug, ...] = tuple(bug for each in LISTS for bug in each.listed)
-CONTROLS: tuple[Bug, ...] = tuple(bug for each in LISTS for bug in each.controls)
+SURVIVORS: tuple[Bug, ...] = tuple(bug for each in LISTS for bug in each.survivors)
 OMITTED: Mapping[str, str] = {
     number: reason for each in LISTS for number, reason in each.omitted.items()
 }
@@ -22,7 +22,7 @@ def bug(number: str) -> Bug:
     for each in BUGS:
         if each.number.upper() == wanted:
             return each
-    for each in CONTROLS:
+    for each in SURVIVORS:
         if each.number.upper() == wanted:
             raise UnknownNameError(f"{each.number} is harmless: {each.title}")
     if wanted in OMITTED:

@@ -23,7 +23,7 @@ from paxiom.impl.requests import Read, Write
 NODES = N1, N2, N3 = node_ids(3)
 FIRST, SECOND = Ballot(1, N1), Ballot(1, N2)
 LEASED = LeasedMultiPaxos(
-    nodes=NODES, phase1=majority(NODES), phase2=majority(NODES), term=5, margin=2
+    nodes=NODES, phase1=majority(NODES), phase2=majority(NODES), lease_ticks=5, margin=2
 )
 
 

@@ -29,7 +29,7 @@ COMPACTING = [
     SnapshotRaft(**OPTIONS),
     FullRaft(**OPTIONS),
     FullRaft(**OPTIONS, witnesses=(N2,)),
-    FullLeaseRaft(**OPTIONS, term=10, margin=2),
+    FullLeaseRaft(**OPTIONS, lease_ticks=10, margin=2),
 ]
 IDS = ["snapshots", "whole", "witness", "leases"]
 

@@ -63,7 +63,7 @@ def test_a_lease_may_outlast_the_members_that_have_granted_it() -> None:
     class Unfit(LeaseRaft, Membership):
         state: ClassVar[type[Server]] = Both
 
-    protocol = Unfit(nodes=NODES, quorum=majority(NODES), term=3, margin=2)
+    protocol = Unfit(nodes=NODES, quorum=majority(NODES), lease_ticks=3, margin=2)
     cluster = Cluster(protocol)
     cluster.fire(N1, Timer.ELECTION)
     cluster.is_lost = lambda send: send.to == N3 and isinstance(send.message, Confirm)

@@ -32,7 +32,7 @@ class KeepsItsLease(FullLeaseRaft):
 def test_new_members_have_granted_no_lease(protocol: Any, answers: int) -> None:
     """They elect another leader at once, and the old one must not read."""
     cluster = Cluster(
-        protocol(nodes=NODES, quorum=majority((N1, N2, N3)), term=10, margin=2, batch=9)
+        protocol(nodes=NODES, quorum=majority((N1, N2, N3)), lease_ticks=10, margin=2, batch=9)
     )
 
     def read() -> int:

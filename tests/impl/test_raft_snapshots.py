@@ -72,7 +72,7 @@ def test_a_snapshot_replaces_what_is_applied() -> None:
 
 
 def test_a_server_may_keep_entries_for_followers_that_are_a_little_behind() -> None:
-    step = replace(RAFT, keep=1).compact(
+    step = replace(RAFT, trailing_entries=1).compact(
         server(CompactedLog(entries=(E1, E2, E3)), commit=2), ("a", "b")
     )
 
@@ -81,7 +81,7 @@ def test_a_server_may_keep_entries_for_followers_that_are_a_little_behind() -> N
 
 def test_a_snapshot_is_taken_when_there_is_enough_to_discard() -> None:
     def is_due(log: CompactedLog, commit: int) -> bool:
-        return SNAPSHOT in replace(RAFT, every=2).timers(server(log, commit))
+        return SNAPSHOT in replace(RAFT, snapshot_every=2).timers(server(log, commit))
 
     assert not is_due(CompactedLog(entries=(E1, E2)), commit=1)
     assert is_due(CompactedLog(entries=(E1, E2)), commit=2)

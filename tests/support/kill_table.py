@@ -115,7 +115,7 @@ class Table:
 
 
 def _bugs_of(model: object) -> tuple[Bug, ...]:
-    found = (bug for bug in BUGS if bug.model is model and "calm" not in bug.shown)
+    found = (bug for bug in BUGS if bug.model is model and "liveness" not in bug.found_at)
     return tuple(sorted(found, key=lambda bug: bug.number))
 
 

@@ -34,7 +34,7 @@ def assert_caught(bug: Bug) -> None:
     violation = explore(bug.broken()).violation
 
     assert violation is not None
-    assert (violation.name, len(violation.trace)) == (bug.breaks, bug.length)
+    assert (violation.name, len(violation.trace)) == (bug.violates, bug.length)
 
 
 def assert_holds(model: Model) -> None:

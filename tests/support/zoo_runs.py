@@ -52,7 +52,7 @@ def schedules() -> dict[str, list[Step]]:
 def _written(number: str) -> bytes:
     bug = zoo.bug(number)
     if schedule := schedules().get(number):
-        violation = rerun(bug.broken(), schedule, bug.breaks, exactly=True).violation
+        violation = rerun(bug.broken(), schedule, bug.violates, exactly=True).violation
     else:
         violation = counterexample(number)
     assert violation is not None

@@ -47,7 +47,7 @@ RAFT = Preset(
     lambda nodes: {
         "quorum": majority(nodes),
         "batch": BATCH,
-        "keep": BATCH,
+        "trailing_entries": BATCH,
         "size": size_of,
         "batch_bytes": BATCH_BYTES,
     },
@@ -59,7 +59,8 @@ RAFT = Preset(
     ),
     TransferLeadership(),
 )
-TICK, LEASE = 0.05, {"term": 10, "margin": 2}  # seconds, and ticks: see docs/tutorial/cluster.md
+TICK = 0.05  # seconds
+LEASE = {"lease_ticks": 10, "margin": 2}  # ticks: see docs/tutorial/cluster.md
 
 PROTOCOLS = {
     "raft": RAFT,

@@ -13,7 +13,7 @@ def quorums(*, nodes: Annotated[int, within(1, MOST)] = MOST, as_json: AsJson = 
     """Compare quorum systems: which quorums intersect, and how many nodes each system can lose.
 
     Every set of nodes is tried. To check whether a protocol is safe with such quorums, use the
-    options --phase1, --phase2 and --rows of the Paxos models of paxiom check.
+    options --phase1, --phase2 and --grid-rows of the Paxos models of paxiom check.
 
     :param nodes: Largest number of nodes.
     """

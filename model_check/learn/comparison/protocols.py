@@ -146,7 +146,7 @@ ENTRIES: Mapping[str, Entry] = {
         make=lambda nodes: Raft(nodes=nodes, quorum=majority(nodes)),
         done=Apply,
         leading=lambda leader, _: {leader: RaftTimer.ELECTION},
-        model=lambda count, terms, faults: raft(nodes=count, terms=terms, log=1, faults=faults),
+        model=lambda count, terms, faults: raft(nodes=count, terms=terms, max_log=1, faults=faults),
         concepts=_concepts("term", "leader", "index", "election, commitment"),
     ),
     "Viewstamped Replication": Entry(

@@ -43,7 +43,7 @@ WAYS = {
     "through the log": Way(make=Raft, done=Apply),
     "ReadIndex, from the leader": Way(make=ReadIndexRaft),
     "ReadIndex, from a follower": Way(make=FollowerReadRaft, at=1),
-    "from the leader, under a lease": Way(make=partial(LeaseRaft, term=10, margin=2)),
+    "from the leader, under a lease": Way(make=partial(LeaseRaft, lease_ticks=10, margin=2)),
 }
 
 

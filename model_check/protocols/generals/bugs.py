@@ -8,9 +8,9 @@ from paxiom.model_check.protocols.generals.model import generals
 
 bugs = Bugs(
     generals,
-    breaks="agreement",
-    shown={"faults": Faults(byzantine=1)},
-    hidden={"faults": Faults()},
+    violates="agreement",
+    found_at={"faults": Faults(byzantine=1)},
+    missed_at={"faults": Faults()},
     source="Lamport, Shostak, Pease, TOPLAS 1982",
 )
 

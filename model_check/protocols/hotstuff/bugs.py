@@ -7,16 +7,16 @@ from paxiom.model_check.protocols.hotstuff.model import hotstuff
 
 TWO_BLOCKS = {"views": 1, "value_count": 2}
 
-bugs = Bugs(hotstuff, breaks="state machine safety")
+bugs = Bugs(hotstuff, violates="state machine safety")
 
 
 @bugs.add(
     "B14",
     length=29,
-    shown={"views": 2},
-    hidden={"views": 1},
+    found_at={"views": 2},
+    missed_at={"views": 1},
     source="a classic error",
-    unseen="not found in 97 runs",
+    random_miss="not found in 97 runs",
 )
 class NeverLocks(HotStuff):
     """A replica never locks on a block."""
@@ -28,10 +28,10 @@ class NeverLocks(HotStuff):
 @bugs.add(
     "B14b",
     length=29,
-    shown={"views": 2},
-    hidden={"views": 1},
+    found_at={"views": 2},
+    missed_at={"views": 1},
     source="a classic error",
-    unseen="not found in 73 runs",
+    random_miss="not found in 73 runs",
 )
 class IgnoresLock(HotStuff):
     """A replica votes for a block whatever it is locked on."""
@@ -41,7 +41,11 @@ class IgnoresLock(HotStuff):
 
 
 @bugs.add(
-    "B20", length=15, shown=TWO_BLOCKS, hidden={"value_count": 1}, unseen="not found in 82 runs"
+    "B20",
+    length=15,
+    found_at=TWO_BLOCKS,
+    missed_at={"value_count": 1},
+    random_miss="not found in 82 runs",
 )
 class CountsSignatures(HotStuff):
     """A certificate may have two signatures of one replica."""
@@ -54,9 +58,9 @@ class CountsSignatures(HotStuff):
     "HS1",
     length=15,
     wrong={"quorum": 2},
-    shown=TWO_BLOCKS,
-    hidden={"value_count": 1},
-    unseen="not found in 100 runs",
+    found_at=TWO_BLOCKS,
+    missed_at={"value_count": 1},
+    random_miss="not found in 100 runs",
 )
 class TooFewSignatures(HotStuff):
     """A certificate has 2f signatures, of which one may be the only honest one."""
@@ -65,10 +69,10 @@ class TooFewSignatures(HotStuff):
 @bugs.add(
     "HS2",
     length=28,
-    shown=TWO_BLOCKS,
-    hidden={"value_count": 1},
+    found_at=TWO_BLOCKS,
+    missed_at={"value_count": 1},
     slow=True,
-    unseen="not found in 96 runs",
+    random_miss="not found in 96 runs",
 )
 class VotesAgain(HotStuff):
     """A replica votes for two blocks in a view."""

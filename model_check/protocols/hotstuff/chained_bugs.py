@@ -5,17 +5,17 @@ from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Replica
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained
 
-SEVEN = {"length": 8, "shown": {"views": 7}, "hidden": {"views": 6}, "slow": True}
+SEVEN = {"length": 8, "found_at": {"views": 7}, "missed_at": {"views": 6}, "slow": True}
 PUBLISHED = "Locked view and 3-chains, hackmd.io, on HotStuff-rs"
 TAKING_TURNS = (
     "Two branches grow by turns. The leader of the last view shows a block on each of them to "
     "another replica."
 )
 
-bugs = Bugs(hotstuff_chained, breaks="state machine safety")
+bugs = Bugs(hotstuff_chained, violates="state machine safety")
 
 
-@bugs.add("B13", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, unseen="not found in 338 runs")
+@bugs.add("B13", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, random_miss="not found in 338 runs")
 class IgnoresGaps(ChainedHotStuff):
     """A block is decided by three certificates of any views."""
 
@@ -23,7 +23,7 @@ class IgnoresGaps(ChainedHotStuff):
         return True
 
 
-@bugs.add("B13b", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, unseen="not found in 246 runs")
+@bugs.add("B13b", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, random_miss="not found in 246 runs")
 class IgnoresLaterGap(ChainedHotStuff):
     """Views may be skipped between the second and the third certificate."""
 
@@ -31,7 +31,7 @@ class IgnoresLaterGap(ChainedHotStuff):
         return super().may_commit(chain[:2])
 
 
-@bugs.add("B13c", **SEVEN, note=TAKING_TURNS, unseen="not found in 193 runs")
+@bugs.add("B13c", **SEVEN, note=TAKING_TURNS, random_miss="not found in 193 runs")
 class IgnoresEarlierGap(ChainedHotStuff):
     """Views may be skipped between the first and the second certificate."""
 
@@ -42,10 +42,10 @@ class IgnoresEarlierGap(ChainedHotStuff):
 @bugs.add(
     "B13d",
     length=6,
-    shown={"views": 5},
-    hidden={"views": 4},
+    found_at={"views": 5},
+    missed_at={"views": 4},
     note=TAKING_TURNS,
-    unseen="found after 44 runs with one seed, not in 261 with another",
+    random_miss="found after 44 runs with one seed, not in 261 with another",
 )
 class IgnoresOnlyGap(TwoPhaseHotStuff):
     """With two phases, a block is decided by two certificates of any views."""
@@ -54,7 +54,7 @@ class IgnoresOnlyGap(TwoPhaseHotStuff):
         return True
 
 
-@bugs.harmless("HSC1", shown={"views": 5}, source="HS Algorithm 1")
+@bugs.survivor("HSC1", found_at={"views": 5}, source="HS Algorithm 1")
 class RefusesOwnBranch(ChainedHotStuff):
     """A replica with a lock votes only for blocks on a later certificate."""
 
@@ -62,7 +62,7 @@ class RefusesOwnBranch(ChainedHotStuff):
         return replica.locked == GENESIS
 
 
-@bugs.harmless("HSC2", shown={"views": 5}, source="HS Algorithm 1, for liveness only")
+@bugs.survivor("HSC2", found_at={"views": 5}, source="HS Algorithm 1, for liveness only")
 class NeverUnlocks(ChainedHotStuff):
     """A replica never votes for a branch without the block that it is locked on."""
 

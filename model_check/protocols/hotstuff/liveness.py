@@ -191,7 +191,7 @@ def a_block_is_decided(decided: bool) -> bool:  # noqa: FBT001
 
 
 def hotstuff_liveness(
-    *, protocol: type[HotStuff] = HotStuff, nodes: int = 4, wild: int = 1
+    *, protocol: type[HotStuff] = HotStuff, nodes: int = 4, views_before_gst: int = 1
 ) -> Model:
     """Basic HotStuff among ``nodes`` until a block is decided, over any number of views.
 
@@ -199,19 +199,19 @@ def hotstuff_liveness(
     the others lead in turn.
     """
     require_counts("hotstuff-liveness", 1, MOST_LABELS, nodes=nodes)
-    require_counts("hotstuff-liveness", 0, wild=wild)
+    require_counts("hotstuff-liveness", 0, views_before_gst=views_before_gst)
     names = node_ids(nodes)
     quorum, commands = byzantine(names).first, values(1)
     replicas = protocol(nodes=names, quorum=quorum, leaders=names[:1], commands=commands)
     return Model(
         name="hotstuff-liveness",
-        protocol=CalmViews(protocol=replicas, wild=wild),
+        protocol=CalmViews(protocol=replicas, wild=views_before_gst),
         properties=(a_block_is_decided,),
         observe=has_decided,
         rounds=UnboundedRounds(last=lambda each: each.view, choices=(View,)),
         scope=(
             f"{replicas.tolerates} of {nodes} replicas are faulty; the others lead in turn",
-            f"views before the network is calm: {wild}; then only faulty replicas vote late",
+            f"views before the network is calm: {views_before_gst}; then only faulty replicas vote late",
             "all honest replicas enter a view together, over any number of views",
         ),
     )

@@ -9,10 +9,10 @@ bugs = Bugs(hotstuff_liveness)
 
 @bugs.add(
     "B12",
-    breaks="a block is decided",
+    violates="a block is decided",
     length=4,
-    shown={"wild": 1},
-    hidden={"wild": 0},
+    found_at={"views_before_gst": 1},
+    missed_at={"views_before_gst": 0},
     source="HS 4.4, Livelessness with two-phases",
     note=(
         "Only the leader sees its certificate, and locks. The next leader need not hear from it, "

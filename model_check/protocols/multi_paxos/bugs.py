@@ -36,10 +36,12 @@ TWO_SLOTS = {"slots": 2, "requests": 2}
 P14 = "Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504"
 TWO_VOTES = "some nodes must miss votes in two slots that others cast; not found in 180 runs"
 
-bugs = Bugs(multi_paxos, breaks="state machine safety", examples=350)
+bugs = Bugs(multi_paxos, violates="state machine safety", examples=350)
 
 
-@bugs.add("P14", length=19, shown={"slots": 1, "ballots": 2}, hidden={"ballots": 1}, source=P14)
+@bugs.add(
+    "P14", length=19, found_at={"slots": 1, "ballots": 2}, missed_at={"ballots": 1}, source=P14
+)
 class ProposesOnlyNoops(MultiPaxos):
     """A new leader proposes no-ops in all slots, whatever votes are reported."""
 
@@ -49,12 +51,12 @@ class ProposesOnlyNoops(MultiPaxos):
 
 @bugs.add(
     "P14b",
-    breaks=GAP,
+    violates=GAP,
     length=13,
-    shown=TWO_SLOTS,
-    hidden={"slots": 1},
+    found_at=TWO_SLOTS,
+    missed_at={"slots": 1},
     source=P14,
-    unseen="found after 67 runs with one seed, not in 60 with another",
+    random_miss="found after 67 runs with one seed, not in 60 with another",
 )
 class LeavesGaps(MultiPaxos):
     """A new leader proposes only in slots with reported votes, and leaves gaps."""
@@ -66,10 +68,10 @@ class LeavesGaps(MultiPaxos):
 
 @bugs.add(
     "P14c",
-    breaks="applied without gaps",
+    violates="applied without gaps",
     length=11,
-    shown={"ballots": 1, **TWO_SLOTS},
-    hidden={"slots": 1},
+    found_at={"ballots": 1, **TWO_SLOTS},
+    missed_at={"slots": 1},
     source=P14,
 )
 class AppliesPastGaps(MultiPaxos):
@@ -81,12 +83,12 @@ class AppliesPastGaps(MultiPaxos):
 
 @bugs.add(
     "P15",
-    breaks="agreement in a slot",
+    violates="agreement in a slot",
     length=20,
-    shown=TWO_SLOTS,
-    hidden={"slots": 1},
+    found_at=TWO_SLOTS,
+    missed_at={"slots": 1},
     source="Cjen1/OCons#21",
-    unseen=TWO_VOTES,
+    random_miss=TWO_VOTES,
 )
 class MergesByPlace(MultiPaxos):
     """A new leader merges reported votes by their position in the report, not by slot."""
@@ -100,10 +102,10 @@ class MergesByPlace(MultiPaxos):
 @bugs.add(
     "MP01",
     length=20,
-    shown={**ONE_SLOT, "ballots": 1, "requests": 2, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**ONE_SLOT, "ballots": 1, "requests": 2, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="as P08",
-    unseen="a ballot must be used before and after a crash; not found in 180 runs",
+    random_miss="a ballot must be used before and after a crash; not found in 180 runs",
 )
 class ForgetsBallots(MultiPaxos):
     """A leader forgets its ballots in a crash, and reuses one."""
@@ -114,10 +116,10 @@ class ForgetsBallots(MultiPaxos):
 
 @bugs.add(
     "MP02",
-    breaks="monotone promise",
+    violates="monotone promise",
     length=4,
-    shown={"slots": 1, "ballots": 2},
-    hidden={"ballots": 1},
+    found_at={"slots": 1, "ballots": 2},
+    missed_at={"ballots": 1},
     source=CLASSIC,
 )
 class PromisesLowerBallots(MultiPaxos):
@@ -127,7 +129,7 @@ class PromisesLowerBallots(MultiPaxos):
         return True
 
 
-@bugs.add("MP03", length=21, shown=TWO_SLOTS, hidden={"slots": 1})
+@bugs.add("MP03", length=21, found_at=TWO_SLOTS, missed_at={"slots": 1})
 class ReportsOneVote(MultiPaxos):
     """An acceptor reports only its vote in the last slot."""
 
@@ -138,12 +140,12 @@ class ReportsOneVote(MultiPaxos):
 
 @bugs.add(
     "MP04",
-    breaks=LOST,
+    violates=LOST,
     length=16,
-    shown={"slots": 1, "leaders": 2, "ballots": 3},
-    hidden={"ballots": 2},
+    found_at={"slots": 1, "leaders": 2, "ballots": 3},
+    missed_at={"ballots": 2},
     source="as P09",
-    unseen="found after 92 runs with one seed, not in 60 with another",
+    random_miss="found after 92 runs with one seed, not in 60 with another",
 )
 class CountsOldPromises(MultiPaxos):
     """A candidate counts promises for an earlier ballot."""
@@ -154,11 +156,11 @@ class CountsOldPromises(MultiPaxos):
 
 @bugs.add(
     "MP05",
-    breaks=GAP,
+    violates=GAP,
     length=17,
-    shown=TWO_SLOTS,
-    hidden={"slots": 1},
-    unseen="found after 6 runs with one seed, not in 60 with another",
+    found_at=TWO_SLOTS,
+    missed_at={"slots": 1},
+    random_miss="found after 6 runs with one seed, not in 60 with another",
 )
 class PreparesAfterLastDecision(MultiPaxos):
     """A candidate prepares only slots after the last decided one, not the gaps before it."""
@@ -169,12 +171,12 @@ class PreparesAfterLastDecision(MultiPaxos):
 
 @bugs.add(
     "MP06",
-    breaks=LOST,
+    violates=LOST,
     length=22,
-    shown={**ONE_SLOT, "leaders": 2, "ballots": 3},
-    hidden={"ballots": 2},
+    found_at={**ONE_SLOT, "leaders": 2, "ballots": 3},
+    missed_at={"ballots": 2},
     source="as P02",
-    unseen="votes of two ballots must be reported to the same candidate; not found in 180 runs",
+    random_miss="votes of two ballots must be reported to the same candidate; not found in 180 runs",
 )
 class AdoptsLowestVote(MultiPaxos):
     """A new leader adopts the command of the lowest vote reported in a slot."""
@@ -186,8 +188,8 @@ class AdoptsLowestVote(MultiPaxos):
 @bugs.add(
     "MP07",
     length=15,
-    shown={**ONE_SLOT, "ballots": 1, "learners": 2, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**ONE_SLOT, "ballots": 1, "learners": 2, "requests": 2},
+    missed_at={"requests": 1},
 )
 class ReusesSlots(MultiPaxos):
     """A leader proposes two commands for one slot."""
@@ -198,10 +200,10 @@ class ReusesSlots(MultiPaxos):
 
 @bugs.add(
     "MP08",
-    breaks="monotone promise",
+    violates="monotone promise",
     length=9,
-    shown={"slots": 1, "ballots": 2},
-    hidden={"ballots": 1},
+    found_at={"slots": 1, "ballots": 2},
+    missed_at={"ballots": 1},
     source="as P03",
 )
 class VotesDespitePromise(MultiPaxos):
@@ -213,12 +215,12 @@ class VotesDespitePromise(MultiPaxos):
 
 @bugs.add(
     "MP09",
-    breaks=LOST,
+    violates=LOST,
     length=16,
-    shown={**TWO_NODES, "ballots": 3},
-    hidden={"ballots": 2},
+    found_at={**TWO_NODES, "ballots": 3},
+    missed_at={"ballots": 2},
     source="as P04",
-    unseen="a node must vote in a lower ballot after a higher one; not found in 180 runs",
+    random_miss="a node must vote in a lower ballot after a higher one; not found in 180 runs",
 )
 class VotesWithoutPromising(MultiPaxos):
     """An acceptor that votes does not raise its promise."""
@@ -230,9 +232,9 @@ class VotesWithoutPromising(MultiPaxos):
 @bugs.add(
     "MP10",
     length=21,
-    shown=TWO_SLOTS,
-    hidden={"slots": 1},
-    unseen="found after 6 runs with one seed, not in 60 with another",
+    found_at=TWO_SLOTS,
+    missed_at={"slots": 1},
+    random_miss="found after 6 runs with one seed, not in 60 with another",
 )
 class KeepsLastVoteOnly(MultiPaxos):
     """An acceptor keeps only its last vote, of any slot."""
@@ -244,10 +246,10 @@ class KeepsLastVoteOnly(MultiPaxos):
 @bugs.add(
     "MP11",
     length=20,
-    shown={**TWO_SLOTS, "ballots": 2},
-    hidden={"ballots": 1},
+    found_at={**TWO_SLOTS, "ballots": 2},
+    missed_at={"ballots": 1},
     source="as P11",
-    unseen=f"one command, and {TWO_VOTES}",
+    random_miss=f"one command, and {TWO_VOTES}",
 )
 class CountsVotesAcrossSlots(MultiPaxos):
     """A learner adds up votes for a command from different slots."""
@@ -261,10 +263,10 @@ class CountsVotesAcrossSlots(MultiPaxos):
 @bugs.add(
     "MP12",
     length=18,
-    shown={**TWO_NODES, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**TWO_NODES, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="as P05",
-    unseen="found after 10 runs with one seed, not in 300 with another",
+    random_miss="found after 10 runs with one seed, not in 300 with another",
 )
 class ForgetsPromises(MultiPaxos):
     """An acceptor does not persist its promise."""
@@ -277,8 +279,8 @@ class ForgetsPromises(MultiPaxos):
 @bugs.add(
     "MP13",
     length=18,
-    shown={**TWO_NODES, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**TWO_NODES, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="as P06",
 )
 class ForgetsVotes(MultiPaxos):
@@ -292,8 +294,8 @@ class ForgetsVotes(MultiPaxos):
 @bugs.add(
     "MP14",
     length=18,
-    shown={**TWO_NODES, "faults": AMNESIA},
-    hidden={"faults": NO_FAULT},
+    found_at={**TWO_NODES, "faults": AMNESIA},
+    missed_at={"faults": NO_FAULT},
     source="as P07",
 )
 class RejoinsEmpty(MultiPaxos):
@@ -307,8 +309,8 @@ class RejoinsEmpty(MultiPaxos):
     "MP15",
     length=16,
     wrong={"phase1": 1},
-    shown={**ONE_SLOT, "ballots": 2},
-    hidden={"ballots": 1},
+    found_at={**ONE_SLOT, "ballots": 2},
+    missed_at={"ballots": 1},
     source="as P13",
 )
 class DisjointQuorums(MultiPaxos):
@@ -318,8 +320,8 @@ class DisjointQuorums(MultiPaxos):
 @bugs.add(
     "MP16",
     length=12,
-    shown={"nodes": 2, "acceptors": 1, **ONE_SLOT},
-    hidden={"acceptors": 2},
+    found_at={"nodes": 2, "acceptors": 1, **ONE_SLOT},
+    missed_at={"acceptors": 2},
     source="as P12",
 )
 class CountsNonAcceptors(MultiPaxos):
@@ -330,7 +332,7 @@ class CountsNonAcceptors(MultiPaxos):
         return len({node for node, cast in received if cast == vote}) >= enough
 
 
-@bugs.harmless("MPC1", shown={"slots": 1}, source="ours")
+@bugs.survivor("MPC1", found_at={"slots": 1}, source="ours")
 class NeverStepsDown(MultiPaxos):
     """A leader ignores higher ballots: its proposals no longer get a quorum."""
 
@@ -338,7 +340,7 @@ class NeverStepsDown(MultiPaxos):
         return False
 
 
-@bugs.harmless("MPC2", shown={"ballots": 1, "requests": 2, "window": 1}, source="ours")
+@bugs.survivor("MPC2", found_at={"ballots": 1, "requests": 2, "window": 1}, source="ours")
 class NoWindow(MultiPaxos):
     """A leader proposes in any number of slots at a time."""
 
@@ -346,7 +348,7 @@ class NoWindow(MultiPaxos):
         return True
 
 
-@bugs.harmless("MPC3", shown={"slots": 1, "requests": 2}, source="ours")
+@bugs.survivor("MPC3", found_at={"slots": 1, "requests": 2}, source="ours")
 class ReusesBallots(MultiPaxos):
     """A leader always uses the same ballot: acceptors promise it once, so it may get stuck."""
 

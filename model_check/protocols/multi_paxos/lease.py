@@ -24,7 +24,7 @@ from paxiom.spec.properties.replicated_log import applied_in_order
 def multi_paxos_lease(
     *,
     protocol: type[LeasedMultiPaxos] = LeasedMultiPaxos,
-    term: int = 3,
+    lease_ticks: int = 3,
     margin: int = 2,
     skew: int = 1,
     nodes: int = 3,
@@ -44,8 +44,8 @@ def multi_paxos_lease(
     Clocks are at most ``skew`` ticks apart. Each leader receives up to ``requests`` client
     requests, to read or write one of ``value_count`` values. Otherwise it is like multi-paxos.
     """
-    require_counts("multi-paxos-lease", 1, term=term, skew=skew)
-    require_counts("multi-paxos-lease", 0, term - 1, margin=margin)
+    require_counts("multi-paxos-lease", 1, lease_ticks=lease_ticks, skew=skew)
+    require_counts("multi-paxos-lease", 0, lease_ticks - 1, margin=margin)
     plain = multi_paxos(
         nodes=nodes,
         leaders=leaders,
@@ -61,7 +61,7 @@ def multi_paxos_lease(
     )
     assert plain.requests
     leased = replace(
-        extended(plain, protocol, term=term, margin=margin),
+        extended(plain, protocol, lease_ticks=lease_ticks, margin=margin),
         name="multi-paxos-lease",
         requests=Requests(
             nodes=plain.requests.nodes,

@@ -13,7 +13,7 @@ PML = "Chandra et al., Paxos Made Live, section 5.2"
 TWO_WAIT = Network(capacity=2)
 
 # With one ballot there are no other leaders whose writes a reader could miss.
-bugs = Bugs(multi_paxos_lease, breaks="linearizability", hidden={"ballots": 1})
+bugs = Bugs(multi_paxos_lease, violates="linearizability", missed_at={"ballots": 1})
 
 
 @bugs.add("P17", length=16, source=PML)
@@ -24,7 +24,7 @@ class PromisesDespiteGrant(LeasedMultiPaxos):
         return MultiPaxos.may_promise(self, server, ballot)
 
 
-@bugs.add("P17b", length=18, shown={"faults": Faults(crashes=1)}, source=PML)
+@bugs.add("P17b", length=18, found_at={"faults": Faults(crashes=1)}, source=PML)
 class ForgetsGrants(LeasedMultiPaxos):
     """A restarted acceptor promises at once, though a lease that it granted may still be held."""
 
@@ -37,7 +37,7 @@ class NoMargin(LeasedMultiPaxos):
     """A leader holds its lease for the whole time granted, but by its own clock."""
 
     def lease_duration(self) -> int:
-        return self.term
+        return self.lease_ticks
 
 
 @bugs.add("LS02", length=23)
@@ -48,7 +48,7 @@ class CountsLeaseFromAnswer(LeasedMultiPaxos):
         return self.lease_duration()
 
 
-@bugs.add("LS03", length=18, shown={"nodes": 4, "phase1": 2, "phase2": 3})
+@bugs.add("LS03", length=18, found_at={"nodes": 4, "phase1": 2, "phase2": 3})
 class LeaseFromOneAcceptor(LeasedMultiPaxos):
     """A leader holds a lease without a quorum of grants."""
 
@@ -77,7 +77,7 @@ class ClocksDriftFurther(LeasedMultiPaxos):
     """Clocks are further apart than the margin allows."""
 
 
-@bugs.harmless("LSC1", shown={"network": TWO_WAIT}, source=PML)
+@bugs.survivor("LSC1", found_at={"network": TWO_WAIT}, source=PML)
 class IgnoresOtherLeaders(LeasedMultiPaxos):
     """While its grant lasts, an acceptor does not vote for other leaders either, as in PML."""
 

@@ -15,8 +15,8 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.multi_paxos.facts import MultiPaxosFacts
-from paxiom.model_check.protocols.multi_paxos.facts import refinement as refinement_of
+from paxiom.model_check.protocols.multi_paxos.refinement import MultiPaxosFacts
+from paxiom.model_check.protocols.multi_paxos.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import multi_paxos as spec
@@ -56,10 +56,10 @@ def multi_paxos(
     acceptors: int | None = None,
     phase1: int | None = None,
     phase2: int | None = None,
-    rows: int | None = None,
+    grid_rows: int | None = None,
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """Multi-Paxos among ``nodes``, over the first ``ballots`` ballots and ``slots`` slots.
@@ -76,7 +76,7 @@ def multi_paxos(
     names = node_ids(nodes)
     candidates = names[: leaders or min(ballots, nodes)]
     require_counts("multi-paxos", 1, nodes, acceptors=acceptors)
-    quorums = phases(names[:acceptors], phase1, phase2, rows)
+    quorums = phases(names[:acceptors], phase1, phase2, grid_rows)
     ranked = sorted(candidates)  # as ballots order them
 
     def number(ballot: Ballot) -> int:
@@ -110,7 +110,7 @@ def multi_paxos(
         ),
         symmetry=(values(value_count),),
     )
-    if calm:
+    if liveness:
         model = after_gst(
             model,
             spec.a_leader_applies_its_proposals,

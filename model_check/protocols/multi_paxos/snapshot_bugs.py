@@ -10,10 +10,10 @@ bugs = Bugs(multi_paxos_snapshots)
 
 @bugs.add(
     "MS01",
-    breaks="state machine safety",
+    violates="state machine safety",
     length=21,
-    shown={"value_count": 2},
-    hidden={"value_count": 1},
+    found_at={"value_count": 2},
+    missed_at={"value_count": 1},
 )
 class PromisesWithoutVotes(SnapshotPaxos):
     """A node promises though it has forgotten votes that the candidate asks for."""
@@ -24,10 +24,10 @@ class PromisesWithoutVotes(SnapshotPaxos):
 
 @bugs.add(
     "MS02",
-    breaks="leader leaves no gap",
+    violates="leader leaves no gap",
     length=8,
-    shown={"nodes": 1, "ballots": 1, "slots": 2, "requests": 2},
-    hidden={"slots": 1},
+    found_at={"nodes": 1, "ballots": 1, "slots": 2, "requests": 2},
+    missed_at={"slots": 1},
 )
 class ForgetsBeyondGap(SnapshotPaxos):
     """A node forgets all decided slots, though one before them is still open."""
@@ -38,10 +38,10 @@ class ForgetsBeyondGap(SnapshotPaxos):
 
 @bugs.add(
     "MS03",
-    breaks="decided is kept",
+    violates="decided is kept",
     length=19,
-    shown={"nodes": 2, "ballots": 1, "slots": 2, "requests": 2},
-    hidden={"slots": 1},
+    found_at={"nodes": 2, "ballots": 1, "slots": 2, "requests": 2},
+    missed_at={"slots": 1},
 )
 class InstallsOldSnapshot(SnapshotPaxos):
     """A node installs every snapshot, and goes back to it."""

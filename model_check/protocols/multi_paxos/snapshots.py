@@ -56,7 +56,7 @@ def multi_paxos_snapshots(
     leaders: int | None = None,
     ballots: int = 2,
     slots: int = 1,
-    every: int = 1,
+    snapshot_every: int = 1,
     value_count: int = 1,
     requests: int = 1,
     window: int = 2,
@@ -67,7 +67,7 @@ def multi_paxos_snapshots(
 
     Otherwise it is like multi-paxos.
     """
-    require_counts("multi-paxos-snapshots", 1, every=every)
+    require_counts("multi-paxos-snapshots", 1, snapshot_every=snapshot_every)
     plain = multi_paxos(
         nodes=nodes,
         leaders=leaders,
@@ -79,7 +79,7 @@ def multi_paxos_snapshots(
         network=network,
         faults=faults,
     )
-    server = extended(plain, SnapshotPaxos, every=every).protocol
+    server = extended(plain, SnapshotPaxos, snapshot_every=snapshot_every).protocol
     return replace(
         plain,
         name="multi-paxos-snapshots",

@@ -13,7 +13,7 @@ SAFETY = "state machine safety"
 bugs = Bugs(multi_paxos_witness)
 
 
-@bugs.add("WN01", breaks=SAFETY, length=19, shown={"nodes": 3}, hidden={"nodes": 4})
+@bugs.add("WN01", violates=SAFETY, length=19, found_at={"nodes": 3}, missed_at={"nodes": 4})
 class CountsWitnessAsData(WitnessedMultiPaxos):
     """A leader does not wait for commands that only witnesses have voted for.
 
@@ -24,7 +24,9 @@ class CountsWitnessAsData(WitnessedMultiPaxos):
         return True
 
 
-@bugs.add("WN02", breaks=SAFETY, length=20, shown={"value_count": 2}, hidden={"value_count": 1})
+@bugs.add(
+    "WN02", violates=SAFETY, length=20, found_at={"value_count": 2}, missed_at={"value_count": 1}
+)
 class WitnessForgetsVote(WitnessedMultiPaxos):
     """A witness forgets its vote."""
 
@@ -33,7 +35,11 @@ class WitnessForgetsVote(WitnessedMultiPaxos):
 
 
 @bugs.add(
-    "WN03", breaks="applied was requested", length=17, shown={"ballots": 2}, hidden={"ballots": 1}
+    "WN03",
+    violates="applied was requested",
+    length=17,
+    found_at={"ballots": 2},
+    missed_at={"ballots": 1},
 )
 class ProposesWithheldCommand(WitnessedMultiPaxos):
     """A leader proposes the placeholder that a witness reports instead of a command."""
@@ -43,7 +49,7 @@ class ProposesWithheldCommand(WitnessedMultiPaxos):
         return MultiPaxos.command_to_propose(self, withheld or votes)
 
 
-@bugs.harmless("WNC1")
+@bugs.survivor("WNC1")
 class WitnessLearns(WitnessedMultiPaxos):
     """A witness learns decisions, as other nodes do."""
 

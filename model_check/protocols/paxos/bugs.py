@@ -18,7 +18,7 @@ CRASH, NO_FAULT = Faults(crashes=1), Faults()
 
 bugs = Bugs(
     paxos,
-    breaks="agreement",
+    violates="agreement",
     omitted={
         "P10": "With one ballot for promise and vote, reported votes cannot be ordered, and the "
         "choice depends on the iteration order of a set: it is not a function of the state.",
@@ -30,8 +30,8 @@ bugs = Bugs(
 @bugs.add(
     "P01",
     length=18,
-    shown={"ballots": 2},
-    hidden={"ballots": 1},
+    found_at={"ballots": 2},
+    missed_at={"ballots": 1},
     source="a classic error",
     note="Two ballots decide.",
 )
@@ -45,8 +45,8 @@ class IgnoresReportedVotes(Paxos):
 @bugs.add(
     "P02",
     length=24,
-    shown={"ballots": 3},
-    hidden={"ballots": 2},
+    found_at={"ballots": 3},
+    missed_at={"ballots": 2},
     source="a classic error",
     note="Two ballots decide; one below them leaves a vote.",
 )
@@ -61,8 +61,8 @@ class AdoptsLowestVote(Paxos):
 @bugs.add(
     "P03",
     length=18,
-    shown={"ballots": 2},
-    hidden={"ballots": 1},
+    found_at={"ballots": 2},
+    missed_at={"ballots": 1},
     source="a classic error",
     note="Two ballots decide.",
 )
@@ -76,8 +76,8 @@ class VotesDespitePromise(Paxos):
 @bugs.add(
     "P04",
     length=24,
-    shown={"ballots": 3},
-    hidden={"ballots": 2},
+    found_at={"ballots": 3},
+    missed_at={"ballots": 2},
     source="Brooker 2021, via apache/cassandra CASSANDRA-17162",
     note="Two ballots decide; one between or above them leaves a vote.",
 )
@@ -91,8 +91,8 @@ class VotesWithoutPromising(Paxos):
 @bugs.add(
     "P05",
     length=19,
-    shown={"ballots": 2, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={"ballots": 2, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="a classic error",
     note="Two ballots decide; a crash within a step; a recovery.",
 )
@@ -107,8 +107,8 @@ class ForgetsPromises(Paxos):
 @bugs.add(
     "P06",
     length=20,
-    shown={"ballots": 2, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={"ballots": 2, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="a classic error",
     note="Two ballots decide; a crash after the vote was sent; a recovery.",
 )
@@ -123,8 +123,8 @@ class ForgetsVotes(Paxos):
 @bugs.add(
     "P07",
     length=19,
-    shown={"ballots": 2, "faults": Faults(disk_losses=1)},
-    hidden={"faults": NO_FAULT},
+    found_at={"ballots": 2, "faults": Faults(disk_losses=1)},
+    missed_at={"faults": NO_FAULT},
     source="Michael et al., Recovering Shared Objects Without Stable Storage, DISC 2017",
     note="Two ballots decide; the disk is lost within a step; a recovery.",
 )
@@ -138,8 +138,8 @@ class RejoinsEmpty(Paxos):
 @bugs.add(
     "P08",
     length=18,
-    shown={"ballots": 1, "requests": 2, "faults": CRASH, "network": DUPLICATING},
-    hidden={"faults": NO_FAULT},
+    found_at={"ballots": 1, "requests": 2, "faults": CRASH, "network": DUPLICATING},
+    missed_at={"faults": NO_FAULT},
     source="phxpaxos#145",
     note="A ballot decides; a crash, a recovery; the ballot again, without prepares (9 + 2 + 7).",
 )
@@ -157,8 +157,8 @@ class ReusesBallots(Paxos):
 @bugs.add(
     "P09",
     length=19,
-    shown={"ballots": 3, "proposers": 2},
-    hidden={"ballots": 2},
+    found_at={"ballots": 3, "proposers": 2},
+    missed_at={"ballots": 2},
     source="luohaha/MyPaxos#18",
     note="Two ballots decide; the proposer of one has retried once before.",
 )
@@ -172,8 +172,8 @@ class CountsOldPromises(Paxos):
 @bugs.add(
     "P11",
     length=28,
-    shown={"ballots": 4, "proposers": 2},
-    hidden={"ballots": 3},
+    found_at={"ballots": 4, "proposers": 2},
+    missed_at={"ballots": 3},
     source="booth#47",
     note="Two proposers have two ballots each, and add up the votes of both (22 + 6).",
 )
@@ -187,8 +187,8 @@ class CountsVotesAcrossBallots(Paxos):
 @bugs.add(
     "P12",
     length=10,
-    shown={"nodes": 2, "acceptors": 1},
-    hidden={"acceptors": 2},
+    found_at={"nodes": 2, "acceptors": 1},
+    missed_at={"acceptors": 2},
     source="n2paxos, found by Specula (specula-org/specula-case-studies)",
     note="Two ballots decide with one promise and one vote each; one vote is of a non-acceptor.",
 )
@@ -204,8 +204,8 @@ class CountsNonAcceptors(Paxos):
     "P13",
     length=14,
     wrong={"phase1": 1},
-    shown={"ballots": 2},
-    hidden={"ballots": 1},
+    found_at={"ballots": 2},
+    missed_at={"ballots": 1},
     source="Whittaker et al. 2021, of DPaxos",
     note="Two ballots decide, each with one prepare and one promise less.",
 )

@@ -38,7 +38,9 @@ def an_acceptor_votes(nodes: tuple[Seen, ...]) -> bool:
     return any(node.has_voted for node in nodes)
 
 
-def paxos_dueling(*, protocol: type[Paxos] = Paxos, nodes: int = 2, apart: int = 1) -> Model:
+def paxos_dueling(
+    *, protocol: type[Paxos] = Paxos, nodes: int = 2, max_round_gap: int = 1
+) -> Model:
     """Paxos among ``nodes``, of which two propose, until one votes, over any number of ballots.
 
     It may take for ever, if each proposer prepares a higher ballot before the other one has its
@@ -52,5 +54,5 @@ def paxos_dueling(*, protocol: type[Paxos] = Paxos, nodes: int = 2, apart: int =
         observe=seen,
         bounds=(Bound("no vote yet", lambda server: not has_voted(server)),),
         symmetry=(),
-        rounds=UnboundedRounds(last=last_round, apart=apart),
+        rounds=UnboundedRounds(last=last_round, apart=max_round_gap),
     )

@@ -14,8 +14,8 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.model_check.protocols.paxos.facts import PaxosFacts
-from paxiom.model_check.protocols.paxos.facts import refinement as refinement_of
+from paxiom.model_check.protocols.paxos.refinement import PaxosFacts
+from paxiom.model_check.protocols.paxos.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.consensus import (
@@ -52,10 +52,10 @@ def paxos(
     acceptors: int | None = None,
     phase1: int | None = None,
     phase2: int | None = None,
-    rows: int | None = None,
+    grid_rows: int | None = None,
     network: Network = Network(),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """Single-decree Paxos among ``nodes``, over the first ``ballots`` ballots.
@@ -78,7 +78,7 @@ def paxos(
     proposing = names[: proposers or min(ballots, nodes)]
     ranked = sorted(proposing)  # as ballots order them
     require_counts("paxos", 1, nodes, acceptors=acceptors)
-    quorums = phases(names[:acceptors], phase1, phase2, rows)
+    quorums = phases(names[:acceptors], phase1, phase2, grid_rows)
 
     def number(ballot: Ballot) -> int:
         return (ballot.round - 1) * len(ranked) + ranked.index(ballot.proposer) + 1
@@ -102,7 +102,7 @@ def paxos(
         bounds=(Bound(f"ballots <= {ballots}", ballot_in_bounds),),
         symmetry=(values(value_count),),
     )
-    if calm:
+    if liveness:
         model = after_gst(
             model,
             termination,

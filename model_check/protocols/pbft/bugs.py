@@ -23,17 +23,17 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.pbft.model import pbft
 
 DISAGREE = "state machine safety"
-ONE_VIEW: dict[str, Any] = {"shown": {"views": 1}, "hidden": {"requests": 1}}
-TWO_VIEWS: dict[str, Any] = {"shown": {"views": 2}, "hidden": {"views": 1}}
-TWO_SLOTS: dict[str, Any] = {"shown": {"views": 1, "slots": 2}, "hidden": {"slots": 1}}
+ONE_VIEW: dict[str, Any] = {"found_at": {"views": 1}, "missed_at": {"requests": 1}}
+TWO_VIEWS: dict[str, Any] = {"found_at": {"views": 2}, "missed_at": {"views": 1}}
+TWO_SLOTS: dict[str, Any] = {"found_at": {"views": 1, "slots": 2}, "missed_at": {"slots": 1}}
 # No replica needs to lie for these.
 THREE_VIEWS: dict[str, Any] = {
-    "shown": {"views": 3, "faults": Faults()},
-    "hidden": {"views": 2},
+    "found_at": {"views": 3, "faults": Faults()},
+    "missed_at": {"views": 2},
     "slow": True,
 }
 
-bugs = Bugs(pbft, breaks=DISAGREE)
+bugs = Bugs(pbft, violates=DISAGREE)
 
 
 @bugs.add("B04", length=5, examples=600, wrong={"nodes": 3}, **ONE_VIEW)
@@ -54,7 +54,7 @@ class CountsAnyCommit(Pbft):
         return True
 
 
-@bugs.add("PB20", length=19, unseen="not found in 42 runs", **TWO_VIEWS)
+@bugs.add("PB20", length=19, random_miss="not found in 42 runs", **TWO_VIEWS)
 class CountsAnyPrepare(Pbft):
     """A replica counts PREPAREs whatever their digest."""
 
@@ -70,7 +70,7 @@ class PreparedTooEarly(Pbft):
         return self.weak.is_quorum(entry.prepares | {self.primary(entry.view)})
 
 
-@bugs.add("PB3", length=19, unseen="not found in 34 runs", **TWO_VIEWS)
+@bugs.add("PB3", length=19, random_miss="not found in 34 runs", **TWO_VIEWS)
 class CountsThePrimaryTwice(Pbft):
     """The primary's PREPARE counts, besides its proposal."""
 
@@ -78,7 +78,7 @@ class CountsThePrimaryTwice(Pbft):
         return self.weak.is_quorum(entry.prepares)
 
 
-@bugs.add("PB4", length=14, unseen="not found in 64 runs", **TWO_VIEWS)
+@bugs.add("PB4", length=14, random_miss="not found in 64 runs", **TWO_VIEWS)
 class CommittedTooEarly(Pbft):
     """One COMMIT too few makes a request committed."""
 
@@ -86,7 +86,7 @@ class CommittedTooEarly(Pbft):
         return self.weak.is_quorum(entry.commits)
 
 
-@bugs.add("PB5", length=17, unseen="not found in 64 runs", **TWO_VIEWS)
+@bugs.add("PB5", length=17, random_miss="not found in 64 runs", **TWO_VIEWS)
 class StartsWithFewReports(Pbft):
     """A view starts with the reports of 2f replicas."""
 
@@ -94,7 +94,7 @@ class StartsWithFewReports(Pbft):
         return self.weak.is_quorum(senders)
 
 
-@bugs.add("PB19", length=18, unseen="not found in 35 runs", **TWO_VIEWS)
+@bugs.add("PB19", length=18, random_miss="not found in 35 runs", **TWO_VIEWS)
 class BelievesReports(Pbft):
     """Certificates are not checked: one signer may sign several times."""
 
@@ -102,7 +102,7 @@ class BelievesReports(Pbft):
         return True
 
 
-@bugs.add("PB6", length=18, unseen="not found in 24 runs", **TWO_VIEWS)
+@bugs.add("PB6", length=18, random_miss="not found in 24 runs", **TWO_VIEWS)
 class BelievesThePrimary(Pbft):
     """Backups accept the proposals of a new view without computing them again."""
 
@@ -113,7 +113,7 @@ class BelievesThePrimary(Pbft):
 @bugs.add(
     "B07",
     length=17,
-    unseen="found after 11 runs with one seed, not in 48 with another",
+    random_miss="found after 11 runs with one seed, not in 48 with another",
     **TWO_VIEWS,
 )
 class IgnoresCertificates(Pbft):
@@ -123,7 +123,7 @@ class IgnoresCertificates(Pbft):
         return None
 
 
-@bugs.add("PB7", length=19, unseen="not found in 38 runs", **TWO_VIEWS)
+@bugs.add("PB7", length=19, random_miss="not found in 38 runs", **TWO_VIEWS)
 class StaysInTheView(Pbft):
     """A replica that has left a view still sends COMMIT in it."""
 
@@ -139,7 +139,7 @@ class AcceptsTwoProposals(Pbft):
         return True
 
 
-@bugs.add("B06", length=35, unseen="not found in 69 runs", **THREE_VIEWS)
+@bugs.add("B06", length=35, random_miss="not found in 69 runs", **THREE_VIEWS)
 class ChoosesTheLowestView(Pbft):
     """A new view proposes what was prepared in the earliest view."""
 
@@ -147,7 +147,7 @@ class ChoosesTheLowestView(Pbft):
         return min(reported, key=lambda each: (each[1].view, each[0]))[1].request
 
 
-@bugs.add("PB9", length=28, unseen="not found in 75 runs", **THREE_VIEWS)
+@bugs.add("PB9", length=28, random_miss="not found in 75 runs", **THREE_VIEWS)
 class ForgetsEarlierViews(Pbft):
     """A replica reports only what was prepared in the view that it leaves."""
 
@@ -155,7 +155,7 @@ class ForgetsEarlierViews(Pbft):
         return frozenset(each for each in replica.prepared if each.view == replica.view)
 
 
-@bugs.add("PB12", breaks="executed once", length=13, examples=100, **TWO_SLOTS)
+@bugs.add("PB12", violates="executed once", length=13, examples=100, **TWO_SLOTS)
 class ExecutesAgain(Pbft):
     """A request that is agreed on twice is executed twice."""
 
@@ -163,7 +163,7 @@ class ExecutesAgain(Pbft):
         return True
 
 
-@bugs.add("PB13", breaks="applied in order", length=7, examples=400, **TWO_SLOTS)
+@bugs.add("PB13", violates="applied in order", length=7, examples=400, **TWO_SLOTS)
 class ExecutesOutOfOrder(Pbft):
     """A replica does not wait for earlier slots."""
 
@@ -173,11 +173,11 @@ class ExecutesOutOfOrder(Pbft):
 
 @bugs.add(
     "PB14",
-    breaks="same order",
+    violates="same order",
     length=7,
     examples=450,
-    shown={"views": 2, "interval": 1},
-    hidden={"views": 1},
+    found_at={"views": 2, "interval": 1},
+    missed_at={"views": 1},
 )
 class BelievesOneCheckpoint(Pbft):
     """A checkpoint is stable as soon as one replica has it."""
@@ -186,7 +186,7 @@ class BelievesOneCheckpoint(Pbft):
         return True
 
 
-@bugs.harmless("PB10", shown={"views": 2})
+@bugs.survivor("PB10", found_at={"views": 2})
 class IgnoresDigestsOfCommits(Pbft):
     """A COMMIT counts whatever its digest, once the proposal is prepared."""
 
@@ -194,7 +194,7 @@ class IgnoresDigestsOfCommits(Pbft):
         return entry.phase is Phase.PREPARED
 
 
-@bugs.harmless("PB11", shown={"views": 2})
+@bugs.survivor("PB11", found_at={"views": 2})
 class ExecutesUnprepared(Pbft):
     """A replica executes what 2f+1 others have committed, though it is not prepared here."""
 
@@ -202,7 +202,7 @@ class ExecutesUnprepared(Pbft):
         return commit.request == entry.request
 
 
-@bugs.harmless("PB15", shown={"views": 1, "slots": 3, "interval": 1, "requests": 1})
+@bugs.survivor("PB15", found_at={"views": 1, "slots": 3, "interval": 1, "requests": 1})
 class HasNoWindow(Pbft):
     """A replica accepts proposals for any slot, which only costs memory."""
 
@@ -210,7 +210,7 @@ class HasNoWindow(Pbft):
         return slot > replica.stable.slot
 
 
-@bugs.harmless("PB16", shown={"views": 2})
+@bugs.survivor("PB16", found_at={"views": 2})
 class NeverSuspects(Pbft):
     """No timer runs: a faulty primary is never replaced."""
 
@@ -218,7 +218,7 @@ class NeverSuspects(Pbft):
         return False
 
 
-@bugs.harmless("PB17", shown={"views": 2})
+@bugs.survivor("PB17", found_at={"views": 2})
 class FollowsNobody(Pbft):
     """A replica leaves a view only when its own timer fires."""
 
@@ -226,7 +226,7 @@ class FollowsNobody(Pbft):
         return None
 
 
-@bugs.harmless("PB18", shown={"views": 2})
+@bugs.survivor("PB18", found_at={"views": 2})
 class LeavesGaps(Pbft):
     """A new view proposes nothing where nothing is prepared, so that later slots wait for ever."""
 

@@ -31,8 +31,8 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.pbft.facts import PbftFacts
-from paxiom.model_check.protocols.pbft.facts import refinement as refinement_of
+from paxiom.model_check.protocols.pbft.refinement import PbftFacts
+from paxiom.model_check.protocols.pbft.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.pbft import PROPERTIES, some_result_is_accepted
 
@@ -67,8 +67,8 @@ def pbft(
     interval: int = 100,
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(byzantine=1),
-    liar: int | None = None,
-    calm: bool = False,
+    byzantine_node: int | None = None,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """PBFT among ``nodes``, over the first ``views`` views and ``slots`` slots.
@@ -83,17 +83,17 @@ def pbft(
     primary of the last view, which can lie about all views.
     """
     require_counts("pbft", 1, MOST_LABELS, nodes=nodes, requests=requests)
-    require_counts("pbft", 1, nodes, quorum=quorum, liar=liar)
+    require_counts("pbft", 1, nodes, quorum=quorum, byzantine_node=byzantine_node)
     require_counts("pbft", 1, views=views, slots=slots, interval=interval)
     names = node_ids(nodes)
     clients = tuple(Client(f"c{number}") for number in range(1, requests + 1))
     commands = tuple(Request(client, 1) for client in clients)
     pair = byzantine(names)
     if refinement and faults.byzantine:
-        liar = liar or (views - 1) % nodes + 1
-    only = names[liar - 1] if liar else None
-    scope = (f"only {only} may lie; --liar chooses another",) if only else ()
-    if calm:
+        byzantine_node = byzantine_node or (views - 1) % nodes + 1
+    only = names[byzantine_node - 1] if byzantine_node else None
+    scope = (f"only {only} may lie; --byzantine-node chooses another",) if only else ()
+    if liveness:
         faults, scope = replace(faults, byzantine=0), ("no replica lies",)
     rotation = protocol(
         nodes=names,
@@ -130,7 +130,7 @@ def pbft(
         scope=scope,
         steps=tuple(f"receive {each.__name__}" for each in expected),
     )
-    if calm:
+    if liveness:
         model = after_gst(
             model,
             some_result_is_accepted,

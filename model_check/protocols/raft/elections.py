@@ -8,7 +8,7 @@ from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties.replicated_log import somebody_leads
 
 
-def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, apart: int = 1) -> Model:
+def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_round_gap: int = 1) -> Model:
     """Raft among ``nodes`` servers until one is elected, over any number of terms.
 
     It may take for ever, if all timeouts expire together each time: random ones make that
@@ -21,5 +21,5 @@ def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, apart: int = 
         monitor=NoMonitor(),
         bounds=(Bound("no leader yet", lambda server: not isinstance(server.role, Leader)),),
         symmetry=(),
-        rounds=UnboundedRounds(last=lambda server: server.term, apart=apart),
+        rounds=UnboundedRounds(last=lambda server: server.term, apart=max_round_gap),
     )

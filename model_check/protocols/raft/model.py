@@ -18,8 +18,8 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.raft.facts import RaftFacts
-from paxiom.model_check.protocols.raft.facts import refinement as refinement_of
+from paxiom.model_check.protocols.raft.refinement import RaftFacts
+from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties.replicated_log import (
@@ -61,14 +61,14 @@ def raft(
     protocol: type[Raft] = Raft,
     nodes: int = 3,
     terms: int = 2,
-    log: int = 2,
+    max_log: int = 2,
     value_count: int = 1,
     requests: int = 0,
     batch: int = 2,
     noop: bool = True,
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """Raft among ``nodes`` servers, with at most ``terms`` terms and ``log`` log entries.
@@ -81,11 +81,11 @@ def raft(
     """
     require_counts("raft", 1, MOST_LABELS, nodes=nodes, values=value_count)
     require_counts("raft", 1, terms=terms, batch=batch)
-    require_counts("raft", 0, log=log, requests=requests)
+    require_counts("raft", 0, max_log=max_log, requests=requests)
     names = node_ids(nodes)
     bounds = (
         Bound(f"terms <= {terms}", lambda server: server.term <= terms),
-        Bound(f"log <= {log}", lambda server: server.last_index <= log),
+        Bound(f"log <= {max_log}", lambda server: server.last_index <= max_log),
     )
     commands = values(value_count)
     model = Model(
@@ -100,7 +100,7 @@ def raft(
         bounds=bounds,
         symmetry=(names, commands) if requests else (names,),
     )
-    if calm:
+    if liveness:
         unlimited = UnboundedRounds(last=lambda server: server.term, apart=terms + 1)
         model = after_gst(
             model,
@@ -117,5 +117,5 @@ def raft(
     return refined(
         model,
         RaftFacts(model.protocol),
-        refinement_of(model.protocol, commands if requests else (), terms + 1, log + 1),
+        refinement_of(model.protocol, commands if requests else (), terms + 1, max_log + 1),
     )

@@ -43,10 +43,10 @@ def raft_partition(
     *,
     protocol: type[LedRaft] = LedRaft,
     nodes: int = 5,
-    apart: int = 2,
+    partition_size: int = 2,
     witnesses: int = 0,
     terms: int = 2,
-    calm: bool = False,
+    liveness: bool = False,
 ) -> Model:
     """Raft whose leader and ``apart`` - 1 others are cut off from the rest.
 
@@ -54,11 +54,11 @@ def raft_partition(
     and never lead. With ``calm``, the partition heals at some time.
     """
     require_counts("raft-partition", 2, nodes=nodes)
-    require_counts("raft-partition", 1, nodes // 2, apart=apart)
-    require_counts("raft-partition", 0, nodes - apart, witnesses=witnesses)
-    plain = raft(nodes=nodes, terms=terms, log=terms, requests=1, value_count=2, noop=False)
-    ours, theirs = plain.nodes[:apart], plain.nodes[apart:]
-    data, last = theirs[: nodes - apart - witnesses], plain.nodes[nodes - witnesses :]
+    require_counts("raft-partition", 1, nodes // 2, partition_size=partition_size)
+    require_counts("raft-partition", 0, nodes - partition_size, witnesses=witnesses)
+    plain = raft(nodes=nodes, terms=terms, max_log=terms, requests=1, value_count=2, noop=False)
+    ours, theirs = plain.nodes[:partition_size], plain.nodes[partition_size:]
+    data, last = theirs[: nodes - partition_size - witnesses], plain.nodes[nodes - witnesses :]
     broken = tuple((one, other) for one in ours for other in theirs)
     model = replace(
         extended(plain, protocol, witnesses=last),
@@ -66,7 +66,7 @@ def raft_partition(
         properties=(
             state_machine_safety,
             applied_in_order,
-            cut_off_write(apart),
+            cut_off_write(partition_size),
             two_leaders,
             one_side_goes_on,
         ),
@@ -74,7 +74,7 @@ def raft_partition(
         observe=partial(replica_with_data, frozenset(last)),
         symmetry=(*(each for each in (ours[1:], data, last) if len(each) > 1), *plain.symmetry[1:]),
     )
-    if not calm:
+    if not liveness:
         return model
     return after_gst(
         model,

@@ -68,7 +68,7 @@ def raft_recovery(
     nodes: int = 3,
     lost: int = 2,
     terms: int = 2,
-    log: int = 2,
+    max_log: int = 2,
     network: Network = Network(delivery=Delivery.DUPLICATING),
 ) -> Model:
     """Raft whose last ``lost`` servers are lost, and whose first is told to go on alone.
@@ -76,7 +76,9 @@ def raft_recovery(
     What others had may be gone, but there must be one history. Otherwise it is like raft.
     """
     require_counts("raft-recovery", 0, nodes - 1, lost=lost)
-    plain = raft_membership(nodes=nodes, spare=0, add=0, terms=terms, log=log, network=network)
+    plain = raft_membership(
+        nodes=nodes, spare=0, add=0, terms=terms, max_log=max_log, network=network
+    )
     model = extended(plain, protocol, lost=frozenset(plain.nodes[nodes - lost :]))
     asked = Requests(nodes=plain.nodes[:1], commands=(GoOnAlone(),))
     return replace(

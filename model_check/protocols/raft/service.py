@@ -30,7 +30,7 @@ def replicated(
     answered; ``properties`` say more about its state. ``bounds`` are arguments of
     :func:`~paxiom.model_check.protocols.raft.model.raft`.
     """
-    plain = raft(**{"log": len(operations), "noop": False, **bounds})
+    plain = raft(**{"max_log": len(operations), "noop": False, **bounds})
     calls = [(Client(f"c{number}"), each) for number, each in enumerate(operations, 1)]
     opened = [Request(Client("c"), 1, Open())] * len(calls)
     copies = After(Sessions(service=service, lifetime=0), tuple(opened))

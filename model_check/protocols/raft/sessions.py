@@ -68,10 +68,10 @@ def raft_sessions(
     protocol: type[Any] = Sessions,
     nodes: int = 3,
     terms: int = 2,
-    log: int = 2,
+    max_log: int = 2,
     clients: int = 1,
     calls: int = 1,
-    times: int = 0,
+    session_expiries: int = 0,
     requests: int = 1,
     batch: int = 2,
     noop: bool = False,
@@ -87,9 +87,15 @@ def raft_sessions(
     With ``snapshots``, a server may take one at any time. Otherwise it is like raft.
     """
     require_counts("raft-sessions", 1, clients=clients, calls=calls, requests=requests)
-    require_counts("raft-sessions", 0, times=times)
+    require_counts("raft-sessions", 0, session_expiries=session_expiries)
     plain = raft(
-        nodes=nodes, terms=terms, log=log, batch=batch, noop=noop, network=network, faults=faults
+        nodes=nodes,
+        terms=terms,
+        max_log=max_log,
+        batch=batch,
+        noop=noop,
+        network=network,
+        faults=faults,
     )
     if snapshots:
         plain = extended(plain, SnapshotRaft)
@@ -99,9 +105,9 @@ def raft_sessions(
     called = [(client, number) for client in names for number in range(1, calls + 1)]
     commands = (
         *(Request(*call, value) for call, value in zip(called, values(len(called)), strict=True)),
-        *map(time_is, range(1, times + 1)),
+        *map(time_is, range(1, session_expiries + 1)),
     )
-    expiry = spec.some_request_too_late if times else spec.latest_takes_effect
+    expiry = spec.some_request_too_late if session_expiries else spec.latest_takes_effect
     return replace(
         plain,
         name="raft-sessions",

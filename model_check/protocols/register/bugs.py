@@ -9,10 +9,10 @@ bugs = Bugs(register)
 
 @bugs.add(
     "P16",
-    breaks="linearizability",
+    violates="linearizability",
     length=16,
-    shown={"clients": 3, "writers": 1},
-    hidden={"clients": 2},
+    found_at={"clients": 3, "writers": 1},
+    missed_at={"clients": 2},
     source="apache/cassandra CASSANDRA-12126; Attiya, Bar-Noy, Dolev, JACM 1995",
     note="A node writes, so far on one replica; a second node reads the value, a third does not.",
 )

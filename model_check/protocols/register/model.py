@@ -17,9 +17,9 @@ def register(
     writers: int | None = None,
     value_count: int = 1,
     requests: int = 1,
-    query: int | None = None,
-    store: int | None = None,
-    rows: int | None = None,
+    read_quorum: int | None = None,
+    write_quorum: int | None = None,
+    grid_rows: int | None = None,
     network: Network = Network(),
     stops: int = 0,
 ) -> Model:
@@ -35,7 +35,7 @@ def register(
     require_counts("register", 1, requests=requests)
     require_counts("register", 1, nodes, clients=clients, writers=writers)
     names = node_ids(nodes)
-    quorums = phases(names, query, store, rows)
+    quorums = phases(names, read_quorum, write_quorum, grid_rows)
     commands = (*map(Write, values(value_count)), Read())
     return Model(
         name="register",
@@ -47,5 +47,5 @@ def register(
         faults=Faults(stops=stops),
         requests=Requests(nodes=names[:clients], commands=commands, each=requests),
         monitor=CallMonitor(),
-        symmetry=(values(value_count), *([names[clients:]] if clients and not rows else [])),
+        symmetry=(values(value_count), *([names[clients:]] if clients and not grid_rows else [])),
     )

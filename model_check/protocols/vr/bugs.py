@@ -50,10 +50,10 @@ bugs = Bugs(
 
 @bugs.add(
     "VR1",
-    breaks=LACKING,
+    violates=LACKING,
     length=13,
-    shown={"views": 3},
-    hidden={"views": 2},
+    found_at={"views": 3},
+    missed_at={"views": 2},
     source=VANLIGHTLY,
     note="A request is committed, but one of the two replicas that have it does not know. It "
     "learns of the next view, truncates its log, and now has a log of the latest view.",
@@ -68,10 +68,10 @@ class TruncatesWhileCatchingUp(ViewstampedReplication):
 
 @bugs.add(
     "VR2",
-    breaks=LACKING,
+    violates=LACKING,
     length=16,
-    shown={**SIX, "faults": TWO_CRASHES},
-    hidden={"faults": CRASH},
+    found_at={**SIX, "faults": TWO_CRASHES},
+    missed_at={"faults": CRASH},
     source=DISC17,
     note=ONE_AFTER_THE_OTHER,
 )
@@ -84,10 +84,10 @@ class ForgetsView(ViewstampedReplication):
 
 @bugs.add(
     "VR2b",
-    breaks=LACKING,
+    violates=LACKING,
     length=16,
-    shown={**SIX, "faults": TWO_CRASHES},
-    hidden={"faults": CRASH},
+    found_at={**SIX, "faults": TWO_CRASHES},
+    missed_at={"faults": CRASH},
     source="as VR2",
     note=ONE_AFTER_THE_OTHER,
 )
@@ -100,10 +100,10 @@ class RecoversIntoEarlierView(ViewstampedReplication):
 
 @bugs.add(
     "VR3",
-    breaks=LACKING,
+    violates=LACKING,
     length=14,
-    shown={"views": 3, **TWO_COMMANDS, "nodes": 3},
-    hidden={"nodes": 2},
+    found_at={"views": 3, **TWO_COMMANDS, "nodes": 3},
+    missed_at={"nodes": 2},
     source=LIKE_IT,
     note="An isolated primary has two requests; the next view commits another one.",
 )
@@ -114,7 +114,9 @@ class StartsWithLongestLog(ViewstampedReplication):
         return max(logs, key=lambda of: (len(of[1].log), of[1].normal, of[0]))[1].log
 
 
-@bugs.add("VR3b", breaks=LACKING, length=7, shown={"views": 2, "nodes": 3}, hidden={"nodes": 2})
+@bugs.add(
+    "VR3b", violates=LACKING, length=7, found_at={"views": 2, "nodes": 3}, missed_at={"nodes": 2}
+)
 class StartsWithShorterLog(ViewstampedReplication):
     """A view starts with a log of the latest normal view, but not with the longest."""
 
@@ -124,10 +126,10 @@ class StartsWithShorterLog(ViewstampedReplication):
 
 @bugs.add(
     "VR4",
-    breaks=DURABLE,
+    violates=DURABLE,
     length=13,
-    shown={"views": 2, "faults": CRASH},
-    hidden={"views": 1},
+    found_at={"views": 2, "faults": CRASH},
+    missed_at={"views": 1},
     source="VRR 4.3, step 3",
 )
 class RecoversFromAnyPrimary(ViewstampedReplication):
@@ -140,10 +142,10 @@ class RecoversFromAnyPrimary(ViewstampedReplication):
 
 @bugs.add(
     "VR4b",
-    breaks=DURABLE,
+    violates=DURABLE,
     length=13,
-    shown={"views": 1, "faults": TWO_CRASHES},
-    hidden={"faults": CRASH},
+    found_at={"views": 1, "faults": TWO_CRASHES},
+    missed_at={"faults": CRASH},
     source="VRR 4.3, step 3",
     note="Its log was empty at the first recovery, whose answers arrive again.",
 )
@@ -156,10 +158,10 @@ class CountsOldAnswers(ViewstampedReplication):
 
 @bugs.add(
     "VR4c",
-    breaks=DURABLE,
+    violates=DURABLE,
     length=13,
-    shown={"views": 1, "faults": TWO_CRASHES},
-    hidden={"faults": CRASH},
+    found_at={"views": 1, "faults": TWO_CRASHES},
+    missed_at={"faults": CRASH},
     source="VRR 4.3, step 1",
 )
 class ReusesNonce(ViewstampedReplication):
@@ -171,10 +173,10 @@ class ReusesNonce(ViewstampedReplication):
 
 @bugs.add(
     "VR4d",
-    breaks=DURABLE,
+    violates=DURABLE,
     length=11,
-    shown={"views": 2, "faults": CRASH},
-    hidden={"views": 1},
+    found_at={"views": 2, "faults": CRASH},
+    missed_at={"views": 1},
     source="VRR 4.3, step 3",
 )
 class RecoversFromOneAnswer(ViewstampedReplication):
@@ -186,10 +188,10 @@ class RecoversFromOneAnswer(ViewstampedReplication):
 
 @bugs.add(
     "VR6",
-    breaks="executed once",
+    violates="executed once",
     length=5,
-    shown={"views": 1, "requests": 2},
-    hidden={"requests": 1},
+    found_at={"views": 1, "requests": 2},
+    missed_at={"requests": 1},
 )
 class AcceptsRequestTwice(ViewstampedReplication):
     """A primary accepts a request that is already in its log."""
@@ -200,10 +202,10 @@ class AcceptsRequestTwice(ViewstampedReplication):
 
 @bugs.add(
     "VR7",
-    breaks="one log in a view",
+    violates="one log in a view",
     length=3,
-    shown={"views": 1, "operations": 2, "requests": 2},
-    hidden={"requests": 1},
+    found_at={"views": 1, "operations": 2, "requests": 2},
+    missed_at={"requests": 1},
 )
 class PreparesWithGaps(ViewstampedReplication):
     """A backup prepares a request without the earlier ones."""
@@ -212,7 +214,9 @@ class PreparesWithGaps(ViewstampedReplication):
         return prepare.op > replica.op
 
 
-@bugs.add("VR8", breaks=DURABLE, length=1, shown={"views": 1, "nodes": 3}, hidden={"nodes": 1})
+@bugs.add(
+    "VR8", violates=DURABLE, length=1, found_at={"views": 1, "nodes": 3}, missed_at={"nodes": 1}
+)
 class CommitsAlone(ViewstampedReplication):
     """A primary commits a request that no backup has prepared."""
 
@@ -222,10 +226,10 @@ class CommitsAlone(ViewstampedReplication):
 
 @bugs.add(
     "VR9",
-    breaks="monotone commit",
+    violates="monotone commit",
     length=6,
-    shown={"views": 1, "network": TWICE},
-    hidden={"network": IN_ORDER},
+    found_at={"views": 1, "network": TWICE},
+    missed_at={"network": IN_ORDER},
 )
 class CommitDecreases(ViewstampedReplication):
     """A late message decreases a backup's commit-number."""
@@ -234,7 +238,9 @@ class CommitDecreases(ViewstampedReplication):
         return commit
 
 
-@bugs.add("VR10", breaks=LACKING, length=5, shown={"views": 2, "nodes": 3}, hidden={"nodes": 2})
+@bugs.add(
+    "VR10", violates=LACKING, length=5, found_at={"views": 2, "nodes": 3}, missed_at={"nodes": 2}
+)
 class StartsWithOneLog(ViewstampedReplication):
     """A view starts with the first log that the primary receives."""
 
@@ -244,10 +250,10 @@ class StartsWithOneLog(ViewstampedReplication):
 
 @bugs.add(
     "VR11",
-    breaks="leader append only",
+    violates="leader append only",
     length=11,
-    shown={"views": 2, **TWO_COMMANDS},
-    hidden={"clients": 1},
+    found_at={"views": 2, **TWO_COMMANDS},
+    missed_at={"clients": 1},
 )
 class SendsStateOfAnyView(ViewstampedReplication):
     """A replica answers state transfer during a view change."""
@@ -258,10 +264,10 @@ class SendsStateOfAnyView(ViewstampedReplication):
 
 @bugs.add(
     "VR12",
-    breaks="one log in a view",
+    violates="one log in a view",
     length=9,
-    shown={"views": 2, "clients": 2},
-    hidden={"clients": 1},
+    found_at={"views": 2, "clients": 2},
+    missed_at={"clients": 1},
 )
 class KeepsUncommittedLog(ViewstampedReplication):
     """State transfer into a later view keeps uncommitted requests."""
@@ -272,10 +278,10 @@ class KeepsUncommittedLog(ViewstampedReplication):
 
 @bugs.add(
     "VR13",
-    breaks=DURABLE,
+    violates=DURABLE,
     length=4,
-    shown={"views": 1, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={"views": 1, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="VRR 4.3 warns of it",
 )
 class RestartsWithEmptyLog(ViewstampedReplication):
@@ -286,7 +292,11 @@ class RestartsWithEmptyLog(ViewstampedReplication):
 
 
 @bugs.add(
-    "VR14", breaks=DURABLE, length=9, shown={"views": 2, "faults": CRASH}, hidden={"views": 1}
+    "VR14",
+    violates=DURABLE,
+    length=9,
+    found_at={"views": 2, "faults": CRASH},
+    missed_at={"views": 1},
 )
 class AnswersDuringViewChange(ViewstampedReplication):
     """A replica answers a recovering one during a view change."""
@@ -297,10 +307,10 @@ class AnswersDuringViewChange(ViewstampedReplication):
 
 @bugs.add(
     "VR15",
-    breaks=DURABLE,
+    violates=DURABLE,
     length=14,
-    shown={"views": 1, "faults": TWO_LOST_DISKS},
-    hidden={"faults": LOST_DISK},
+    found_at={"views": 1, "faults": TWO_LOST_DISKS},
+    missed_at={"faults": LOST_DISK},
     note="The second recovery reuses the nonce of the first.",
 )
 class RecoversWithoutDisk(ViewstampedReplication):
@@ -312,10 +322,10 @@ class RecoversWithoutDisk(ViewstampedReplication):
 
 @bugs.add(
     "VR16",
-    breaks=LACKING,
+    violates=LACKING,
     length=7,
-    shown={"views": 2},
-    hidden={"views": 1},
+    found_at={"views": 2},
+    missed_at={"views": 1},
     source="VRR 8.1 warns of it",
 )
 class PreparesInOldViews(ViewstampedReplication):
@@ -325,9 +335,9 @@ class PreparesInOldViews(ViewstampedReplication):
         return True
 
 
-@bugs.harmless(
+@bugs.survivor(
     "VRC1",
-    shown={"views": 2},
+    found_at={"views": 2},
     source="ours",
     note="As VRR 8.2 says: if the view is on disk, one round of messages is enough.",
 )
@@ -338,9 +348,9 @@ class SendsLogAtOnce(ViewstampedReplication):
         return True
 
 
-@bugs.harmless(
+@bugs.survivor(
     "VRC2",
-    shown={"views": 4, "nodes": 2},
+    found_at={"views": 4, "nodes": 2},
     source="ours",
     note="With three nodes, two that had a request in one view are a quorum, so it is not lost. "
     "With five it may be, once the first primary leads again in the sixth view.",

@@ -23,8 +23,8 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.vr.facts import ViewFacts
-from paxiom.model_check.protocols.vr.facts import refinement as refinement_of
+from paxiom.model_check.protocols.vr.refinement import ViewFacts
+from paxiom.model_check.protocols.vr.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import vr as spec
 from paxiom.spec.properties.replicated_log import a_leader_commits_its_log, some_commit
@@ -41,7 +41,7 @@ def vr(
     requests: int = 1,
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """Viewstamped Replication among ``nodes``, over the first ``views`` views.
@@ -86,7 +86,7 @@ def vr(
         bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),
         symmetry=(client_names,),
     )
-    if calm:
+    if liveness:
         model = after_gst(
             model,
             a_leader_commits_its_log,

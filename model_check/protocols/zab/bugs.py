@@ -35,7 +35,7 @@ SAFETY, LOST = "election safety", "leader completeness"
 
 bugs = Bugs(
     zab,
-    breaks="durability",
+    violates="durability",
     omitted={
         "Z06": "ZOOKEEPER-4925 needs leaders that send a DIFF; here they send whole histories.",
         "Z07": "ZOOKEEPER-3642 needs leaders that send a SNAP; here they send whole histories.",
@@ -48,8 +48,8 @@ bugs = Bugs(
 @bugs.add(
     "Z01",
     length=16,
-    shown={**ONE_EPOCH, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**ONE_EPOCH, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="ZOOKEEPER-3911; ZOOKEEPER-3023",
 )
 class AcknowledgesBeforeWriting(Zab):
@@ -64,8 +64,8 @@ class AcknowledgesBeforeWriting(Zab):
 @bugs.add(
     "Z02",
     length=9,
-    shown={**ONE_EPOCH, "elections": 2},
-    hidden={"elections": 1},
+    found_at={**ONE_EPOCH, "elections": 2},
+    missed_at={"elections": 1},
     source="ZOOKEEPER-2845",
 )
 class DeliversPending(Zab):
@@ -77,10 +77,10 @@ class DeliversPending(Zab):
 
 @bugs.add(
     "Z03",
-    breaks=LOST,
+    violates=LOST,
     length=26,
-    shown={**THREE_EPOCHS, "elections": 1, "faults": Faults(crashes=3)},
-    hidden={"faults": Faults(crashes=2)},
+    found_at={**THREE_EPOCHS, "elections": 1, "faults": Faults(crashes=3)},
+    missed_at={"faults": Faults(crashes=2)},
     source="ZOOKEEPER-4643",
 )
 class WritesEpochFirst(Zab):
@@ -95,8 +95,8 @@ class WritesEpochFirst(Zab):
 @bugs.add(
     "Z04",
     length=12,
-    shown={**ONE_EPOCH, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**ONE_EPOCH, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="ZOOKEEPER-4646; ZOOKEEPER-4685",
 )
 class AnswersBeforeDisk(Zab):
@@ -109,7 +109,11 @@ class AnswersBeforeDisk(Zab):
 
 
 @bugs.add(
-    "Z05", length=18, shown={**ONE_EPOCH, "nodes": 4}, hidden={"nodes": 3}, source="ZOOKEEPER-4394"
+    "Z05",
+    length=18,
+    found_at={**ONE_EPOCH, "nodes": 4},
+    missed_at={"nodes": 3},
+    source="ZOOKEEPER-4394",
 )
 class DeliversOnJoining(Zab):
     """A follower delivers the leader's history before it is committed."""
@@ -121,8 +125,8 @@ class DeliversOnJoining(Zab):
 @bugs.add(
     "Z09",
     length=18,
-    shown={**ONE_EPOCH, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**ONE_EPOCH, "requests": 2},
+    missed_at={"requests": 1},
     source=f"{ISSUES}, issue 3",
 )
 class ProposesOnlyToSynced(Zab):
@@ -135,8 +139,8 @@ class ProposesOnlyToSynced(Zab):
 @bugs.add(
     "Z10",
     length=21,
-    shown={**ONE_EPOCH, "nodes": 4},
-    hidden={"nodes": 3},
+    found_at={**ONE_EPOCH, "nodes": 4},
+    missed_at={"nodes": 3},
     source=f"{ISSUES}, issue 3",
 )
 class CommitsWholeHistory(Zab):
@@ -146,7 +150,7 @@ class CommitsWholeHistory(Zab):
         return acked
 
 
-@bugs.add("ZB01", breaks=SAFETY, length=14, shown=TWO_LEADERS, hidden={"leaders": 1})
+@bugs.add("ZB01", violates=SAFETY, length=14, found_at=TWO_LEADERS, missed_at={"leaders": 1})
 class PicksEpochAfterOwn(Zab):
     """A leader proposes an epoch that others may have promised already."""
 
@@ -154,7 +158,7 @@ class PicksEpochAfterOwn(Zab):
         return min(promised for _, promised in named.promises) + 1
 
 
-@bugs.add("ZB02", breaks=SAFETY, length=16, shown=TWO_LEADERS, hidden={"leaders": 1})
+@bugs.add("ZB02", violates=SAFETY, length=16, found_at=TWO_LEADERS, missed_at={"leaders": 1})
 class PromisesTwice(Zab):
     """A follower promises the same epoch twice."""
 
@@ -162,7 +166,7 @@ class PromisesTwice(Zab):
         return epoch >= server.stable.promised
 
 
-@bugs.add("ZB03", breaks=LOST, length=19, shown=THREE_EPOCHS, hidden={"epochs": 2})
+@bugs.add("ZB03", violates=LOST, length=19, found_at=THREE_EPOCHS, missed_at={"epochs": 2})
 class ReportsPromisedEpoch(Zab):
     """A follower reports the last epoch that it has promised, not the one it has joined."""
 
@@ -170,7 +174,7 @@ class ReportsPromisedEpoch(Zab):
         return stable.promised
 
 
-@bugs.add("ZB04", breaks=LOST, length=19, shown=THREE_EPOCHS, hidden={"epochs": 2})
+@bugs.add("ZB04", violates=LOST, length=19, found_at=THREE_EPOCHS, missed_at={"epochs": 2})
 class CountsOldPromises(Zab):
     """A leader counts promises of an earlier epoch."""
 
@@ -178,7 +182,7 @@ class CountsOldPromises(Zab):
         return ack.epoch <= prospective.epoch
 
 
-@bugs.add("ZB05", breaks=SAFETY, length=15, shown=TWO_LEADERS, hidden={"leaders": 1})
+@bugs.add("ZB05", violates=SAFETY, length=15, found_at=TWO_LEADERS, missed_at={"leaders": 1})
 class StartsWithOwnHistory(Zab):
     """A leader starts its epoch with its own history."""
 
@@ -186,7 +190,7 @@ class StartsWithOwnHistory(Zab):
         return True
 
 
-@bugs.add("ZB06", breaks=LOST, length=22, shown=TWO_EPOCHS, hidden={"epochs": 1})
+@bugs.add("ZB06", violates=LOST, length=22, found_at=TWO_EPOCHS, missed_at={"epochs": 1})
 class ComparesEpochs(Zab):
     """A leader chooses any history of the latest epoch, not the longest."""
 
@@ -196,10 +200,10 @@ class ComparesEpochs(Zab):
 
 @bugs.add(
     "ZB07",
-    breaks="joined was promised",
+    violates="joined was promised",
     length=11,
-    shown={"leaders": 2, "epochs": 2, "elections": 3},
-    hidden={"elections": 2},
+    found_at={"leaders": 2, "epochs": 2, "elections": 3},
+    missed_at={"elections": 2},
 )
 class JoinsAnyEpoch(Zab):
     """A follower joins an epoch after it has promised a later one."""
@@ -209,7 +213,10 @@ class JoinsAnyEpoch(Zab):
 
 
 @bugs.add(
-    "ZB08", length=23, shown={"leaders": 2, "epochs": 2, "elections": 2}, hidden={"leaders": 1}
+    "ZB08",
+    length=23,
+    found_at={"leaders": 2, "epochs": 2, "elections": 2},
+    missed_at={"leaders": 1},
 )
 class TruncatesNothing(Zab):
     """A follower keeps transactions beyond the history that it is sent."""
@@ -220,10 +227,10 @@ class TruncatesNothing(Zab):
 
 @bugs.add(
     "ZB09",
-    breaks="primary integrity",
+    violates="primary integrity",
     length=12,
-    shown={**TWO_EPOCHS, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**TWO_EPOCHS, "requests": 2},
+    missed_at={"requests": 1},
 )
 class BroadcastsBeforeQuorum(Zab):
     """A leader broadcasts before a quorum has its history."""
@@ -234,10 +241,10 @@ class BroadcastsBeforeQuorum(Zab):
 
 @bugs.add(
     "ZB10",
-    breaks="integrity",
+    violates="integrity",
     length=14,
-    shown={**ONE_EPOCH, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**ONE_EPOCH, "requests": 2},
+    missed_at={"requests": 1},
     source="ZOOKEEPER-1277",
 )
 class CounterOverflows(Zab):
@@ -249,7 +256,10 @@ class CounterOverflows(Zab):
 
 
 @bugs.add(
-    "ZB11", length=16, shown={**ONE_EPOCH, "requests": 2, "faults": CRASH}, hidden={"requests": 1}
+    "ZB11",
+    length=16,
+    found_at={**ONE_EPOCH, "requests": 2, "faults": CRASH},
+    missed_at={"requests": 1},
 )
 class AcceptsBeforeJoining(Zab):
     """A follower accepts transactions before it has the history that precedes them."""
@@ -260,10 +270,10 @@ class AcceptsBeforeJoining(Zab):
 
 @bugs.add(
     "ZB12",
-    breaks="primary integrity",
+    violates="primary integrity",
     length=19,
-    shown={**TWO_EPOCHS, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**TWO_EPOCHS, "requests": 2},
+    missed_at={"requests": 1},
 )
 class CountsOldAcknowledgements(Zab):
     """A leader counts acknowledgements of an earlier epoch."""
@@ -272,7 +282,7 @@ class CountsOldAcknowledgements(Zab):
         return epoch <= leader.epoch
 
 
-@bugs.add("ZB13", length=8, shown={**ONE_EPOCH, "nodes": 3}, hidden={"nodes": 1})
+@bugs.add("ZB13", length=8, found_at={**ONE_EPOCH, "nodes": 3}, missed_at={"nodes": 1})
 class CommitsAlone(Zab):
     """A leader commits a transaction that no follower has stored."""
 
@@ -280,7 +290,9 @@ class CommitsAlone(Zab):
         return True
 
 
-@bugs.add("ZB14", length=21, shown={**ONE_EPOCH, "nodes": 4, "requests": 2}, hidden={"nodes": 3})
+@bugs.add(
+    "ZB14", length=21, found_at={**ONE_EPOCH, "nodes": 4, "requests": 2}, missed_at={"nodes": 3}
+)
 class DeliversWholeHistory(Zab):
     """A follower delivers its whole history on any commit."""
 
@@ -290,10 +302,10 @@ class DeliversWholeHistory(Zab):
 
 @bugs.add(
     "ZB15",
-    breaks=SAFETY,
+    violates=SAFETY,
     length=18,
-    shown={**TWO_LEADERS, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**TWO_LEADERS, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
 )
 class ForgetsPromises(Zab):
     """A node does not persist its promise."""
@@ -302,7 +314,9 @@ class ForgetsPromises(Zab):
         return (Persist(replace(after, promised=after.current)),) if after != before else ()
 
 
-@bugs.add("ZB16", length=13, shown={**ONE_EPOCH, "faults": CRASH}, hidden={"faults": NO_FAULT})
+@bugs.add(
+    "ZB16", length=13, found_at={**ONE_EPOCH, "faults": CRASH}, missed_at={"faults": NO_FAULT}
+)
 class ForgetsHistory(Zab):
     """A node does not persist its history."""
 
@@ -310,7 +324,9 @@ class ForgetsHistory(Zab):
         return (Persist(replace(after, history=())),) if after != before else ()
 
 
-@bugs.add("ZB17", length=13, shown={**ONE_EPOCH, "faults": AMNESIA}, hidden={"faults": NO_FAULT})
+@bugs.add(
+    "ZB17", length=13, found_at={**ONE_EPOCH, "faults": AMNESIA}, missed_at={"faults": NO_FAULT}
+)
 class RejoinsEmpty(Zab):
     """A node that has lost its disk participates as if it were new."""
 
@@ -322,8 +338,8 @@ class RejoinsEmpty(Zab):
     "ZB18",
     length=11,
     wrong={"network": Network(delivery=Delivery.ONCE)},
-    shown={**ONE_EPOCH, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**ONE_EPOCH, "requests": 2},
+    missed_at={"requests": 1},
 )
 class ReorderingChannels(Zab):
     """Channels deliver in any order."""
@@ -331,10 +347,10 @@ class ReorderingChannels(Zab):
 
 @bugs.add(
     "ZB19",
-    breaks="primary integrity",
+    violates="primary integrity",
     length=23,
-    shown=THREE_EPOCHS,
-    hidden={"epochs": 2},
+    found_at=THREE_EPOCHS,
+    missed_at={"epochs": 2},
     source="ZooKeeper up to 3.3.3 (Medeiros 2012; ZOOKEEPER-3608)",
 )
 class ComparesZxids(Zab):
@@ -344,7 +360,7 @@ class ComparesZxids(Zab):
         return 0, super().recency(report)[1]
 
 
-@bugs.harmless("ZBC1", shown=ONE_ELECTION, source="ours")
+@bugs.survivor("ZBC1", found_at=ONE_ELECTION, source="ours")
 class FollowsAnyLeader(Zab):
     """A follower accepts messages from any leader: its promised epoch has only one."""
 
@@ -352,7 +368,7 @@ class FollowsAnyLeader(Zab):
         return isinstance(server.role, Follower)
 
 
-@bugs.harmless("ZBC2", shown=ONE_ELECTION, source="ours")
+@bugs.survivor("ZBC2", found_at=ONE_ELECTION, source="ours")
 class PicksEpochAlone(Zab):
     """A leader proposes an epoch without a quorum: nodes that have promised it do not follow."""
 

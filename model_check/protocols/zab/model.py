@@ -17,8 +17,8 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.zab.facts import EpochFacts
-from paxiom.model_check.protocols.zab.facts import refinement as refinement_of
+from paxiom.model_check.protocols.zab.refinement import EpochFacts
+from paxiom.model_check.protocols.zab.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import zab as spec
 from paxiom.spec.properties.replicated_log import some_commit, some_leader
@@ -57,7 +57,7 @@ def zab(
     value_count: int = 1,
     network: Network = Network(delivery=Delivery.FIFO),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """Zab among ``nodes``, over the first ``epochs`` epochs.
@@ -95,7 +95,7 @@ def zab(
         ),
         symmetry=(named, names[leaders:], commands),
     )
-    if calm:
+    if liveness:
         model = after_gst(
             model,
             spec.an_epoch_begins,

@@ -14,10 +14,10 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.zyzzyva.model import zyzzyva
 
 PAPER = "Abraham, Gueta, Malkhi et al., arXiv 1712.01367, section 2"
-THREE_VIEWS = {"shown": {"views": 3}, "hidden": {"views": 2}, "slow": True}
-TWO_VIEWS = {"shown": {"views": 2}, "hidden": {"views": 1}}
+THREE_VIEWS = {"found_at": {"views": 3}, "missed_at": {"views": 2}, "slow": True}
+TWO_VIEWS = {"found_at": {"views": 2}, "missed_at": {"views": 1}}
 
-bugs = Bugs(zyzzyva, breaks="one request completes")
+bugs = Bugs(zyzzyva, violates="one request completes")
 
 
 @bugs.add(
@@ -26,7 +26,7 @@ bugs = Bugs(zyzzyva, breaks="one request completes")
     source=PAPER,
     note="A faulty replica keeps a certificate to itself. In the next view, another "
     "request completes with all answers. Then the old certificate is reported.",
-    unseen="not found in 61 runs",
+    random_miss="not found in 61 runs",
     **THREE_VIEWS,
 )
 class PrefersCertificates(Zyzzyva):
@@ -42,7 +42,7 @@ class PrefersCertificates(Zyzzyva):
     source=PAPER,
     note="As B09, but the other request completes with a certificate, too. All histories are "
     "equally long in the first slot, so that the older one may be taken.",
-    unseen="not found in 59 runs",
+    random_miss="not found in 59 runs",
     **THREE_VIEWS,
 )
 class PrefersLongHistories(Zyzzyva):
@@ -53,7 +53,9 @@ class PrefersLongHistories(Zyzzyva):
         return oldest[1] if oldest else None
 
 
-@bugs.add("ZY1", length=7, examples=30, shown={"views": 1, "requests": 2}, hidden={"requests": 1})
+@bugs.add(
+    "ZY1", length=7, examples=30, found_at={"views": 1, "requests": 2}, missed_at={"requests": 1}
+)
 class ExecutesTwice(Zyzzyva):
     """A replica executes every order of the primary."""
 
@@ -61,7 +63,7 @@ class ExecutesTwice(Zyzzyva):
         return order.view == replica.view
 
 
-@bugs.add("ZY2", length=16, unseen="not found in 85 runs", **TWO_VIEWS)
+@bugs.add("ZY2", length=16, random_miss="not found in 85 runs", **TWO_VIEWS)
 class SmallCertificates(Zyzzyva):
     """A certificate consists of f+1 answers."""
 
@@ -69,7 +71,7 @@ class SmallCertificates(Zyzzyva):
         return self.weak.is_quorum(equal)
 
 
-@bugs.add("ZY3", length=13, unseen="not found in 84 runs", **TWO_VIEWS)
+@bugs.add("ZY3", length=13, random_miss="not found in 84 runs", **TWO_VIEWS)
 class StartsWithFewReports(Zyzzyva):
     """A view starts with the reports of f+1 replicas."""
 
@@ -77,7 +79,7 @@ class StartsWithFewReports(Zyzzyva):
         return self.weak.is_quorum({node for node, _ in reports})
 
 
-@bugs.add("ZY4", length=16, unseen="not found in 51 runs", **TWO_VIEWS)
+@bugs.add("ZY4", length=16, random_miss="not found in 51 runs", **TWO_VIEWS)
 class KeepsOnlyCertified(Zyzzyva):
     """A view starts without what was executed but not certified."""
 

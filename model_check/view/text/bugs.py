@@ -35,9 +35,9 @@ LABEL = 15  # width of the first column
 
 def zoo_lines(zoo: ZooRecord, width: int) -> Iterator[Text]:
     """List all bugs, by protocol."""
-    controls = [(each.number, each.title) for each in zoo.controls]
+    survivors = [(each.number, each.title) for each in zoo.survivors]
     omitted = [(each.number, each.reason) for each in zoo.omitted]
-    numbers = [bug.number for bug in zoo.bugs] + [number for number, _ in (*controls, *omitted)]
+    numbers = [bug.number for bug in zoo.bugs] + [number for number, _ in (*survivors, *omitted)]
     digits = max(map(len, numbers), default=0)
     for protocol in dict.fromkeys(bug.protocol for bug in zoo.bugs):
         yield Text(protocol, HEAD)
@@ -47,7 +47,7 @@ def zoo_lines(zoo: ZooRecord, width: int) -> Iterator[Text]:
                 yield from hang(head, _summary(bug), width)
                 yield from hang(" " * head.cell_len, Text(bug.title, DIM), width)
         yield Text()
-    for title, listed in (("harmless", controls), ("omitted", omitted)):
+    for title, listed in (("harmless", survivors), ("omitted", omitted)):
         if listed:
             yield Text(title, HEAD)
             for number, text in listed:
@@ -59,7 +59,7 @@ def zoo_lines(zoo: ZooRecord, width: int) -> Iterator[Text]:
 def _summary(bug: BugRecord) -> str:
     change = f"with {_words(bug.wrong)}" if bug.wrong else f"without {bug.rule}"
     slow = ", slow to find" if bug.slow else ""
-    return f"{change}: {bug.breaks} breaks in {count(bug.length, 'step')}{slow}"
+    return f"{change}: {bug.violates} breaks in {count(bug.length, 'step')}{slow}"
 
 
 def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
@@ -70,13 +70,13 @@ def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
     if bug.explanation:
         yield from hang("  ", bug.explanation, width)
     yield Text()
-    yield from row("breaks", f"{bug.breaks}: {_property(bug)}", width, LABEL)
+    yield from row("breaks", f"{bug.violates}: {_property(bug)}", width, LABEL)
     yield from row("shortest run", count(bug.length, "step"), width, LABEL)
-    yield from row("shown by", _bounds(bug, bug.shown), width, LABEL)
-    yield from row("not shown by", _bounds(bug, bug.hidden), width, LABEL)
-    if bug.examples is not None or bug.unseen:
+    yield from row("shown by", _bounds(bug, bug.found_at), width, LABEL)
+    yield from row("not shown by", _bounds(bug, bug.missed_at), width, LABEL)
+    if bug.examples is not None or bug.random_miss:
         within = f"find it within {count(bug.examples or 0, 'example')}"
-        tests = f"may miss it: {bug.unseen}" if bug.unseen else within
+        tests = f"may miss it: {bug.random_miss}" if bug.random_miss else within
         yield from row("random tests", tests, width, LABEL)
     yield from row("source", bug.source, width, LABEL)
     if bug.note:
@@ -84,7 +84,7 @@ def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
     yield from row("rule", f"{bug.rule}, {rule_of(bug).place}", width, LABEL)
     yield from rule_text(rule_of(bug).text, " " * (LABEL + 2), width)
     target = bug.model.__name__.replace("_", "-")
-    check = f"paxiom check {target} {_words(record.shown)}".rstrip()
+    check = f"paxiom check {target} {_words(record.found_at)}".rstrip()
     yield from row("with the rule", check, width, LABEL)
 
 
@@ -93,7 +93,7 @@ def why_lines(name: str, rule: Rule, width: int) -> Iterator[Text]:
     yield Text.assemble((f"{name}.{rule.name}", HEAD), f"  {rule.place}")  # never wrapped: a path
     yield from rule_text(rule.text, "  ", width)
     yield Text()
-    for each in rule.controls:
+    for each in rule.survivors:
         yield from hang("", f"{each.number} changes it without harm: {each.title}", width)
     found = rule.without_it
     if not rule.bugs:
@@ -107,7 +107,7 @@ def why_lines(name: str, rule: Rule, width: int) -> Iterator[Text]:
     if others:
         numbers = ", ".join(f"{bug.number} ({bug.title.rstrip('.')})" for bug in others)
         yield from hang("", f"See also {numbers}.", width)
-    yield from row("shown by", _bounds(easiest, easiest.shown), width, LABEL)
+    yield from row("shown by", _bounds(easiest, easiest.found_at), width, LABEL)
 
 
 def found_lines(found: BugSearch, width: int, view: View = DEFAULT) -> list[Text]:
@@ -161,10 +161,10 @@ def overridden_lines(kind: type, width: int) -> Iterator[Text]:
 
 
 def _property(bug: Bug) -> str:
-    if bug.breaks == RAISED:
+    if bug.violates == RAISED:
         return "No handler raises an exception."
     named = {each.name: each.sentence for each in bug.broken().all_properties}
-    return named.get(bug.breaks, "")
+    return named.get(bug.violates, "")
 
 
 def _bounds(bug: Bug, bounds: Mapping[str, Any]) -> str:

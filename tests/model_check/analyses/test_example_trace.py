@@ -23,7 +23,7 @@ def test_each_part_of_a_tour_is_a_shortest_run() -> None:
 
 def test_a_tour_goes_on_when_the_network_is_calm() -> None:
     """Three servers: a write, an election and a write; a heartbeat to the two others."""
-    model = raft_partition(nodes=3, apart=1, calm=True)
+    model = raft_partition(nodes=3, partition_size=1, liveness=True)
 
     assert tour(model).trace.calm == 7
     assert list(seen(model).items()) == [

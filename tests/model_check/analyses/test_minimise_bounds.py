@@ -36,15 +36,15 @@ from paxiom.model_check.model.model import Faults, Network
 from support.agreement import stands
 from paxiom.model_check.protocols.raft.model import raft
 
-def model(nodes: int = 4, terms: int = 3, log: int = 2, requests: int = 1,
+def model(nodes: int = 4, terms: int = 3, max_log: int = 2, requests: int = 1,
           network: Network = Network(lossy=True), faults: Faults = Faults(crashes=2)):
-    return raft(protocol=zoo.bug("R05").protocol, nodes=nodes, terms=terms, log=log,
+    return raft(protocol=zoo.bug("R05").protocol, nodes=nodes, terms=terms, max_log=max_log,
                 requests=requests, network=network, faults=faults)
 
 fixed = zoo.bug("R05").broken()
 """
 Find = Callable[..., None]
-SMALL = ("--nodes=3", "--terms=2", "--log=1", "--requests=0", "--no-lossy", "--capacity=2")
+SMALL = ("--nodes=3", "--terms=2", "--max-log=1", "--requests=0", "--no-lossy", "--capacity=2")
 
 
 def search(model: Model) -> Result:
@@ -128,9 +128,9 @@ def test_the_bounds_of_the_zoo_cannot_be_lowered(number: str) -> None:
 
     assert done.is_smallest
     assert len(done.violation.trace) == bug.length
-    for axis in ("nodes", "terms", "ballots", "log", "crashes"):
-        if axis in bug.shown:
-            assert found[axis] == bug.shown[axis]
+    for axis in ("nodes", "terms", "ballots", "max_log", "crashes"):
+        if axis in bug.found_at:
+            assert found[axis] == bug.found_at[axis]
 
 
 @pytest.mark.thorough
@@ -170,12 +170,12 @@ def test_a_users_model_is_shrunk_along_its_options(paxiom: Run, run_of: Find) ->
     small = parse("small", Path("small").read_bytes())
 
     assert told.code == 0, told.err
-    for axis, was in {"terms": 3, "log": 2}.items():
-        assert re.search(rf"^  {axis} +{was} -> {bug.shown[axis]} ", told.out, re.MULTILINE)
+    for axis, was in {"terms": 3, "max_log": 2}.items():
+        assert re.search(rf"^  {axis} +{was} -> {bug.found_at[axis]} ", told.out, re.MULTILINE)
     assert "No smaller value of any one of these shows it" in told.out
     assert len(small.steps) == bug.length
     assert small.made_by is not None
-    assert small.made_by.options["nodes"] == bug.shown["nodes"]
+    assert small.made_by.options["nodes"] == bug.found_at["nodes"]
     assert paxiom("replay", "small", "mine.py").code == 1
 
 

@@ -55,7 +55,7 @@ def test_a_counterexample_of_a_search_is_violated_again(number: str) -> None:
     assert replay(model, saved(model, result)) == result.violation
     free = replay(unbounded(model, 100), saved(model, result))
     assert free is not None
-    assert free.name == zoo.bug(number).breaks
+    assert free.name == zoo.bug(number).violates
     assert len(free.trace) == zoo.bug(number).length
 
 
@@ -134,7 +134,7 @@ def test_a_handler_that_raises_ends_the_run() -> None:
         def follower_commit_index(self, server: Any, append: Any) -> int:
             raise LookupError(append.commit)
 
-    found = replay(zoo.bug("R21").model(protocol=Refuses, **zoo.bug("R21").shown), of("R21"))
+    found = replay(zoo.bug("R21").model(protocol=Refuses, **zoo.bug("R21").found_at), of("R21"))
 
     assert found is not None
     assert (found.name, found.sentence) == (RAISED, "LookupError: 0")

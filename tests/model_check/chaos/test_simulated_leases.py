@@ -12,7 +12,8 @@ from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
 from paxiom.model_check.protocols.raft.bugs.pre_vote import LeadsNobody
 
-SAFE = (LEASE["term"] - 1) / (LEASE["term"] - LEASE["margin"])  # times as fast as another clock
+# The highest safe ratio between the rates of two clocks.
+SAFE = (LEASE["lease_ticks"] - 1) / (LEASE["lease_ticks"] - LEASE["margin"])
 
 
 class Skewed(Simulation):

@@ -55,15 +55,15 @@ def test_the_list_is_available_as_json(paxiom: Run) -> None:
     assert list(found) == [bug.number for bug in zoo.BUGS]
     assert found["P08"]["protocol"] == "paxos"
     assert found["P08"]["rule"] == "stable"
-    assert found["P08"]["breaks"] == "agreement"
+    assert found["P08"]["violates"] == "agreement"
     assert found["P08"]["length"] == 18
-    assert found["P08"]["shown"] == {
+    assert found["P08"]["found_at"] == {
         "ballots": 1,
         "requests": 2,
         "crashes": 1,
         "network": "duplicating",
     }
-    assert found["P08"]["hidden"] == {"ballots": 1, "requests": 2, "network": "duplicating"}
+    assert found["P08"]["missed_at"] == {"ballots": 1, "requests": 2, "network": "duplicating"}
     assert found["P13"]["wrong"] == {"phase1": 1}
     assert {each["number"] for each in document["omitted"]} == set(zoo.OMITTED)
 
@@ -159,8 +159,8 @@ def test_with_no_search_nothing_is_searched(paxiom: Run, monkeypatch: pytest.Mon
     ("changes", "complaint"),
     [
         ({"length": 17}, "the shortest run has 18 steps, not 17"),
-        ({"breaks": "validity"}, "agreement is violated, not validity"),
-        ({"shown": {"ballots": 1}}, "no property is violated"),
+        ({"violates": "validity"}, "agreement is violated, not validity"),
+        ({"found_at": {"ballots": 1}}, "no property is violated"),
     ],
 )
 def test_a_bug_that_is_not_as_recorded_exits_with_1(

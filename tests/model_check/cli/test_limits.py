@@ -15,8 +15,8 @@ from support.command import Run, refused
 
 HUGE = "99999999999999999999"
 SMALL = ("paxos", "--nodes", "2", "--ballots", "2")
-OF_QUORUMS = ("--phase1", "--phase2", "--query", "--store")  # refused by the quorum that they make
-OF_GRIDS = ("--rows",)
+OF_QUORUMS = ("--phase1", "--phase2", "--read-quorum", "--write-quorum")
+OF_GRIDS = ("--grid-rows",)
 
 
 def models() -> Iterator[tuple[str, tuple[Option, ...]]]:
@@ -46,7 +46,7 @@ def test_a_huge_count_is_refused(paxiom: Run, name: str, option: str) -> None:
     elif option in OF_GRIDS:
         assert "cannot form a grid" in message
     else:
-        named = option.removeprefix("--").removesuffix("s")
+        named = option.removeprefix("--").removesuffix("s").replace("-", "[-_ ]")
         assert re.search(f"{named}s? must be [0-9] to [0-9]", message)
 
 

@@ -24,7 +24,7 @@ SMALL = ("--nodes", "2", "--ballots", "1", "--no-second")
 OWN = '''
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.refinement.refinement import Refinement, refined
-from paxiom.model_check.protocols.paxos.facts import PaxosFacts, refinement as read
+from paxiom.model_check.protocols.paxos.refinement import PaxosFacts, refinement as read
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes, VotesDespitePromise
 from paxiom.spec.logic.formulas import Formula, exists
 from paxiom.spec.logic.system import Action, action, axiom, when
@@ -203,7 +203,7 @@ def test_the_chain_of_pbft_holds(paxiom: Run) -> None:
 
 @pytest.mark.slow  # its spec has six times the obligations
 def test_the_chain_of_raft_holds(paxiom: Run) -> None:
-    ran = paxiom("verify", "raft", "--terms", "2", "--log", "1")
+    ran = paxiom("verify", "raft", "--terms", "2", "--max-log", "1")
     out = one_line(ran)
 
     assert ran.code == 0
@@ -226,7 +226,7 @@ def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
         "from paxiom.model_check.protocols.raft.model import raft\n"
         "from paxiom.model_check.protocols.raft.bugs.elections import VotesForAnyLog\n"
         "def model(refinement: bool = False):\n"
-        "    return raft(protocol=VotesForAnyLog, terms=2, log=1, refinement=refinement)\n"
+        "    return raft(protocol=VotesForAnyLog, terms=2, max_log=1, refinement=refinement)\n"
     )
     ran = paxiom("verify", "broken.py", "--no-second")
 

@@ -230,7 +230,7 @@ class CommitOnAll(Raft):
 @both_explorers
 def test_a_rule_whose_override_never_differs(explore: Explore) -> None:
     """It would with a third term, in which an entry of the second may be on all servers."""
-    (warning,) = told(explore, raft(protocol=CommitOnAll, nodes=2, log=1))
+    (warning,) = told(explore, raft(protocol=CommitOnAll, nodes=2, max_log=1))
 
     assert warning.startswith("CommitOnAll.may_commit always returned the same as Raft's: raise")
     assert "terms <= 2" in warning

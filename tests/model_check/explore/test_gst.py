@@ -74,7 +74,7 @@ class TriesOnePrimary(Pbft):
 
 
 AGAIN = Network(delivery=Delivery.DUPLICATING)
-PAIR = {"nodes": 2, "calm": True}
+PAIR = {"nodes": 2, "liveness": True}
 SMALL = [
     pytest.param(
         paxos,
@@ -92,7 +92,7 @@ SMALL = [
     pytest.param(zab, PAIR, ProposesAPromisedEpoch, id="zab"),
     pytest.param(
         pbft,
-        {"calm": True, "requests": 1},
+        {"liveness": True, "requests": 1},
         TriesOnePrimary,
         marks=pytest.mark.slow,
         id="pbft",
@@ -137,7 +137,7 @@ def _summary(found: Result) -> tuple[object, ...]:
         *(pytest.param(*each.values[:2], id=each.id) for each in SMALL[:-1]),
         pytest.param(
             pbft,
-            {"calm": True, "requests": 1, "views": 1},
+            {"liveness": True, "requests": 1, "views": 1},
             marks=pytest.mark.thorough,
             id="pbft",
         ),
@@ -154,7 +154,7 @@ def test_both_explorers_go_on_from_the_same_states(make: Make, bounds: dict[str,
 @pytest.mark.parametrize(
     ("make", "bounds"),
     [
-        pytest.param(raft, {"log": 1}, id="raft"),
+        pytest.param(raft, {"max_log": 1}, id="raft"),
         pytest.param(paxos, {"value_count": 1}, id="paxos"),
         pytest.param(multi_paxos, {"slots": 1}, id="multi-paxos"),
         pytest.param(vr, {}, id="vr"),
@@ -163,4 +163,4 @@ def test_both_explorers_go_on_from_the_same_states(make: Make, bounds: dict[str,
     ],
 )
 def test_nodes_with_two_rivals_decide(make: Make, bounds: dict[str, Any]) -> None:
-    assert engine.explore(make(calm=True, **bounds)).verdict is Verdict.HOLDS
+    assert engine.explore(make(liveness=True, **bounds)).verdict is Verdict.HOLDS

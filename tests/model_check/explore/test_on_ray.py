@@ -87,7 +87,7 @@ def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
 def test_questions_about_whole_runs_are_refused(cluster: Any) -> None:
     """They need all states on one machine."""
     with pytest.raises(UserError, match="leave out --cluster"):
-        cluster.explore(raft(calm=True))
+        cluster.explore(raft(liveness=True))
 
 
 def test_an_address_that_does_not_answer_is_refused() -> None:

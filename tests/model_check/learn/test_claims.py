@@ -26,7 +26,7 @@ def searched(claim: Claim) -> dict[str, str]:
     for command in (claim.run, claim.unlike):
         if command.startswith("bugs "):
             bug = zoo.bug(command.split()[1])
-            broken = f'"{bug.breaks}"' if " " in bug.breaks else bug.breaks
+            broken = f'"{bug.violates}"' if " " in bug.violates else bug.violates
             found[command] = f"{broken}: {count(bug.length, 'step')}"
             *_, rule = bug_lines(bug, width=1_000)
             check = rule.plain.split(" paxiom ")[1]

@@ -33,4 +33,4 @@ def test_random_tests_find_the_bug(bug: Bug) -> None:
 
 @pytest.mark.parametrize("bug", each(BUGS))
 def test_a_bug_that_random_tests_miss_says_why(bug: Bug) -> None:
-    assert bool(bug.examples) != bool(bug.unseen)
+    assert bool(bug.examples) != bool(bug.random_miss)

@@ -18,7 +18,7 @@ COUNTS: dict[str, tuple[dict[str, Any], int, int]] = {
     "multi-paxos-lease": ({"network": Network(capacity=1)}, 2_443, 5_913),
     "multi-paxos-witness": ({}, 96, 291),
     "paxos": ({"ballots": 2}, 1_225, 2_772),
-    "raft": ({"terms": 2, "log": 1}, 266, 1_052),
+    "raft": ({"terms": 2, "max_log": 1}, 266, 1_052),
     "register": ({}, 1_937, 5_164),
     "vr": ({}, 448, 1_278),
     "zab": ({}, 1_217, 2_068),

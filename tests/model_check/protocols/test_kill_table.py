@@ -22,7 +22,7 @@ def test_a_table_agrees_with_the_recorded_facts(table: Table) -> None:
     assert list(written) == [bug.number for bug in table.bugs], HOW
     for bug in table.bugs:
         found = written[bug.number]
-        assert found[bug.breaks] == str(bug.length), HOW
+        assert found[bug.violates] == str(bug.length), HOW
         assert bug.length == min(int(length) for length in found.values() if length != UNKNOWN)
 
 

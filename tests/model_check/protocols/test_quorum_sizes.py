@@ -59,7 +59,7 @@ def test_sizes_one_short_are_unsafe(nodes: int, phase1: int, phase2: int) -> Non
 
 @pytest.mark.thorough
 def test_a_row_and_a_column_are_safe() -> None:
-    result = explore(paxos(nodes=4, ballots=2, rows=2))
+    result = explore(paxos(nodes=4, ballots=2, grid_rows=2))
 
     assert stands(result)
     assert result.witnesses["some decision"]
@@ -68,7 +68,7 @@ def test_a_row_and_a_column_are_safe() -> None:
 @pytest.mark.thorough
 def test_a_row_and_any_node_are_unsafe() -> None:
     """Two ballots decide: a request, two promises and one vote each."""
-    result = explore(paxos(nodes=4, ballots=2, rows=2, phase2=1))
+    result = explore(paxos(nodes=4, ballots=2, grid_rows=2, phase2=1))
 
     assert result.violation is not None
     assert (result.violation.name, len(result.violation.trace)) == ("agreement", 14)
@@ -77,4 +77,4 @@ def test_a_row_and_any_node_are_unsafe() -> None:
 @pytest.mark.parametrize("rows", [0, 2, 4])
 def test_a_grid_must_be_full(rows: int) -> None:
     with pytest.raises(ModelError, match=f"3 nodes cannot form a grid of {rows} rows"):
-        paxos(nodes=3, rows=rows)
+        paxos(nodes=3, grid_rows=rows)

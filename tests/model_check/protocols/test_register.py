@@ -31,12 +31,12 @@ def test_engine_and_oracle_agree() -> None:
     "bounds",
     [
         {"clients": 2},
-        {"clients": 2, "query": 3, "store": 1},
-        {"nodes": 2, "query": 2, "store": 1, "value_count": 2},
+        {"clients": 2, "read_quorum": 3, "write_quorum": 1},
+        {"nodes": 2, "read_quorum": 2, "write_quorum": 1, "value_count": 2},
         {"nodes": 2, "stops": 1},
-        pytest.param({"clients": 2, "query": 1, "store": 3}, marks=pytest.mark.slow),
+        pytest.param({"clients": 2, "read_quorum": 1, "write_quorum": 3}, marks=pytest.mark.slow),
         pytest.param(
-            {"nodes": 2, "query": 2, "store": 1, "value_count": 2, "requests": 2},
+            {"nodes": 2, "read_quorum": 2, "write_quorum": 1, "value_count": 2, "requests": 2},
             marks=pytest.mark.slow,
         ),
     ],
@@ -51,7 +51,9 @@ def test_a_register_is_linearizable_if_quorums_intersect(bounds: dict[str, Any])
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("bounds", [{"query": 1}, {"query": 2, "store": 1}], ids=str)
+@pytest.mark.parametrize(
+    "bounds", [{"read_quorum": 1}, {"read_quorum": 2, "write_quorum": 1}], ids=str
+)
 def test_a_register_is_not_linearizable_if_quorums_do_not_intersect(bounds: dict[str, Any]) -> None:
     result = explore(register(clients=2, **bounds))
 
@@ -78,7 +80,9 @@ def test_sizes_that_can_be_explored_exhaustively(
     nodes: int, query: int, store: int, orbits: int
 ) -> None:
     """Of four nodes both ways; of five, to store at one."""
-    result = explore(register(nodes=nodes, query=query, store=store, **TWO_CLIENTS), whole=True)
+    result = explore(
+        register(nodes=nodes, read_quorum=query, write_quorum=store, **TWO_CLIENTS), whole=True
+    )
 
     assert (result.verdict, result.states) == (Verdict.HOLDS, orbits)
     assert all(result.witnesses.values())
@@ -91,7 +95,9 @@ def test_random_walks_find_nothing_for_sizes_that_are_too_large_to_explore(
 ) -> None:
     """More than forty million orbits, and no end: random walks find nothing, which is no proof."""
     walks = simulate(
-        register(nodes=5, query=query, store=store, **TWO_CLIENTS), walks=20_000, seed=1
+        register(nodes=5, read_quorum=query, write_quorum=store, **TWO_CLIENTS),
+        walks=20_000,
+        seed=1,
     )
 
     assert walks.violation is None
@@ -104,7 +110,9 @@ def test_random_walks_find_a_violation_with_one_node_less(
     nodes: int, query: int, store: int
 ) -> None:
     walks = simulate(
-        register(nodes=nodes, query=query, store=store, **TWO_CLIENTS), walks=20_000, seed=1
+        register(nodes=nodes, read_quorum=query, write_quorum=store, **TWO_CLIENTS),
+        walks=20_000,
+        seed=1,
     )
 
     assert walks.violation is not None
@@ -125,7 +133,7 @@ def test_writers_must_query_if_their_quorums_do_not_intersect() -> None:
 
     No search came to the end of it: it takes three clients at three nodes.
     """
-    bounds: dict[str, Any] = {"query": 3, "store": 1, "writers": 2, "value_count": 2}
+    bounds: dict[str, Any] = {"read_quorum": 3, "write_quorum": 1, "writers": 2, "value_count": 2}
     broken = simulate(
         register(protocol=WritersAskTheirOwnQuorum, **bounds), walks=100_000, seed=1
     ).violation
@@ -141,7 +149,7 @@ def test_a_read_that_does_not_write_back_is_found() -> None:
     violation = explore(P16.broken()).violation
 
     assert violation is not None
-    assert (violation.name, len(violation.trace)) == (P16.breaks, P16.length)
+    assert (violation.name, len(violation.trace)) == (P16.violates, P16.length)
     assert stands(explore(P16.too_small()))
 
 

@@ -11,7 +11,7 @@ from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.protocols.zoo import BUGS, CONTROLS, OMITTED
+from paxiom.model_check.protocols.zoo import BUGS, OMITTED, SURVIVORS
 from support.agreement import stands
 from support.cones import by_what_matters
 from support.kill_table import RAFT
@@ -45,7 +45,7 @@ TESTED_ELSEWHERE = {"P17", "P17b", "LS03", "V16", "V17d", "V18", "B12", "B13", "
 
 def with_distinct_bounds() -> list[Bug]:
     """Return one mutant for each search of a correct protocol."""
-    searches = [(bug.model, bug.original, bug.shown) for bug in BUGS]
+    searches = [(bug.model, bug.original, bug.found_at) for bug in BUGS]
     first = [bug for at, bug in enumerate(BUGS) if searches.index(searches[at]) == at]
     return [bug for bug in first if bug.number not in TOO_LARGE_WITH_THE_RULE | TESTED_ELSEWHERE]
 
@@ -55,14 +55,14 @@ def assert_holds_nonvacuously(bug: Bug, result: Result) -> None:
     assert stands(result)
     if bug.model is raft:
         assert result.witnesses["some leader"]
-    elif bug.model is multi_paxos_lease and bug not in CONTROLS:
+    elif bug.model is multi_paxos_lease and bug not in SURVIVORS:
         assert result.actions["request"]
     elif not bug.model.__name__.startswith(("raft_", "multi_paxos_snapshots", "register")):
         assert all(result.witnesses.values())
 
 
 def test_numbers_are_unique() -> None:
-    numbers = [bug.number.upper() for bug in (*BUGS, *CONTROLS)]
+    numbers = [bug.number.upper() for bug in (*BUGS, *SURVIVORS)]
 
     assert len(set(numbers)) == len(numbers)
     assert not {bug.number for bug in BUGS} & set(OMITTED)
@@ -74,7 +74,7 @@ def test_every_recorded_schedule_belongs_to_a_mutant() -> None:
 
 def test_the_two_bounds_of_a_mutant_differ_in_one_argument() -> None:
     for bug in BUGS:
-        changed = [name for name in bug.hidden if bug.shown.get(name) != bug.hidden[name]]
+        changed = [name for name in bug.missed_at if bug.found_at.get(name) != bug.missed_at[name]]
         assert len(changed) == 1, bug.number
 
 
@@ -95,7 +95,7 @@ def test_a_mutant_derives_from_the_protocol_of_its_model_or_a_known_variant() ->
 def test_a_mutant_is_found_with_a_shortest_counterexample(bug: Bug) -> None:
     violation = counterexample(bug.number)
 
-    assert (violation.name, len(violation.trace)) == (bug.breaks, bug.length)
+    assert (violation.name, len(violation.trace)) == (bug.violates, bug.length)
     if bug.model is paxos or bug in RAFT.bugs:
         assert by_what_matters(bug.broken(), violation), "its causal slice violates it too"
 
@@ -108,7 +108,7 @@ def test_a_recorded_counterexample_replays_only_without_the_rule(bug: Bug) -> No
     document = read(recorded)
     again = replayed(correct, document)
 
-    assert (recorded["property"]["name"], len(recorded["steps"])) == (bug.breaks, bug.length)
+    assert (recorded["property"]["name"], len(recorded["steps"])) == (bug.violates, bug.length)
     second = compared(correct, document, again)
     assert second.departs_at is not None or second.changed or again.misfit
     assert again.violation is None
@@ -127,7 +127,7 @@ def test_the_correct_protocol_holds_at_the_bounds_of_a_mutant(bug: Bug) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("bug", each(bug for bug in CONTROLS if bug.model is not pbft))
+@pytest.mark.parametrize("bug", each(bug for bug in SURVIVORS if bug.model is not pbft))
 def test_a_surviving_mutant_holds_with_another_state_graph(bug: Bug) -> None:
     """Those of PBFT are searched with reduction, in pbft/test_bugs.py."""
     mutant, correct = (explore(model, whole=True) for model in (bug.broken(), bug.correct()))

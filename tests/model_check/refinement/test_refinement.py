@@ -23,7 +23,7 @@ ZOO = {bug.number: bug for bug in bugs.listed}
 
 def refining(bug: Bug) -> Model:
     """The bounds of a bug, with refinement."""
-    return bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.shown)
+    return bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
 
 
 ENVIRONMENTS: dict[str, dict[str, Any]] = {
@@ -117,7 +117,7 @@ def test_a_mutant_breaks_a_guard(number: str) -> None:
 def test_paxos_refines_its_spec_where_the_mutant_fails(number: str) -> None:
     """Same bounds, the rule in place. Of P02, P04, P09 and P11 these are too large for a test."""
     bug = ZOO[number]
-    result = explore(bug.model(protocol=bug.original, refinement=True, **bug.shown))
+    result = explore(bug.model(protocol=bug.original, refinement=True, **bug.found_at))
 
     assert stands(result)
     assert all(result.witnesses.values())

@@ -48,7 +48,7 @@ def saved(number: str, folder: Path) -> Path:
 @pytest.mark.parametrize("number", EACH_BUG)
 def test_it_fails_with_the_bug_and_passes_with_the_rule(number: str, tmp_path: Path) -> None:
     bug = zoo.bug(number)
-    name = f'"{bug.breaks}"' if " " in bug.breaks else bug.breaks
+    name = f'"{bug.violates}"' if " " in bug.violates else bug.violates
 
     with pytest.raises(AssertionError, match=f"Counterexample to {name}: {bug.length} step"):
         check_saved_run(saved(number, tmp_path))

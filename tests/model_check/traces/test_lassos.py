@@ -248,7 +248,7 @@ def test_itf_says_to_which_state_the_last_one_leads(
 
 def test_a_loop_on_a_calm_network_is_replayed() -> None:
     """A node that hears no votes proposes again and again; its rounds rise."""
-    model = paxos(protocol=Deaf, nodes=2, ballots=1, value_count=1, calm=True)
+    model = paxos(protocol=Deaf, nodes=2, ballots=1, value_count=1, liveness=True)
     document = shown(model)
     loop = document.loop
 
@@ -267,7 +267,7 @@ def test_messages_that_a_calm_network_has_lost_are_not_in_the_way() -> None:
     """On a FIFO network, they would arrive before all others."""
     bug = zoo.bug("V01")  # its run begins with a message that is lost
     in_order = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
-    model = bug.model(protocol=bug.protocol, **{**bug.wrong, **bug.shown, "network": in_order})
+    model = bug.model(protocol=bug.protocol, **{**bug.wrong, **bug.found_at, "network": in_order})
     document = record_of(model, engine.explore(model)).trace
     assert document is not None
     again = replay(unbounded(model, len(document.steps)), document)

@@ -58,8 +58,8 @@ RUDE = Model(name=HOSTILE, protocol=Rude(), properties=(peace,), observe=str)
 MODELS = {
     "paxos": paxos(nodes=2, ballots=1),
     "paxos, lossy": paxos(nodes=1, ballots=2, network=Network(lossy=True)),
-    "raft": raft(nodes=2, terms=1, log=1),
-    "raft, crashes": raft(nodes=2, terms=1, log=0, faults=Faults(crashes=1)),
+    "raft": raft(nodes=2, terms=1, max_log=1),
+    "raft, crashes": raft(nodes=2, terms=1, max_log=0, faults=Faults(crashes=1)),
     "rude": RUDE,
 }
 
@@ -80,11 +80,13 @@ def test_violations_are_as_far_away_as_the_zoo_says(number: str) -> None:
     """A step that violates a property, or a state."""
     bug = zoo.bug(number)
     graph = state_graph(bug.broken())
-    states = [told["depth"] for _, told in graph.nodes(data=True) if bug.breaks in told["violates"]]
+    states = [
+        told["depth"] for _, told in graph.nodes(data=True) if bug.violates in told["violates"]
+    ]
     steps = [
         graph.nodes[source]["depth"] + 1
         for source, _, told in graph.edges(data=True)
-        if bug.breaks in told["violates"]
+        if bug.violates in told["violates"]
     ]
 
     assert min([*states, *steps]) == bug.length

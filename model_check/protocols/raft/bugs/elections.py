@@ -28,8 +28,8 @@ CRASH, NO_FAULT = Faults(crashes=1), Faults()
 # At most one message waits for a node, so that three terms can be exhausted; others must be lost.
 ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 # Only elections: no entry is ever created.
-ONE_TERM = {"nodes": 3, "terms": 1, "log": 0, "noop": False}
-CALM = {"nodes": 3, "terms": 1, "log": 1, "calm": True}
+ONE_TERM = {"nodes": 3, "terms": 1, "max_log": 0, "noop": False}
+CALM = {"nodes": 3, "terms": 1, "max_log": 1, "liveness": True}
 TWO_TERMS = {**ONE_TERM, "terms": 2}
 SPECULA = "found by Specula, specula-org/specula-case-studies"
 TWO_ELECTIONS = (
@@ -40,7 +40,7 @@ TWO_IN_A_TERM = "An election whose winner crashes in its last step, a recovery, 
 
 bugs = Bugs(
     raft,
-    breaks="election safety",
+    violates="election safety",
     examples=350,
     omitted={
         "R06": "Orders logs by the leader's name before the index. Here a term has one leader, so "
@@ -57,13 +57,13 @@ def without_vote(server: Server) -> Server:
 
 @bugs.add(
     "R03",
-    breaks="leader completeness",
+    violates="leader completeness",
     length=17,
-    shown={"nodes": 3, "terms": 3, "log": 2, "network": ONE_AT_A_TIME},
-    hidden={"terms": 2},
+    found_at={"nodes": 3, "terms": 3, "max_log": 2, "network": ONE_AT_A_TIME},
+    missed_at={"terms": 2},
     source="sile/noraft#22; liferaft#8",
     note="Two elections, an entry committed, the first leader again (6 + 2 + 4, five losses).",
-    unseen="it takes three terms, each with logs of a certain shape; not found in 316 runs",
+    random_miss="it takes three terms, each with logs of a certain shape; not found in 316 runs",
 )
 class ComparesLengthsOnly(Raft):
     """A voter compares only the lengths of the logs, not the terms of their last entries."""
@@ -74,10 +74,10 @@ class ComparesLengthsOnly(Raft):
 
 @bugs.add(
     "R04",
-    breaks="leader completeness",
+    violates="leader completeness",
     length=15,
-    shown={"nodes": 3, "terms": 2, "log": 2, "requests": 1, "network": ONE_AT_A_TIME},
-    hidden={"log": 1},
+    found_at={"nodes": 3, "terms": 2, "max_log": 2, "requests": 1, "network": ONE_AT_A_TIME},
+    missed_at={"max_log": 1},
     source="a classic error, the opposite of R03",
     note="Only a client's entry is a second one of the same term. Ten steps, and five losses.",
 )
@@ -90,10 +90,10 @@ class ComparesLastTermsOnly(Raft):
 
 @bugs.add(
     "R05",
-    breaks="leader completeness",
+    violates="leader completeness",
     length=8,
-    shown={"nodes": 3, "terms": 2, "log": 1},
-    hidden={"terms": 1},
+    found_at={"nodes": 3, "terms": 2, "max_log": 1},
+    missed_at={"terms": 1},
     source="a classic error",
     note="An election, an entry stored and committed; another election (3 + 2 + 3).",
 )
@@ -107,11 +107,11 @@ class VotesForAnyLog(Raft):
 @bugs.add(
     "R07",
     length=7,
-    shown={**ONE_TERM, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**ONE_TERM, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="tikv/tikv#8381; sofastack/sofa-jraft#1241",
     note=TWO_IN_A_TERM,
-    unseen=TWO_ELECTIONS,
+    random_miss=TWO_ELECTIONS,
 )
 class ForgetsVote(Raft):
     """A server does not persist its vote."""
@@ -123,11 +123,11 @@ class ForgetsVote(Raft):
 @bugs.add(
     "R08",
     length=7,
-    shown={**ONE_TERM, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**ONE_TERM, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source=f"sofastack/sofa-jraft: a lost term file is read as term 0 ({SPECULA})",
     note=f"{TWO_IN_A_TERM} A term may decrease in a crash: properties compare running nodes.",
-    unseen=TWO_ELECTIONS,
+    random_miss=TWO_ELECTIONS,
 )
 class ForgetsTerm(Raft):
     """A server does not persist its term."""
@@ -139,13 +139,13 @@ class ForgetsTerm(Raft):
 @bugs.add(
     "R09",
     length=15,
-    shown={**TWO_TERMS, "faults": CRASH, "network": ONE_AT_A_TIME},
-    hidden={"terms": 1},
+    found_at={**TWO_TERMS, "faults": CRASH, "network": ONE_AT_A_TIME},
+    missed_at={"terms": 1},
     source=f"sofastack/sofa-jraft#1241; baidu/braft: two files for term and vote ({SPECULA})",
     note="An election; a voter times out and rejects the leader's heartbeat, which tells the "
     "leader of the new term; it crashes between the two writes and recovers with its old term "
     "and no vote; another election (3 + 3 + 1 + 3, five losses). R09b is harmless.",
-    unseen=TWO_ELECTIONS,
+    random_miss=TWO_ELECTIONS,
 )
 class WritesVoteThenTerm(Raft):
     """A server persists its vote, then its term, in two writes.
@@ -158,9 +158,9 @@ class WritesVoteThenTerm(Raft):
         return (*super().persist(before, half), *super().persist(half, after))
 
 
-@bugs.harmless(
+@bugs.survivor(
     "R09b",
-    shown={**TWO_TERMS, "faults": CRASH, "network": ONE_AT_A_TIME},
+    found_at={**TWO_TERMS, "faults": CRASH, "network": ONE_AT_A_TIME},
     source="willemt/raft#47 forbids it",
 )
 class WritesTermThenVote(Raft):
@@ -177,8 +177,8 @@ class WritesTermThenVote(Raft):
 @bugs.add(
     "R10",
     length=7,
-    shown=ONE_TERM,
-    hidden={"nodes": 2},
+    found_at=ONE_TERM,
+    missed_at={"nodes": 2},
     source="ktoso/akka-raft#56; camunda/camunda#5368; microsoft/CCF#8094",
     note="An election, a heartbeat, another election. A heartbeat with entries would hide it.",
     examples=1500,
@@ -190,7 +190,7 @@ class ClearsVoteForLeader(Raft):
         return without_vote(super().follow(server, leader))
 
 
-@bugs.harmless("CCF5891", shown=TWO_TERMS, source="microsoft/CCF#5891")
+@bugs.survivor("CCF5891", found_at=TWO_TERMS, source="microsoft/CCF#5891")
 class FormerCandidateVotes(Raft):
     """A candidate that hears from the leader of its term clears its vote for itself.
 
@@ -205,8 +205,8 @@ class FormerCandidateVotes(Raft):
 @bugs.add(
     "R11",
     length=7,
-    shown=TWO_TERMS,
-    hidden={"terms": 1},
+    found_at=TWO_TERMS,
+    missed_at={"terms": 1},
     source="xnnyygn/xraft#33, found by SandTable (EuroSys 2024) in 8 steps",
     note="A candidate times out again before it counts a vote; a second election (4 + 3).",
     examples=1500,
@@ -225,12 +225,12 @@ class CountsOldVotes(Raft):
 @bugs.add(
     "R12",
     length=8,
-    shown={**ONE_TERM, "nodes": 4},
-    hidden={"nodes": 3},
+    found_at={**ONE_TERM, "nodes": 4},
+    missed_at={"nodes": 3},
     source="microsoft/coyote-samples#8",
     note="Two elections in which one vote is counted twice (4 + 4). With three nodes one vote is "
     "enough, so that a second one never counts.",
-    unseen="as R07; not found in 307 runs, but after 170 within the bounds (bounded=True)",
+    random_miss="as R07; not found in 307 runs, but after 170 within the bounds (bounded=True)",
 )
 class CountsVotesTwice(Raft):
     """A candidate counts a duplicated vote twice, as a counter would.
@@ -253,11 +253,11 @@ class CountsVotesTwice(Raft):
 @bugs.add(
     "R13",
     length=7,
-    shown={**ONE_TERM, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**ONE_TERM, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source=f"sofastack/sofa-jraft ({SPECULA})",
     note="As R07, but the voter crashes. With log entries, durability would be violated first.",
-    unseen=TWO_ELECTIONS,
+    random_miss=TWO_ELECTIONS,
 )
 class AnswersBeforeDisk(Raft):
     """A server answers before it persists its state."""
@@ -270,12 +270,12 @@ class AnswersBeforeDisk(Raft):
 
 @bugs.add(
     "R16",
-    breaks="nobody deposes a leader",
+    violates="nobody deposes a leader",
     length=5,
-    shown=CALM,
-    hidden={"nodes": 2},
+    found_at=CALM,
+    missed_at={"nodes": 2},
     source="goraft#53; adjoint-io/raft#121; sile/noraft#24",
-    unseen="random runs end",
+    random_miss="random runs end",
 )
 class StaysCandidate(Raft):
     """A candidate ignores the leader of its own term, until it times out and starts another."""
@@ -290,12 +290,12 @@ class StaysCandidate(Raft):
 
 @bugs.add(
     "R17",
-    breaks="nobody deposes a leader",
+    violates="nobody deposes a leader",
     length=5,
-    shown=CALM,
-    hidden={"nodes": 2},
+    found_at=CALM,
+    missed_at={"nodes": 2},
     source="sile/noraft#24",
-    unseen="random runs end",
+    random_miss="random runs end",
 )
 class FollowsItsVote(Raft):
     """A server ignores the leader of its term if it has voted for another."""
@@ -310,10 +310,10 @@ class FollowsItsVote(Raft):
 
 @bugs.add(
     "R31",
-    breaks="durability",
+    violates="durability",
     length=7,
-    shown={"nodes": 3, "terms": 1, "log": 1, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={"nodes": 3, "terms": 1, "max_log": 1, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="eBay/NuRaft#185",
     note="An election, an entry stored and committed, a crash, a recovery (3 + 2 + 2). Leader "
     "completeness is violated only later, when the node votes in another term.",
@@ -328,11 +328,11 @@ class VotesAfterLosingTail(Raft):
 @bugs.add(
     "R31b",
     length=7,
-    shown={**ONE_TERM, "faults": Faults(disk_losses=1)},
-    hidden={"faults": NO_FAULT},
+    found_at={**ONE_TERM, "faults": Faults(disk_losses=1)},
+    missed_at={"faults": NO_FAULT},
     source="eBay/NuRaft#185, with an empty disk",
     note=TWO_IN_A_TERM,
-    unseen=TWO_ELECTIONS,
+    random_miss=TWO_ELECTIONS,
 )
 class RejoinsEmpty(Raft):
     """A server that has lost its disk participates as if it were new."""
@@ -344,8 +344,8 @@ class RejoinsEmpty(Raft):
 @bugs.add(
     "Q6",
     length=2,
-    shown={**ONE_TERM, "nodes": 2},
-    hidden={"nodes": 1},
+    found_at={**ONE_TERM, "nodes": 2},
+    missed_at={"nodes": 1},
     source="a classic error with an even number of nodes",
     note="Of two nodes, each elects itself; of four, it takes two elections: 6 steps. Half of "
     "three, rounded up, is a majority.",

@@ -13,10 +13,10 @@ bugs = Bugs(raft_full)
 
 @bugs.add(
     "S11",
-    breaks="goes by its log",
+    violates="goes by its log",
     length=11,
-    shown={**SWAP, "terms": 1, "log": 3, "faults": Faults(crashes=1)},
-    hidden={"log": 2},
+    found_at={**SWAP, "terms": 1, "max_log": 3, "faults": Faults(crashes=1)},
+    missed_at={"max_log": 2},
     source="async-raft#133; moby/swarmkit#238; databendlabs/openraft#1808",
     note="A server that was replaced restarts, and takes itself for the only one.",
 )
@@ -29,10 +29,10 @@ class SnapshotWithoutMembers(FullRaft):
 
 @bugs.add(
     "S12",
-    breaks="goes by its log",
+    violates="goes by its log",
     length=16,
-    shown={"nodes": 2, "terms": 1, "log": 2},
-    hidden={"log": 1},
+    found_at={"nodes": 2, "terms": 1, "max_log": 2},
+    missed_at={"max_log": 1},
     source="canonical/raft#250; ClickHouse/ClickHouse#105784",
     note="If the entry with these members is replaced by another, the snapshot stays.",
 )

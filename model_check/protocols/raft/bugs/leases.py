@@ -15,7 +15,7 @@ from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 # a transfer: they stand still.
 TRANSFER: dict[str, Any] = {"requests": 3, "skew": None}
 
-bugs = Bugs(raft_leases, breaks="linearizability", hidden={"terms": 1})
+bugs = Bugs(raft_leases, violates="linearizability", missed_at={"terms": 1})
 
 
 @bugs.add("V16", length=25, wrong={"skew": 2}, source="tikv/tikv#964; etcd-io/etcd#8450")
@@ -28,7 +28,7 @@ class NoMargin(LeaseRaft):
     """A leader holds its lease for the whole time granted, but by its own clock."""
 
     def lease_duration(self) -> int:
-        return self.term
+        return self.lease_ticks
 
 
 @bugs.add("V17", length=16, source="etcd-io/raft#166; sofastack/sofa-jraft#34")
@@ -55,7 +55,7 @@ class StandsDespiteGrant(LeaseRaft):
         return True
 
 
-@bugs.add("V17d", length=22, shown={"faults": Faults(crashes=1)})
+@bugs.add("V17d", length=22, found_at={"faults": Faults(crashes=1)})
 class ForgetsGrant(LeaseRaft):
     """A restarted server votes at once, though a lease that it granted may still be held."""
 
@@ -63,7 +63,9 @@ class ForgetsGrant(LeaseRaft):
         return 0
 
 
-@bugs.add("V18", length=27, shown=TRANSFER, source="etcd-io/etcd#12704; databendlabs/openraft#1747")
+@bugs.add(
+    "V18", length=27, found_at=TRANSFER, source="etcd-io/etcd#12704; databendlabs/openraft#1747"
+)
 class ReadsWhileLeaving(LeaseTransferRaft):
     """A leader reads under its lease though it has told another server to take over."""
 
@@ -71,7 +73,7 @@ class ReadsWhileLeaving(LeaseTransferRaft):
         return LeaseRaft.holds_lease(self, server)
 
 
-@bugs.add("V18b", length=28, shown=TRANSFER, source="tikv/raft-rs#234; etcd-io/raft#99")
+@bugs.add("V18b", length=28, found_at=TRANSFER, source="tikv/raft-rs#234; etcd-io/raft#99")
 class ResumesThoughSuccessorIsTold(LeaseTransferRaft):
     """A leader whose successor has not been heard of resumes, and reads; the message was late."""
 

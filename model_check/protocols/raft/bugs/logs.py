@@ -32,14 +32,14 @@ from paxiom.model_check.protocols.raft.model import raft
 
 Effects = tuple[Effect, ...]
 IN_ORDER = Network(delivery=Delivery.FIFO, capacity=2)
-ONE_ENTRY = {"nodes": 2, "terms": 1, "log": 1}
+ONE_ENTRY = {"nodes": 2, "terms": 1, "max_log": 1}
 ONE_COMMAND = {**ONE_ENTRY, "noop": False, "requests": 1}
 RESTART = {**ONE_ENTRY, "requests": 1, "faults": CRASH}
-FIGURE_8 = {"nodes": 3, "log": 2, "batch": 1, "network": ONE_AT_A_TIME}
+FIGURE_8 = {"nodes": 3, "max_log": 2, "batch": 1, "network": ONE_AT_A_TIME}
 OLD_LOGS = {**ONE_COMMAND, "nodes": 3, "terms": 2, "network": ONE_AT_A_TIME}
-STALE_TAIL = {"nodes": 3, "terms": 2, "log": 1, "network": ONE_AT_A_TIME}
-SHORT_MESSAGES = {"nodes": 3, "terms": 1, "log": 2, "requests": 1, "batch": 1}
-AGAIN = {"nodes": 2, "terms": 3, "log": 2}
+STALE_TAIL = {"nodes": 3, "terms": 2, "max_log": 1, "network": ONE_AT_A_TIME}
+SHORT_MESSAGES = {"nodes": 3, "terms": 1, "max_log": 2, "requests": 1, "batch": 1}
+AGAIN = {"nodes": 2, "terms": 3, "max_log": 2}
 FAR_BEHIND = {**AGAIN, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
 BETWEEN_EFFECTS = "a node must crash between two effects of a certain step; not found in 103 runs"
 ALONE = "No other property breaks within these bounds."
@@ -72,14 +72,14 @@ def is_answer(effect: Effect) -> bool:
 
 @bugs.add(
     "R01",
-    breaks="leader completeness",
+    violates="leader completeness",
     length=26,
-    shown={**FIGURE_8, "terms": 4},
-    hidden={"terms": 3},
+    found_at={**FIGURE_8, "terms": 4},
+    missed_at={"terms": 3},
     source="logcabin#44; PySyncObj#169; async-raft#108; canonical/raft#220; nats-server#7955",
     note="18 steps, and 8 that only make room for messages. With longer messages the new leader's "
     "no-op travels with the old entry, and then committing both is right.",
-    unseen="it takes 26 steps over four terms in a certain order; not found in 316 runs",
+    random_miss="it takes 26 steps over four terms in a certain order; not found in 316 runs",
 )
 class CommitsOldTerms(Raft):
     """A leader commits entries of earlier terms by counting replicas (RAFT Figure 8)."""
@@ -90,13 +90,13 @@ class CommitsOldTerms(Raft):
 
 @bugs.add(
     "R13b",
-    breaks="durability",
+    violates="durability",
     length=6,
-    shown={**ONE_ENTRY, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**ONE_ENTRY, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="a classic error",
     note="An election; an answer and a crash; a commit; a recovery (3 + 3). R13 is about votes.",
-    unseen=BETWEEN_EFFECTS,
+    random_miss=BETWEEN_EFFECTS,
 )
 class AcknowledgesBeforeDisk(Raft):
     """A follower acknowledges entries before it persists them."""
@@ -107,14 +107,14 @@ class AcknowledgesBeforeDisk(Raft):
 
 @bugs.add(
     "R02",
-    breaks="a leader commits its log",
+    violates="a leader commits its log",
     length=11,
-    shown={"nodes": 2, "terms": 2, "log": 2, "calm": True},
-    hidden={"terms": 1},
+    found_at={"nodes": 2, "terms": 2, "max_log": 2, "liveness": True},
+    missed_at={"terms": 1},
     source="zhebrak/raftos#30",
     note="The second leader has an entry of the first, which it may only commit together with its "
     "own. It stops there, and sends heartbeats for ever.",
-    unseen="random runs end",
+    random_miss="random runs end",
 )
 class StopsAtOldTerms(Raft):
     """A leader looking for entries to commit stops at the first one that it may not commit."""
@@ -126,7 +126,7 @@ class StopsAtOldTerms(Raft):
         return replace(server, commit=max((server.commit, *fits)))
 
 
-@bugs.harmless("R14b", shown={**RESTART, "log": 2}, source="half of KAFKA-10527")
+@bugs.survivor("R14b", found_at={**RESTART, "max_log": 2}, source="half of KAFKA-10527")
 class ResumesLeading(Raft):
     """A leader that restarts continues to lead its term."""
 
@@ -136,10 +136,10 @@ class ResumesLeading(Raft):
 
 @bugs.add(
     "R14",
-    breaks="log matching",
+    violates="log matching",
     length=7,
-    shown=RESTART,
-    hidden={"faults": NO_FAULT},
+    found_at=RESTART,
+    missed_at={"faults": NO_FAULT},
     source="KAFKA-10527 (apache/kafka#9348)",
     note="An election, an entry stored; a crash, a recovery, a request (3 + 1 + 3). To resume with "
     "the whole log is harmless: R14b.",
@@ -153,10 +153,10 @@ class ResumesWithoutTail(Raft):
 
 @bugs.add(
     "R15",
-    breaks="log matching",
+    violates="log matching",
     length=13,
-    shown=OLD_LOGS,
-    hidden={"nodes": 2},
+    found_at=OLD_LOGS,
+    missed_at={"nodes": 2},
     source="hashicorp/raft#695; camunda/camunda#5360",
     note="The entry that is about to be appended is a no-op.",
 )
@@ -171,10 +171,10 @@ class StampsLateEntry(Raft):
 
 @bugs.add(
     "R18",
-    breaks="durability",
+    violates="durability",
     length=7,
-    shown=ONE_COMMAND,
-    hidden={"network": IN_ORDER},
+    found_at=ONE_COMMAND,
+    missed_at={"network": IN_ORDER},
     source="ktoso/akka-raft#66; zhebrak/raftos#26; willemt/raft#37; microsoft/CCF#5991, #6016",
     note="An election, a request, an entry stored and committed; an old heartbeat deletes it.",
 )
@@ -185,7 +185,7 @@ class AlwaysTruncates(Raft):
         return log[: append.prev_index] + append.entries
 
 
-@bugs.harmless("Figure2", shown=STALE_TAIL, source="RAFT Figure 2: heartbeats are empty")
+@bugs.survivor("Figure2", found_at=STALE_TAIL, source="RAFT Figure 2: heartbeats are empty")
 class EmptyHeartbeats(Raft):
     """Raft with the empty heartbeats of Figure 2.
 
@@ -202,14 +202,14 @@ class EmptyHeartbeats(Raft):
 
 @bugs.add(
     "R19",
-    breaks="state machine safety",
+    violates="state machine safety",
     length=15,
-    shown=STALE_TAIL,
-    hidden={"terms": 1},
+    found_at=STALE_TAIL,
+    missed_at={"terms": 1},
     source="copycat#265; scylladb#9965; rabbitmq/ra#508; etcd#1203",
     note="Needs empty heartbeats. If they carry the entries that a peer is missing, stale entries "
     "are deleted before anything after them is committed.",
-    unseen="a heartbeat must reach a stale log before a rejection does; not found in 103 runs",
+    random_miss="a heartbeat must reach a stale log before a rejection does; not found in 103 runs",
 )
 class CommitsToEndOfLog(EmptyHeartbeats):
     """A follower commits up to the end of its log, not up to the last new entry."""
@@ -220,10 +220,10 @@ class CommitsToEndOfLog(EmptyHeartbeats):
 
 @bugs.add(
     "R20",
-    breaks="commit within log",
+    violates="commit within log",
     length=10,
-    shown=SHORT_MESSAGES,
-    hidden={"batch": 2},
+    found_at=SHORT_MESSAGES,
+    missed_at={"batch": 2},
     source="camunda/camunda#30354; eliben/raft#19 asks why it matters",
     note="A follower has received one of two entries when it learns that both are committed.",
 )
@@ -236,10 +236,10 @@ class TrustsLeaderCommit(Raft):
 
 @bugs.add(
     "R21",
-    breaks="monotone commit",
+    violates="monotone commit",
     length=8,
-    shown=ONE_ENTRY,
-    hidden={"network": IN_ORDER},
+    found_at=ONE_ENTRY,
+    missed_at={"network": IN_ORDER},
     source="bakwc/PySyncObj#166, found by SandTable (EuroSys 2024)",
     note="An election, an entry stored and committed; a heartbeat with the new commit index, then "
     "an old message (3 + 2 + 2 + 1). Only this property is violated.",
@@ -253,10 +253,10 @@ class CommitDecreases(Raft):
 
 @bugs.add(
     "R22",
-    breaks="monotone match",
+    violates="monotone match",
     length=8,
-    shown=ONE_COMMAND,
-    hidden={"network": IN_ORDER},
+    found_at=ONE_COMMAND,
+    missed_at={"network": IN_ORDER},
     source="zhebrak/raftos#25; bakwc/PySyncObj#167; found by SandTable (EuroSys 2024)",
     note=ALONE,
 )
@@ -269,10 +269,10 @@ class MatchDecreases(Raft):
 
 @bugs.add(
     "R23",
-    breaks="next above match",
+    violates="next above match",
     length=5,
-    shown=ONE_ENTRY,
-    hidden={"nodes": 1},
+    found_at=ONE_ENTRY,
+    missed_at={"nodes": 1},
     source="bakwc/PySyncObj#167; WRaft#7; found by SandTable (EuroSys 2024)",
     note=f"An election, an entry stored and committed. {ALONE}",
 )
@@ -285,10 +285,10 @@ class NextStaysBehind(Raft):
 
 @bugs.add(
     "R24",
-    breaks="durability",
+    violates="durability",
     length=17,
-    shown=OLD_LOGS,
-    hidden={"terms": 1},
+    found_at=OLD_LOGS,
+    missed_at={"terms": 1},
     source="microsoft/CCF#6001, #6016",
     note="Hidden by leaders that start with a no-op: their first message deletes stale entries.",
 )
@@ -301,10 +301,10 @@ class AcknowledgesWholeLog(Raft):
 
 @bugs.add(
     "R25",
-    breaks="next above match",
+    violates="next above match",
     length=10,
-    shown=AGAIN,
-    hidden={"terms": 2},
+    found_at=AGAIN,
+    missed_at={"terms": 2},
     source="microsoft/CCF#5927, #5991",
     note=f"{ALONE} Resent entries do harm together with R18.",
 )
@@ -315,7 +315,7 @@ class RejectionRewinds(Raft):
         return replace(peer, next=min(peer.next, index))
 
 
-@bugs.harmless("NoHint", shown=FAR_BEHIND, source="RAFT §5.3: the hint is an optimization")
+@bugs.survivor("NoHint", found_at=FAR_BEHIND, source="RAFT §5.3: the hint is an optimization")
 class RejectsWithoutHint(Raft):
     """A follower sends no conflict hint, so the leader backs up one entry per round trip."""
 
@@ -325,10 +325,10 @@ class RejectsWithoutHint(Raft):
 
 @bugs.add(
     "R26",
-    breaks="leader completeness",
+    violates="leader completeness",
     length=8,
-    shown={**ONE_ENTRY, "terms": 2},
-    hidden={"terms": 1},
+    found_at={**ONE_ENTRY, "terms": 2},
+    missed_at={"terms": 1},
     source="microsoft/CCF#5674, #5676",
     note="An election, an entry stored and committed; its follower is elected (3 + 2 + 3).",
 )
@@ -341,10 +341,10 @@ class KeepsOnlyCommitted(Raft):
 
 @bugs.add(
     "R27",
-    breaks="durability",
+    violates="durability",
     length=10,
-    shown=AGAIN,
-    hidden={"terms": 2},
+    found_at=AGAIN,
+    missed_at={"terms": 2},
     source="oxia-db/oxia#1239",
     examples=1500,
 )
@@ -357,13 +357,13 @@ class AcceptsGapWhenEmpty(Raft):
 
 @bugs.add(
     "R29",
-    breaks="durability",
+    violates="durability",
     length=2,
-    shown={**ONE_ENTRY, "nodes": 1, "faults": CRASH},
-    hidden={"faults": NO_FAULT},
+    found_at={**ONE_ENTRY, "nodes": 1, "faults": CRASH},
+    missed_at={"faults": NO_FAULT},
     source="etcd#14370; for followers etcd-io/raft#105",
     note="The only node elects itself, applies its no-op, crashes and recovers.",
-    unseen=BETWEEN_EFFECTS,
+    random_miss=BETWEEN_EFFECTS,
 )
 class AppliesBeforeDisk(Raft):
     """A server applies entries, and answers clients, before it persists them."""

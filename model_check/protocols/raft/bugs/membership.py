@@ -33,10 +33,10 @@ bugs = Bugs(
 
 @bugs.add(
     "J01",
-    breaks=LOST,
+    violates=LOST,
     length=23,
-    shown={**REMOVALS, "nodes": 4, "terms": 2, "log": 2, "network": ONE_AT_A_TIME},
-    hidden={"nodes": 3},
+    found_at={**REMOVALS, "nodes": 4, "terms": 2, "max_log": 2, "network": ONE_AT_A_TIME},
+    missed_at={"nodes": 3},
     source="Ongaro, raft-dev mailing list, 2015: the published algorithm",
     note="Two leaders each remove the other, and neither majority knows of both changes.",
     slow=True,
@@ -50,10 +50,10 @@ class ChangesMembersAtOnce(Membership):
 
 @bugs.add(
     "J02",
-    breaks=LOST,
+    violates=LOST,
     length=7,
-    shown={**REMOVALS, "terms": 1, "log": 3, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**REMOVALS, "terms": 1, "max_log": 3, "requests": 2},
+    missed_at={"requests": 1},
     source="Ongaro's thesis, section 4.1, has the rule",
 )
 class ChangesMembersAgain(Membership):
@@ -65,10 +65,10 @@ class ChangesMembersAgain(Membership):
 
 @bugs.add(
     "J03",
-    breaks=LOST,
+    violates=LOST,
     length=6,
-    shown={**REMOVALS, "remove": 2, "terms": 1, "log": 2},
-    hidden={"remove": 1},
+    found_at={**REMOVALS, "remove": 2, "terms": 1, "max_log": 2},
+    missed_at={"remove": 1},
     source="RAFT, section 6 and Figure 10",
 )
 class SwitchesAtOnce(Membership):
@@ -80,10 +80,10 @@ class SwitchesAtOnce(Membership):
 
 @bugs.add(
     "J04",
-    breaks="leader completeness",
+    violates="leader completeness",
     length=11,
-    shown={**REMOVALS, "remove": 2, "terms": 2, "log": 3},
-    hidden={"terms": 1},
+    found_at={**REMOVALS, "remove": 2, "terms": 2, "max_log": 3},
+    missed_at={"terms": 1},
     source="microsoft/CCF#3948",
 )
 class CountsTheUnion(Membership):
@@ -96,10 +96,10 @@ class CountsTheUnion(Membership):
 
 @bugs.add(
     "J05",
-    breaks="election safety",
+    violates="election safety",
     length=9,
-    shown={**SWAP, "terms": 2, "log": 3, "faults": Faults(crashes=1)},
-    hidden={"faults": Faults()},
+    found_at={**SWAP, "terms": 2, "max_log": 3, "faults": Faults(crashes=1)},
+    missed_at={"faults": Faults()},
     source="microsoft/CCF#5929",
 )
 class CountsOutsiders(Membership):
@@ -113,10 +113,10 @@ class CountsOutsiders(Membership):
 
 @bugs.add(
     "J06",
-    breaks=LOST,
+    violates=LOST,
     length=19,
-    shown={**REMOVALS, "terms": 2, "log": 3, "requests": 2, "network": ONE_AT_A_TIME},
-    hidden={"requests": 1},
+    found_at={**REMOVALS, "terms": 2, "max_log": 3, "requests": 2, "network": ONE_AT_A_TIME},
+    missed_at={"requests": 1},
     source="etcd-io/etcd#7280; etcd-io/etcd#11284",
 )
 class WaitsForApplication(Membership):
@@ -128,17 +128,17 @@ class WaitsForApplication(Membership):
 
 @bugs.add(
     "J07",
-    breaks="a change ends",
+    violates="a change ends",
     length=16,
-    shown={
+    found_at={
         "nodes": 3,
         "terms": 1,
-        "log": 2,
-        "calm": True,
+        "max_log": 2,
+        "liveness": True,
         "faults": Faults(stops=1),
         "network": Network(capacity=2),
     },
-    hidden={"faults": Faults()},
+    missed_at={"faults": Faults()},
     source="etcd-io/etcd#10998",
     note="Of three servers and a new one, one stops: the new one has to vote.",
 )
@@ -151,10 +151,10 @@ class NewServerDoesNotVote(Membership):
 
 @bugs.add(
     "J09",
-    breaks="a change ends",
+    violates="a change ends",
     length=14,
-    shown={**SWAP, "terms": 2, "log": 4, "calm": True},
-    hidden={"terms": 1},
+    found_at={**SWAP, "terms": 2, "max_log": 4, "liveness": True},
+    missed_at={"terms": 1},
     source="etcd-io/etcd#12136",
 )
 class LeavesToItsPredecessor(Membership):
@@ -167,10 +167,10 @@ class LeavesToItsPredecessor(Membership):
 
 @bugs.add(
     "J12",
-    breaks="a change ends",
+    violates="a change ends",
     length=11,
-    shown={**REMOVALS, "nodes": 2, "terms": 2, "log": 2, "calm": True},
-    hidden={"terms": 1},
+    found_at={**REMOVALS, "nodes": 2, "terms": 2, "max_log": 2, "liveness": True},
+    missed_at={"terms": 1},
     source="microsoft/CCF#5919; Ongaro's thesis, Figure 4.6",
 )
 class LeavesTooEarly(Membership):
@@ -182,10 +182,10 @@ class LeavesTooEarly(Membership):
 
 @bugs.add(
     "J14",
-    breaks="nobody disturbs a leader",
+    violates="nobody disturbs a leader",
     length=7,
-    shown={**REMOVALS, "nodes": 2, "terms": 1, "log": 2, "calm": True},
-    hidden={"remove": 0},
+    found_at={**REMOVALS, "nodes": 2, "terms": 1, "max_log": 2, "liveness": True},
+    missed_at={"remove": 0},
     source="braft, found by Specula (CA-6); RAFT, section 6",
 )
 class TellsNobody(Membership):
@@ -197,10 +197,10 @@ class TellsNobody(Membership):
 
 @bugs.add(
     "J16",
-    breaks=LOST,
+    violates=LOST,
     length=6,
-    shown={**REMOVALS, "remove": 2, "terms": 1, "log": 3},
-    hidden={"remove": 1},
+    found_at={**REMOVALS, "remove": 2, "terms": 1, "max_log": 3},
+    missed_at={"remove": 1},
 )
 class LeavesJointConsensusEarly(Membership):
     """A leader ends joint consensus before it is committed."""
@@ -211,10 +211,10 @@ class LeavesJointConsensusEarly(Membership):
 
 @bugs.add(
     "J17",
-    breaks="a change ends",
+    violates="a change ends",
     length=12,
-    shown={**REMOVALS, "nodes": 2, "terms": 1, "log": 2, "calm": True},
-    hidden={"remove": 0},
+    found_at={**REMOVALS, "nodes": 2, "terms": 1, "max_log": 2, "liveness": True},
+    missed_at={"remove": 0},
     source="etcd-io/etcd#11038",
 )
 class StaysForEver(Membership):

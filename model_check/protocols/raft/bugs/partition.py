@@ -4,12 +4,12 @@ from paxiom.impl.raft import AppendEntries, Peer, Server
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.partition import LedRaft, raft_partition
 
-SMALL = {"nodes": 3, "apart": 1}
+SMALL = {"nodes": 3, "partition_size": 1}
 
-bugs = Bugs(raft_partition, hidden={"terms": 1})
+bugs = Bugs(raft_partition, missed_at={"terms": 1})
 
 
-@bugs.add("SB1", breaks="state machine safety", length=5, shown=SMALL)
+@bugs.add("SB1", violates="state machine safety", length=5, found_at=SMALL)
 class CommitsAlone(LedRaft):
     """A leader commits what it has stored itself, even if no other server has."""
 
@@ -17,7 +17,7 @@ class CommitsAlone(LedRaft):
         return True
 
 
-@bugs.add("SB2", breaks="commits agree", length=10, shown={**SMALL, "calm": True})
+@bugs.add("SB2", violates="commits agree", length=10, found_at={**SMALL, "liveness": True})
 class ObeysOldLeader(LedRaft):
     """A server accepts entries from the leader of an earlier term, once it hears it again."""
 

@@ -9,8 +9,8 @@ from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
 
 HOWARD = "Howard and Abraham, Raft does not Guarantee Liveness in the face of Network Faults (2020)"
 # Only elections: no entry is ever created.
-ELECTIONS = {"terms": 1, "log": 0, "noop": False}
-CALM = {**ELECTIONS, "calm": True}
+ELECTIONS = {"terms": 1, "max_log": 0, "noop": False}
+CALM = {**ELECTIONS, "liveness": True}
 TWO = {**CALM, "nodes": 2}
 
 bugs = Bugs(
@@ -26,10 +26,10 @@ bugs = Bugs(
 
 @bugs.add(
     "V01",
-    breaks="a leader commits its log",
+    violates="a leader commits its log",
     length=7,
-    shown=TWO,
-    hidden={"nodes": 1},
+    found_at=TWO,
+    missed_at={"nodes": 1},
     source="etcd-io/etcd#8243; canonical/raft#279",
 )
 class IgnoresOtherTerms(PreVoteRaft):
@@ -43,10 +43,10 @@ class IgnoresOtherTerms(PreVoteRaft):
 
 @bugs.add(
     "V03",
-    breaks="a leader commits its log",
+    violates="a leader commits its log",
     length=8,
-    shown=TWO,
-    hidden={"nodes": 1},
+    found_at=TWO,
+    missed_at={"nodes": 1},
     source="databendlabs/openraft#1796",
 )
 class LearnsNoTerm(PreVoteRaft):
@@ -58,7 +58,7 @@ class LearnsNoTerm(PreVoteRaft):
         return super().adopt_term(server, message)
 
 
-@bugs.harmless("V04", shown=TWO, source="hashicorp/raft#606")
+@bugs.survivor("V04", found_at=TWO, source="hashicorp/raft#606")
 class IgnoresFormerLeader(PreVoteRaft):
     """A server ignores its leader, too, when that has stepped down and asks for votes.
 
@@ -72,10 +72,10 @@ class IgnoresFormerLeader(PreVoteRaft):
 
 @bugs.add(
     "V06",
-    breaks="terms stay together",
+    violates="terms stay together",
     length=7,
-    shown={**ELECTIONS, "terms": 2},
-    hidden={"terms": 1},
+    found_at={**ELECTIONS, "terms": 2},
+    missed_at={"terms": 1},
     source="canonical/raft#196",
 )
 class StaysCandidate(PreVoteRaft):
@@ -87,10 +87,10 @@ class StaysCandidate(PreVoteRaft):
 
 @bugs.add(
     "V06b",
-    breaks="a leader keeps its term",
+    violates="a leader keeps its term",
     length=9,
-    shown={**CALM, "terms": 2, "isolated": True},
-    hidden={"terms": 1},
+    found_at={**CALM, "terms": 2, "isolated": True},
+    missed_at={"terms": 1},
     source="Ongaro's thesis, section 9.6",
 )
 class NeverAsks(PreVoteRaft):
@@ -100,7 +100,7 @@ class NeverAsks(PreVoteRaft):
         return False
 
 
-@bugs.harmless("V06c", shown={**TWO, "log": 1, "noop": True}, source="ClickHouse/NuRaft#134")
+@bugs.survivor("V06c", found_at={**TWO, "max_log": 1, "noop": True}, source="ClickHouse/NuRaft#134")
 class IgnoresLogOfPreCandidate(PreVoteRaft):
     """A server grants a pre-vote to a candidate for which it would not vote.
 
@@ -111,7 +111,7 @@ class IgnoresLogOfPreCandidate(PreVoteRaft):
         return request.term == server.term
 
 
-@bugs.harmless("V09", shown=TWO, source="daos-stack/raft#70; baidu/braft#365")
+@bugs.survivor("V09", found_at=TWO, source="daos-stack/raft#70; baidu/braft#365")
 class LeaderGrantsPreVote(PreVoteRaft):
     """A leader grants pre-votes.
 
@@ -127,10 +127,10 @@ class LeaderGrantsPreVote(PreVoteRaft):
 
 @bugs.add(
     "V10",
-    breaks="one leader stays",
+    violates="one leader stays",
     length=30,
-    shown={**CALM, "reach": 1},
-    hidden={"reach": 2},
+    found_at={**CALM, "reachable_peers": 1},
+    missed_at={"reachable_peers": 2},
     source=f"Cloudflare, 2 November 2020; {HOWARD}",
 )
 class VotesAgainstItsLeader(PreVoteRaft):
@@ -145,10 +145,10 @@ class VotesAgainstItsLeader(PreVoteRaft):
 
 @bugs.add(
     "V11",
-    breaks="a leader commits its log",
+    violates="a leader commits its log",
     length=25,
-    shown={"terms": 1, "log": 1, "calm": True, "nodes": 4, "reach": 1},
-    hidden={"nodes": 3},
+    found_at={"terms": 1, "max_log": 1, "liveness": True, "nodes": 4, "reachable_peers": 1},
+    missed_at={"nodes": 3},
     source=HOWARD,
 )
 class LeadsNobody(PreVoteRaft):

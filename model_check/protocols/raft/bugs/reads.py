@@ -5,13 +5,13 @@ from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft,
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 
-SMALL = {"terms": 2, "log": 1, "noop": False}
+SMALL = {"terms": 2, "max_log": 1, "noop": False}
 
 bugs = Bugs(
     raft_reads,
-    breaks="linearizability",
-    shown=SMALL,
-    hidden={"terms": 1},
+    violates="linearizability",
+    found_at=SMALL,
+    missed_at={"terms": 1},
     omitted={
         "V15": "tikv/tikv#9239: a leader keeps two commit indexes, checks one and answers with the "
         "other. Here there is one, and the bug would be V12.",
@@ -38,8 +38,8 @@ class DoesNotAskWhetherItLeads(ReadIndexRaft):
 @bugs.add(
     "V14",
     length=20,
-    shown={**SMALL, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**SMALL, "requests": 2},
+    missed_at={"requests": 1},
     source="as etcd-io/etcd#20418, stale reads after a pause",
 )
 class CountsOldConfirmations(ReadIndexRaft):
@@ -53,8 +53,8 @@ class CountsOldConfirmations(ReadIndexRaft):
 @bugs.add(
     "V19",
     length=15,
-    shown={**SMALL, "terms": 1},
-    hidden={"log": 0},
+    found_at={**SMALL, "terms": 1},
+    missed_at={"max_log": 0},
     source="tikv/raft-rs#368",
 )
 class ReadsBeforeApplying(FollowerReadRaft):
@@ -66,11 +66,11 @@ class ReadsBeforeApplying(FollowerReadRaft):
 
 @bugs.add(
     "V20",
-    breaks="no read waits",
+    violates="no read waits",
     length=18,
     wrong={"noop": False},
-    shown={"nodes": 2, "log": 2, "calm": True},
-    hidden={"terms": 1},
+    found_at={"nodes": 2, "max_log": 2, "liveness": True},
+    missed_at={"terms": 1},
     source="RedisLabs/redisraft#22; willemt/raft#120; floyd#17",
 )
 class WritesNoNoop(ReadIndexRaft):

@@ -17,10 +17,10 @@ bugs = Bugs(
 
 @bugs.add(
     "F01",
-    breaks="state machine safety",
+    violates="state machine safety",
     length=7,
-    shown={"lost": 0, "terms": 2, "log": 2},
-    hidden={"lost": 1},
+    found_at={"lost": 0, "terms": 2, "max_log": 2},
+    missed_at={"lost": 1},
     source="etcd-io/etcd#14009; etcd-io/etcd#2331",
     note="One server goes on alone, and so do the two others: two histories.",
 )

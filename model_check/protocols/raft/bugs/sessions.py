@@ -28,10 +28,10 @@ bugs = Bugs(raft_sessions)
 
 @bugs.add(
     "X01",
-    breaks="at most once",
+    violates="at most once",
     length=3,
-    shown={**ALONE, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**ALONE, "requests": 2},
+    missed_at={"requests": 1},
     source="rabbitmq/ra#145; tidwall/summitdb#5",
 )
 class AppliesAgain(Sessions):
@@ -43,10 +43,10 @@ class AppliesAgain(Sessions):
 
 @bugs.add(
     "X02",
-    breaks="at most once",
+    violates="at most once",
     length=7,
-    shown={"nodes": 1, "requests": 2, "snapshots": True, "faults": Faults(crashes=1)},
-    hidden={"snapshots": False},
+    found_at={"nodes": 1, "requests": 2, "snapshots": True, "faults": Faults(crashes=1)},
+    missed_at={"snapshots": False},
     source="RedisLabs/redisraft#568",
 )
 class SnapshotWithoutAnswers(Replicated):
@@ -60,10 +60,10 @@ class SnapshotWithoutAnswers(Replicated):
 
 @bugs.add(
     "X03",
-    breaks="copies agree",
+    violates="copies agree",
     length=1,
-    shown={"nodes": 2, "terms": 1, "times": 1},
-    hidden={"nodes": 1},
+    found_at={"nodes": 2, "terms": 1, "session_expiries": 1},
+    missed_at={"nodes": 1},
     source="atomix/atomix#330",
 )
 class ExpiresByOwnClock(Replicated):
@@ -77,10 +77,10 @@ class ExpiresByOwnClock(Replicated):
 
 @bugs.add(
     "X04",
-    breaks="latest takes effect",
+    violates="latest takes effect",
     length=2,
-    shown={**ALONE, "log": 1, "calls": 2},
-    hidden={"calls": 1},
+    found_at={**ALONE, "max_log": 1, "calls": 2},
+    missed_at={"calls": 1},
     source="atomix/copycat#261; atomix/atomix#466",
     note="The client has given up its first request, which was lost.",
 )
@@ -93,10 +93,10 @@ class WaitsForSkippedRequest(Sessions):
 
 @bugs.add(
     "X05",
-    breaks="at most once",
+    violates="at most once",
     length=4,
-    shown={**ALONE, "log": 3, "requests": 3, "times": 1},
-    hidden={"times": 0},
+    found_at={**ALONE, "max_log": 3, "requests": 3, "session_expiries": 1},
+    missed_at={"session_expiries": 0},
     source=THESIS,
 )
 class StartsNewSession(Sessions):
@@ -108,10 +108,10 @@ class StartsNewSession(Sessions):
 
 @bugs.add(
     "X06",
-    breaks="same answer again",
+    violates="same answer again",
     length=3,
-    shown={**ALONE, "requests": 2},
-    hidden={"requests": 1},
+    found_at={**ALONE, "requests": 2},
+    missed_at={"requests": 1},
     source=THESIS,
 )
 class KeepsNoAnswers(Sessions):

@@ -37,10 +37,10 @@ bugs = Bugs(
 
 @bugs.add(
     "S01",
-    breaks="log matching",
+    violates="log matching",
     length=10,
-    shown={"nodes": 2, "terms": 1, "log": 2, "requests": 1},
-    hidden={"log": 1},
+    found_at={"nodes": 2, "terms": 1, "max_log": 2, "requests": 1},
+    missed_at={"max_log": 1},
     source=f"willemt/raft#118; RedisLabs/raft#49; {FOUND}",
 )
 class AppendsAgain(SnapshotRaft):
@@ -54,10 +54,10 @@ class AppendsAgain(SnapshotRaft):
 
 @bugs.add(
     "S02",
-    breaks="log matching",
+    violates="log matching",
     length=8,
-    shown={"terms": 1, "log": 2, "requests": 1},
-    hidden={"log": 1},
+    found_at={"terms": 1, "max_log": 2, "requests": 1},
+    missed_at={"max_log": 1},
     source=f"willemt/raft#118; {FOUND}",
 )
 class SendsEntriesThatAreGone(SnapshotRaft):
@@ -69,10 +69,10 @@ class SendsEntriesThatAreGone(SnapshotRaft):
 
 @bugs.add(
     "S03",
-    breaks="monotone term",
+    violates="monotone term",
     length=18,
-    shown={"terms": 2, "log": 2},
-    hidden={"terms": 1},
+    found_at={"terms": 2, "max_log": 2},
+    missed_at={"terms": 1},
     source=f"willemt/raft#118; {FOUND}",
 )
 class TakesTermOfSnapshot(SnapshotRaft):
@@ -84,10 +84,10 @@ class TakesTermOfSnapshot(SnapshotRaft):
 
 @bugs.add(
     "S04",
-    breaks="durability",
+    violates="durability",
     length=15,
-    shown={"terms": 1, "log": 2, "requests": 1},
-    hidden={"log": 1},
+    found_at={"terms": 1, "max_log": 2, "requests": 1},
+    missed_at={"max_log": 1},
     source="camunda/camunda#6092",
 )
 class ForgetsNewerEntries(SnapshotRaft):
@@ -99,10 +99,10 @@ class ForgetsNewerEntries(SnapshotRaft):
 
 @bugs.add(
     "S05",
-    breaks="commit is committed",
+    violates="commit is committed",
     length=15,
-    shown={"terms": 2, "log": 1},
-    hidden={"terms": 1},
+    found_at={"terms": 2, "max_log": 1},
+    missed_at={"terms": 1},
     source="hashicorp/raft#697",
 )
 class KeepsConflictingEntry(SnapshotRaft):
@@ -116,10 +116,10 @@ class KeepsConflictingEntry(SnapshotRaft):
 
 @bugs.add(
     "S06",
-    breaks="durability",
+    violates="durability",
     length=10,
-    shown={"nodes": 2, "terms": 1, "log": 2, "requests": 1},
-    hidden={"log": 1},
+    found_at={"nodes": 2, "terms": 1, "max_log": 2, "requests": 1},
+    missed_at={"max_log": 1},
     source="databendlabs/openraft#511",
 )
 class GoneIsConflict(SnapshotRaft):
@@ -134,10 +134,10 @@ class GoneIsConflict(SnapshotRaft):
 
 @bugs.add(
     "S07",
-    breaks="leader append only",
+    violates="leader append only",
     length=4,
-    shown={"nodes": 2, "terms": 1, "log": 1},
-    hidden={"nodes": 1},
+    found_at={"nodes": 2, "terms": 1, "max_log": 1},
+    missed_at={"nodes": 1},
     source="cockroachdb/cockroach#70109",
 )
 class DiscardsWhatIsNotApplied(SnapshotRaft):
@@ -149,10 +149,15 @@ class DiscardsWhatIsNotApplied(SnapshotRaft):
 
 @bugs.add(
     "S08",
-    breaks="a leader sees all catch up",
+    violates="a leader sees all catch up",
     length=16,
-    shown={"terms": 2, "log": 1, "calm": True, "network": Network(lossy=True, capacity=1)},
-    hidden={"terms": 1},
+    found_at={
+        "terms": 2,
+        "max_log": 1,
+        "liveness": True,
+        "network": Network(lossy=True, capacity=1),
+    },
+    missed_at={"terms": 1},
     source="braft, found by Specula (MC-2)",
 )
 class IgnoresHigherTerm(SnapshotRaft):
@@ -166,10 +171,10 @@ class IgnoresHigherTerm(SnapshotRaft):
 
 @bugs.add(
     "S10",
-    breaks="a leader commits its log",
+    violates="a leader commits its log",
     length=13,
-    shown={"terms": 1, "log": 1, "every": 2, "requests": 2, "calm": True},
-    hidden={"requests": 1},
+    found_at={"terms": 1, "max_log": 1, "snapshot_every": 2, "requests": 2, "liveness": True},
+    missed_at={"requests": 1},
     source="etcd-io/raft, commit 76f1249",
 )
 class ForgetsTermOfSnapshot(SnapshotRaft):
@@ -185,10 +190,10 @@ class ForgetsTermOfSnapshot(SnapshotRaft):
 
 @bugs.add(
     "S13",
-    breaks="machine has applied",
+    violates="machine has applied",
     length=4,
-    shown={**ALONE, "log": 1, "faults": CRASH},
-    hidden={"faults": Faults()},
+    found_at={**ALONE, "max_log": 1, "faults": CRASH},
+    missed_at={"faults": Faults()},
     source="RedisLabs/redisraft#14, found by Jepsen",
 )
 class RestartsEmpty(SnapshotRaft):
@@ -200,10 +205,10 @@ class RestartsEmpty(SnapshotRaft):
 
 @bugs.add(
     "S14",
-    breaks="durability",
+    violates="durability",
     length=3,
-    shown={**ALONE, "log": 1, "faults": CRASH},
-    hidden={"faults": Faults()},
+    found_at={**ALONE, "max_log": 1, "faults": CRASH},
+    missed_at={"faults": Faults()},
     source="RedisLabs/redisraft#43; lni/dragonboat#409",
 )
 class TruncatesFirst(SnapshotRaft):
@@ -218,10 +223,10 @@ class TruncatesFirst(SnapshotRaft):
 
 @bugs.add(
     "S15",
-    breaks=RAISED,
+    violates=RAISED,
     length=12,
-    shown={"nodes": 2, "terms": 1, "log": 3, "requests": 2},
-    hidden={"log": 1},
+    found_at={"nodes": 2, "terms": 1, "max_log": 3, "requests": 2},
+    missed_at={"max_log": 1},
 )
 class LooksForEntryThatIsGone(SnapshotRaft):
     """A follower looks for the entry before those that it is sent, though its snapshot has it."""
@@ -232,10 +237,10 @@ class LooksForEntryThatIsGone(SnapshotRaft):
 
 @bugs.add(
     "S16",
-    breaks="monotone commit",
+    violates="monotone commit",
     length=17,
-    shown={"terms": 1, "log": 2, "requests": 1},
-    hidden={"log": 1},
+    found_at={"terms": 1, "max_log": 2, "requests": 1},
+    missed_at={"max_log": 1},
 )
 class InstallsOldSnapshot(SnapshotRaft):
     """A server installs a snapshot that is older than what it has committed."""
@@ -246,10 +251,10 @@ class InstallsOldSnapshot(SnapshotRaft):
 
 @bugs.add(
     "S17",
-    breaks="log matching",
+    violates="log matching",
     length=17,
-    shown={"terms": 1, "log": 2, "requests": 1},
-    hidden={"log": 1},
+    found_at={"terms": 1, "max_log": 2, "requests": 1},
+    missed_at={"max_log": 1},
 )
 class MixesSnapshots(SnapshotRaft):
     """A server puts together chunks of different snapshots."""
@@ -260,10 +265,10 @@ class MixesSnapshots(SnapshotRaft):
 
 @bugs.add(
     "S18",
-    breaks="machine has applied",
+    violates="machine has applied",
     length=4,
-    shown={**ALONE, "terms": 2, "log": 2, "faults": CRASH},
-    hidden={"faults": Faults()},
+    found_at={**ALONE, "terms": 2, "max_log": 2, "faults": CRASH},
+    missed_at={"faults": Faults()},
 )
 class RestartsWithoutIndex(SnapshotRaft):
     """A server restarts with commit index 0, and applies again what is in its snapshot."""

@@ -8,18 +8,18 @@ from paxiom.impl.raft.transfer import TransferRaft, TransferServer
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
 
-CALM = {"terms": 2, "log": 0, "noop": False, "requests": 1, "calm": True}
-WRITES = {"terms": 1, "log": 2, "requests": 2}
+CALM = {"terms": 2, "max_log": 0, "noop": False, "requests": 1, "liveness": True}
+WRITES = {"terms": 1, "max_log": 2, "requests": 2}
 
 bugs = Bugs(raft_transfer)
 
 
 @bugs.add(
     "V07",
-    breaks="leaves for a successor",
+    violates="leaves for a successor",
     length=13,
-    shown=CALM,
-    hidden={"nodes": 1},
+    found_at=CALM,
+    missed_at={"nodes": 1},
     source="canonical/raft#203",
 )
 class AsksBeforeTakingOver(TransferRaft):
@@ -31,10 +31,10 @@ class AsksBeforeTakingOver(TransferRaft):
 
 @bugs.add(
     "V07b",
-    breaks="leaves for a successor",
+    violates="leaves for a successor",
     length=13,
-    shown=CALM,
-    hidden={"nodes": 1},
+    found_at=CALM,
+    missed_at={"nodes": 1},
     source="Ongaro's thesis, section 4.2.3",
 )
 class IgnoresSuccessor(TransferRaft):
@@ -46,10 +46,10 @@ class IgnoresSuccessor(TransferRaft):
 
 @bugs.add(
     "V08",
-    breaks="successor has the log",
+    violates="successor has the log",
     length=15,
-    shown=WRITES,
-    hidden={"log": 1},
+    found_at=WRITES,
+    missed_at={"max_log": 1},
     source="hashicorp/raft#487, #581",
 )
 class WritesWhileLeaving(TransferRaft):
@@ -64,10 +64,10 @@ class WritesWhileLeaving(TransferRaft):
 
 @bugs.add(
     "V08b",
-    breaks="successor has the log",
+    violates="successor has the log",
     length=19,
-    shown=WRITES,
-    hidden={"log": 1},
+    found_at=WRITES,
+    missed_at={"max_log": 1},
     source="redpanda-data/redpanda#2606",
 )
 class DoesNotWaitForSuccessor(TransferRaft):

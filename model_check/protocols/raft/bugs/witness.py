@@ -11,10 +11,10 @@ bugs = Bugs(raft_witness)
 
 @bugs.add(
     "W01",
-    breaks="leader completeness",
+    violates="leader completeness",
     length=10,
-    shown={"terms": 2, "log": 2},
-    hidden={"terms": 1},
+    found_at={"terms": 2, "max_log": 2},
+    missed_at={"terms": 1},
     source="tikv/rfcs#31, which shows why not",
 )
 class WitnessComparesTerms(WitnessedRaft):
@@ -29,10 +29,10 @@ class WitnessComparesTerms(WitnessedRaft):
 
 @bugs.add(
     "W02",
-    breaks="durability",
+    violates="durability",
     length=10,
-    shown={"terms": 2, "log": 3},
-    hidden={"requests": 0},
+    found_at={"terms": 2, "max_log": 3},
+    missed_at={"requests": 0},
     source="tikv/tikv#14118; tikv/tikv#14268",
 )
 class WitnessLeads(WitnessedRaft):

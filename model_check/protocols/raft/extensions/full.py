@@ -12,11 +12,11 @@ from paxiom.impl.service import Replica
 from paxiom.model_check.model.model import Faults, Model, Network, extended, require_counts
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.raft.extensions.membership import member, raft_membership, shown
-from paxiom.model_check.protocols.raft.extensions.membership_facts import (
+from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     MembershipFacts,
     majorities,
 )
-from paxiom.model_check.protocols.raft.extensions.membership_facts import (
+from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     refinement as refinement_of,
 )
 from paxiom.model_check.protocols.raft.extensions.snapshots import (
@@ -51,9 +51,9 @@ def raft_full(
     add: int = 1,
     remove: int = 0,
     terms: int = 1,
-    log: int = 2,
-    every: int = 1,
-    keep: int = 0,
+    max_log: int = 2,
+    snapshot_every: int = 1,
+    trailing_entries: int = 0,
     requests: int = 1,
     network: Network = Network(lossy=True, capacity=1),
     faults: Faults = Faults(),
@@ -65,15 +65,15 @@ def raft_full(
     raft-pre-vote and raft-transfer. With ``refinement``, check instead that every step is a step of
     the spec that is proved for any number of servers.
     """
-    require_counts("raft-full", 1, every=every)
-    require_counts("raft-full", 0, keep=keep)
+    require_counts("raft-full", 1, snapshot_every=snapshot_every)
+    require_counts("raft-full", 0, trailing_entries=trailing_entries)
     plain = raft_membership(
         nodes=nodes,
         spare=spare,
         add=add,
         remove=remove,
         terms=terms,
-        log=log,
+        max_log=max_log,
         requests=requests,
         network=network,
         faults=faults,
@@ -83,7 +83,14 @@ def raft_full(
         plain = replace(
             plain, requests=replace(plain.requests, commands=(*commands, TransferLeadership()))
         )
-    server = extended(plain, FullRaft, every=every, keep=keep, cut=halves, join=joined).protocol
+    server = extended(
+        plain,
+        FullRaft,
+        snapshot_every=snapshot_every,
+        trailing_entries=trailing_entries,
+        cut=halves,
+        join=joined,
+    ).protocol
     assert isinstance(server, FullRaft)
     model = replace(
         plain,
@@ -97,5 +104,7 @@ def raft_full(
     if not refinement:
         return model
     changes = tuple(each for each in commands if isinstance(each, ConfChange))
-    facts = MembershipFacts(server, terms + 1, log + 1)
-    return refined(model, SnapshotFacts(facts), refinement_of(server, changes, terms + 1, log + 1))
+    facts = MembershipFacts(server, terms + 1, max_log + 1)
+    return refined(
+        model, SnapshotFacts(facts), refinement_of(server, changes, terms + 1, max_log + 1)
+    )

@@ -16,12 +16,12 @@ from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 def raft_leases(
     *,
     protocol: type[LeaseRaft] = LeaseRaft,
-    term: int = 3,
+    lease_ticks: int = 3,
     margin: int = 2,
     skew: int | None = 1,
     nodes: int = 3,
     terms: int = 2,
-    log: int = 1,
+    max_log: int = 1,
     requests: int = 2,
     network: Network = Network(lossy=True, capacity=1),
     faults: Faults = Faults(),
@@ -32,13 +32,13 @@ def raft_leases(
     requests and time out; with leadership transfer, only the first one times out. Otherwise it is
     like raft-reads.
     """
-    require_counts("raft-leases", 1, term=term, skew=skew)
-    require_counts("raft-leases", 0, term - 1, margin=margin)
+    require_counts("raft-leases", 1, lease_ticks=lease_ticks, skew=skew)
+    require_counts("raft-leases", 0, lease_ticks - 1, margin=margin)
     model = raft_reads(
-        protocol=partial(protocol, term=term, margin=margin),  # type: ignore[arg-type]  # made once
+        protocol=partial(protocol, lease_ticks=lease_ticks, margin=margin),  # type: ignore[arg-type]  # made once
         nodes=nodes,
         terms=terms,
-        log=log,
+        max_log=max_log,
         requests=requests,
         noop=False,
         network=network,

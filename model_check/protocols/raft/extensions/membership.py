@@ -21,11 +21,11 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.raft.extensions.membership_facts import (
+from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     MembershipFacts,
     majorities,
 )
-from paxiom.model_check.protocols.raft.extensions.membership_facts import (
+from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     refinement as refinement_of,
 )
 from paxiom.model_check.protocols.raft.model import raft, replica, with_more
@@ -67,13 +67,13 @@ def raft_membership(
     remove: int = 0,
     learners: bool = False,
     terms: int = 2,
-    log: int = 2,
+    max_log: int = 2,
     requests: int = 1,
     batch: int = 2,
     noop: bool = True,
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """Raft that begins with ``nodes`` servers, while ``spare`` others wait to become members.
@@ -88,12 +88,12 @@ def raft_membership(
     plain = raft(
         nodes=nodes + spare,
         terms=terms,
-        log=log,
+        max_log=max_log,
         batch=batch,
         noop=noop,
         network=network,
         faults=faults,
-        calm=calm,
+        liveness=liveness,
     )
     old, new = plain.nodes[:nodes], plain.nodes[nodes:]
     commands = changes(old, new, add, remove)
@@ -126,5 +126,5 @@ def raft_membership(
     if not refinement:
         return model
     # A step beyond the bounds is checked before it is cut off.
-    facts = MembershipFacts(changing, terms + 1, log + 1)
-    return refined(model, facts, refinement_of(changing, commands, terms + 1, log + 1))
+    facts = MembershipFacts(changing, terms + 1, max_log + 1)
+    return refined(model, facts, refinement_of(changing, commands, terms + 1, max_log + 1))

@@ -16,14 +16,14 @@ def raft_pre_vote(
     protocol: type[PreVoteRaft] = PreVoteRaft,
     nodes: int = 3,
     terms: int = 2,
-    log: int = 1,
+    max_log: int = 1,
     requests: int = 0,
     noop: bool = True,
     isolated: bool = False,
-    reach: int | None = None,
+    reachable_peers: int | None = None,
     network: Network = Network(lossy=True, capacity=1),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """Raft with pre-votes, whose leaders check that a quorum hears them.
@@ -31,19 +31,19 @@ def raft_pre_vote(
     With ``calm``, the first server may be ``isolated`` until the network is calm; or it may reach
     only ``reach`` others from then on. Otherwise it is like raft.
     """
-    require_counts("raft-pre-vote", 1, nodes - 1, reach=reach)
-    if (isolated or reach) and not calm:
-        raise ModelError("raft-pre-vote: isolated and reach need calm=True")
+    require_counts("raft-pre-vote", 1, nodes - 1, reachable_peers=reachable_peers)
+    if (isolated or reachable_peers) and not liveness:
+        raise ModelError("raft-pre-vote: isolated and reach need liveness=True")
     plain = raft(
         protocol=protocol,
         nodes=nodes,
         terms=terms,
-        log=log,
+        max_log=max_log,
         requests=requests,
         noop=noop,
         network=network,
         faults=faults,
-        calm=calm,
+        liveness=liveness,
         refinement=refinement,
     )
     model = replace(plain, name="raft-pre-vote")
@@ -51,10 +51,10 @@ def raft_pre_vote(
         return model
     if isolated:
         return back_from_isolation(model)
-    if reach:
-        return with_broken_links(model, reach)
+    if reachable_peers:
+        return with_broken_links(model, reachable_peers)
     model = replace(model, properties=(*model.properties, spec.terms_stay_together))
-    if not calm:
+    if not liveness:
         return model
     return replace(model, calm=then(model, spec.nobody_deposes_a_leader, spec.one_leader_stays))
 
@@ -72,20 +72,23 @@ def back_from_isolation(model: Model) -> Model:
     )
 
 
-def with_broken_links(model: Model, reach: int) -> Model:
+def with_broken_links(model: Model, reachable_peers: int) -> Model:
     """Let the first server reach only ``reach`` others once the network is calm.
 
     At first, it reaches a majority, and nobody reaches the rest.
     """
     first, *others = model.nodes
-    broken = tuple((first, each) for each in others[reach:])
+    broken = tuple((first, each) for each in others[reachable_peers:])
     calm = then(model, spec.one_leader_stays)
     rest = others[len(model.nodes) // 2 :]
     apart = tuple((each, other) for each in rest for other in model.nodes if other != each)
     return replace(
         model,
         network=replace(model.network, broken=apart),
-        scope=(*model.scope, f"from then on, {first} reaches only {', '.join(others[:reach])}"),
+        scope=(
+            *model.scope,
+            f"from then on, {first} reaches only {', '.join(others[:reachable_peers])}",
+        ),
         bounds=(*model.bounds, only_stand(first)),
         symmetry=(),
         calm=replace(calm, network=replace(calm.network, broken=broken)),

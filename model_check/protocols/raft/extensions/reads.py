@@ -63,12 +63,12 @@ def raft_reads(
     protocol: type[ReadIndexRaft] = ReadIndexRaft,
     nodes: int = 3,
     terms: int = 2,
-    log: int = 3,
+    max_log: int = 3,
     requests: int = 1,
     noop: bool = True,
     network: Network = Network(lossy=True, capacity=1),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
 ) -> Model:
     """Raft with a variable that is written once, and read without the log.
 
@@ -80,11 +80,11 @@ def raft_reads(
         protocol=protocol,
         nodes=nodes,
         terms=terms,
-        log=log,
+        max_log=max_log,
         noop=noop,
         network=network,
         faults=faults,
-        calm=calm,
+        liveness=liveness,
     )
     commands = (
         *(Request(WRITER, 1, Write(each)) for each in values(1)),

@@ -26,9 +26,9 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.raft.facts import RaftFacts
-from paxiom.model_check.protocols.raft.facts import refinement as refinement_of
 from paxiom.model_check.protocols.raft.model import raft, replica, shown, with_more
+from paxiom.model_check.protocols.raft.refinement import RaftFacts
+from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
@@ -114,16 +114,16 @@ def raft_snapshots(
     protocol: type[Any] = SnapshotRaft,
     nodes: int = 3,
     terms: int = 2,
-    log: int = 2,
-    every: int = 1,
-    keep: int = 0,
+    max_log: int = 2,
+    snapshot_every: int = 1,
+    trailing_entries: int = 0,
     value_count: int = 1,
     requests: int = 0,
     batch: int = 2,
     noop: bool = True,
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """Raft whose servers may take a snapshot once they have applied ``every`` more entries.
@@ -131,21 +131,28 @@ def raft_snapshots(
     It keeps the last ``keep`` entries of those in the snapshot. A snapshot is sent in two chunks.
     Otherwise it is like raft.
     """
-    require_counts("raft-snapshots", 1, every=every)
-    require_counts("raft-snapshots", 0, keep=keep)
+    require_counts("raft-snapshots", 1, snapshot_every=snapshot_every)
+    require_counts("raft-snapshots", 0, trailing_entries=trailing_entries)
     plain = raft(
         nodes=nodes,
         terms=terms,
-        log=log,
+        max_log=max_log,
         value_count=value_count,
         requests=requests,
         batch=batch,
         noop=noop,
         network=network,
         faults=faults,
-        calm=calm,
+        liveness=liveness,
     )
-    server = extended(plain, SnapshotRaft, every=every, keep=keep, cut=halves, join=joined).protocol
+    server = extended(
+        plain,
+        SnapshotRaft,
+        snapshot_every=snapshot_every,
+        trailing_entries=trailing_entries,
+        cut=halves,
+        join=joined,
+    ).protocol
     copies: dict[str, Any] = {
         "name": "raft-snapshots",
         "protocol": with_rules(Recorded(log=server, service=Queue()), protocol),
@@ -169,5 +176,5 @@ def raft_snapshots(
     return refined(
         model,
         SnapshotFacts(RaftFacts(plain.protocol)),
-        refinement_of(plain.protocol, commands, terms + 1, log + 1),
+        refinement_of(plain.protocol, commands, terms + 1, max_log + 1),
     )

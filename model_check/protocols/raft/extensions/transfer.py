@@ -22,13 +22,13 @@ def raft_transfer(
     protocol: type[TransferRaft] = TransferRaft,
     nodes: int = 3,
     terms: int = 2,
-    log: int = 1,
+    max_log: int = 1,
     value_count: int = 1,
     requests: int = 1,
     noop: bool = True,
     network: Network = Network(lossy=True, capacity=1),
     faults: Faults = Faults(),
-    calm: bool = False,
+    liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
     """Raft whose leaders hand over when they are asked to.
@@ -40,7 +40,7 @@ def raft_transfer(
         protocol=protocol,
         nodes=nodes,
         terms=terms,
-        log=log,
+        max_log=max_log,
         value_count=value_count,
         requests=requests,
         noop=noop,
@@ -55,7 +55,7 @@ def raft_transfer(
         return model
     properties = (*model.properties, spec.successor_has_the_log)
     model = replace(model, properties=properties, observe=transferring)
-    if not calm:
+    if not liveness:
         return model
     stays = Bound("nobody is to leave at first", lambda server: not server.leaving)
     return after_gst(

@@ -30,7 +30,7 @@ def raft_witness(
     nodes: int = 3,
     witnesses: int = 1,
     terms: int = 2,
-    log: int = 2,
+    max_log: int = 2,
     value_count: int = 1,
     requests: int = 1,
     batch: int = 2,
@@ -46,7 +46,7 @@ def raft_witness(
     plain = raft(
         nodes=nodes,
         terms=terms,
-        log=log,
+        max_log=max_log,
         value_count=value_count,
         requests=requests,
         batch=batch,

@@ -12,7 +12,9 @@ from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
 
 
 @pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("bounds", [{"wild": 0}, {"wild": 2}, {"nodes": 5}, {"nodes": 7}])
+@pytest.mark.parametrize(
+    "bounds", [{"views_before_gst": 0}, {"views_before_gst": 2}, {"nodes": 5}, {"nodes": 7}]
+)
 def test_three_phases_decide(bounds: dict[str, Any]) -> None:
     result = reference.explore(hotstuff_liveness(**bounds))
 

@@ -8,4 +8,4 @@ from paxiom.model_check.protocols.multi_paxos.bugs import bugs
 def test_every_rule_has_a_bug_that_removes_it() -> None:
     rules_ = {rule.name for rule in rules(MultiPaxos)}
 
-    assert rules_ == {bug.rule for bug in (*bugs.listed, *bugs.controls)}
+    assert rules_ == {bug.rule for bug in (*bugs.listed, *bugs.survivors)}

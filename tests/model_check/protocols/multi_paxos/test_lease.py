@@ -35,7 +35,7 @@ def test_engine_and_oracle_agree_on_two_leaders() -> None:
 @pytest.mark.slow
 def test_reads_are_linearizable_with_twice_the_skew_as_margin() -> None:
     """Any message repeated or late: 23 million states."""
-    assert holds(multi_paxos_lease(term=3, margin=2, skew=1)) == 23_248_989
+    assert holds(multi_paxos_lease(lease_ticks=3, margin=2, skew=1)) == 23_248_989
 
 
 @pytest.mark.thorough
@@ -49,7 +49,7 @@ def test_reads_are_linearizable_with_one_message_waiting_per_node() -> None:
 )
 def test_a_smaller_margin_is_not_enough(term: int, margin: int, skew: int) -> None:
     """One tick less than twice the skew."""
-    violation = explore(multi_paxos_lease(term=term, margin=margin, skew=skew)).violation
+    violation = explore(multi_paxos_lease(lease_ticks=term, margin=margin, skew=skew)).violation
 
     assert violation is not None
     assert violation.name == "linearizability"
@@ -97,4 +97,4 @@ def test_random_runs_hold_and_make_progress() -> None:
 def test_a_margin_must_be_shorter_than_the_lease(margin: int) -> None:
     complaint = f"margin must be 0 to 2, not {margin}"
     with pytest.raises(ModelError, match=complaint):
-        multi_paxos_lease(term=3, margin=margin)
+        multi_paxos_lease(lease_ticks=3, margin=margin)

@@ -99,13 +99,15 @@ def test_sizes_that_do_not_intersect_are_unsafe(quorums: dict[str, int]) -> None
 
 @pytest.mark.slow
 def test_a_row_and_a_column_are_safe() -> None:
-    holds(multi_paxos(nodes=4, slots=1, rows=2))
+    holds(multi_paxos(nodes=4, slots=1, grid_rows=2))
 
 
 @pytest.mark.slow
 def test_two_rows_are_unsafe() -> None:
     """A column of two nodes replaced by any two: those of the other row."""
-    result = explore(multi_paxos(nodes=4, slots=1, value_count=2, rows=2, phase2=2), whole=True)
+    result = explore(
+        multi_paxos(nodes=4, slots=1, value_count=2, grid_rows=2, phase2=2), whole=True
+    )
 
     assert result.violation is not None
 
@@ -144,7 +146,7 @@ def test_random_runs_hold_and_make_progress(nodes: int) -> None:
         ({"slots": 0}, "multi-paxos: slots must be 1 to 1,000,000, not 0"),
         ({"window": 0}, "multi-paxos: window must be 1 to 1,000,000, not 0"),
         ({"leaders": 4}, "multi-paxos: leaders must be 0 to 3, not 4"),
-        ({"rows": 2}, "3 nodes cannot form a grid of 2 rows"),
+        ({"grid_rows": 2}, "3 nodes cannot form a grid of 2 rows"),
     ],
 )
 def test_impossible_bounds_are_rejected(bounds: dict[str, int], complaint: str) -> None:

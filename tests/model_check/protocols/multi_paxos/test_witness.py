@@ -99,5 +99,5 @@ def test_at_least_one_node_must_store_data() -> None:
 def test_every_rule_has_a_bug_that_removes_it() -> None:
     ours, theirs = ({rule.name for rule in rules(of)} for of in (WitnessedMultiPaxos, MultiPaxos))
 
-    left_out = {bug.rule for bug in (*bugs.listed, *bugs.controls)}
+    left_out = {bug.rule for bug in (*bugs.listed, *bugs.survivors)}
     assert (ours - theirs) | {"command_to_propose"} == left_out

@@ -13,12 +13,12 @@ OF_CLIENTS = {"accept_result"}  # clients are not part of the model
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("control", each(bugs.controls, LONG))
+@pytest.mark.parametrize("control", each(bugs.survivors, LONG))
 def test_a_harmless_deviation_breaks_nothing(control: Bug) -> None:
     assert_holds(control.broken())
 
 
 def test_every_rule_has_a_bug_that_removes_it() -> None:
-    found = {bug.rule for bug in (*bugs.listed, *bugs.controls)} - {"nodes", "quorum"}
+    found = {bug.rule for bug in (*bugs.listed, *bugs.survivors)} - {"nodes", "quorum"}
 
     assert found | OF_CLIENTS == {rule.name for rule in rules(Pbft)} - {"nodes", "quorum"}

@@ -24,7 +24,7 @@ SLOW = {"PB20", "PB19", "PB6", "B07"}
 @pytest.mark.parametrize("liar", [1, 2, 3, 4])
 def test_pbft_refines_its_spec_in_one_view(liar: int) -> None:
     """Nobody has left a view then."""
-    result = explore(pbft(views=1, liar=liar, refinement=True))
+    result = explore(pbft(views=1, byzantine_node=liar, refinement=True))
 
     assert stands(result)
     assert [name for name, seen in result.witnesses.items() if not seen] == ["some left"]
@@ -32,7 +32,14 @@ def test_pbft_refines_its_spec_in_one_view(liar: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "bounds", [{"liar": 1}, {"liar": 2}, {"liar": 3}, {"liar": 4}, {"faults": Faults()}]
+    "bounds",
+    [
+        {"byzantine_node": 1},
+        {"byzantine_node": 2},
+        {"byzantine_node": 3},
+        {"byzantine_node": 4},
+        {"faults": Faults()},
+    ],
 )
 def test_pbft_refines_its_spec_in_two_views(bounds: dict[str, Any]) -> None:
     """Every step a few actions or a stutter; and every relation comes to hold of something."""
@@ -76,7 +83,7 @@ BREAKS = {
 def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
     """The guard is the rule that it is without; it fails no later than the property falls."""
     bug, (action, because) = ZOO[number], BREAKS[number]
-    model = bug.model(protocol=bug.protocol, refinement=True, **bug.shown)
+    model = bug.model(protocol=bug.protocol, refinement=True, **bug.found_at)
     violation = explore(model).violation
 
     assert violation is not None
@@ -91,7 +98,7 @@ def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
 def test_small_quorums_violate_the_axiom(number: str) -> None:
     bug = ZOO[number]
     with pytest.raises(NoInstanceError, match="quorums share an honest node"):
-        bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.shown)
+        bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
 
 
 class RepliesEarly(Pbft):

@@ -8,13 +8,13 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.elections import HalfIsEnough
 from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.protocols.zoo import CONTROLS
+from paxiom.model_check.protocols.zoo import SURVIVORS
 from support.agreement import stands
 from support.kill_table import RAFT
 from support.mutants import each
 
 RAFT_BUGS = list(RAFT.bugs)
-RAFT_CONTROLS = [bug for bug in CONTROLS if bug.model is raft]
+RAFT_SURVIVORS = [bug for bug in SURVIVORS if bug.model is raft]
 MOST_ORBITS = 20_000  # that the reference explorer visits at most
 
 
@@ -30,17 +30,17 @@ def test_the_reference_explorer_finds_no_shorter_run(bug: Bug) -> None:
     result = reference.explore(bug.broken())
 
     assert result.violation is not None
-    assert (result.violation.name, len(result.violation.trace)) == (bug.breaks, bug.length)
+    assert (result.violation.name, len(result.violation.trace)) == (bug.violates, bug.length)
 
 
-@pytest.mark.parametrize("bug", each([*RAFT_BUGS, *RAFT_CONTROLS]))
+@pytest.mark.parametrize("bug", each([*RAFT_BUGS, *RAFT_SURVIVORS]))
 def test_a_bug_removes_exactly_one_rule(bug: Bug) -> None:
     """One method is overridden, of Raft's or of a harmless deviation's, and nothing is added."""
     members = {name for name in vars(bug.protocol) if not name.startswith("_")}
 
     assert members == {bug.rule}
     assert bug.rule in vars(Raft)
-    assert bug.original in {Raft, *(control.protocol for control in RAFT_CONTROLS)}
+    assert bug.original in {Raft, *(control.protocol for control in RAFT_SURVIVORS)}
     assert bug.title
 
 
@@ -48,7 +48,7 @@ def test_a_bug_removes_exactly_one_rule(bug: Bug) -> None:
 @pytest.mark.parametrize(("nodes", "length"), [(2, 2), (4, 6)])
 def test_half_of_an_even_cluster_elects_two_leaders(nodes: int, length: int) -> None:
     """Four nodes: twice the candidate, one vote cast, one counted. Two: each elects itself."""
-    result = explore(raft(protocol=HalfIsEnough, nodes=nodes, terms=1, log=0, noop=False))
+    result = explore(raft(protocol=HalfIsEnough, nodes=nodes, terms=1, max_log=0, noop=False))
 
     assert result.violation is not None
     assert (result.violation.name, len(result.violation.trace)) == ("election safety", length)
@@ -56,4 +56,4 @@ def test_half_of_an_even_cluster_elects_two_leaders(nodes: int, length: int) -> 
 
 @pytest.mark.thorough
 def test_half_of_an_odd_cluster_rounded_up_is_a_majority() -> None:
-    assert stands(explore(raft(protocol=HalfIsEnough, terms=2, log=1)))
+    assert stands(explore(raft(protocol=HalfIsEnough, terms=2, max_log=1)))

@@ -16,7 +16,7 @@ from paxiom.model_check.protocols.raft.model import raft
 from support.agreement import both_hold
 from support.mutants import assert_holds
 
-TWO_ENTRIES: dict[str, Any] = {"log": 2, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
+TWO_ENTRIES: dict[str, Any] = {"max_log": 2, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
 SHORT_LOG: dict[str, Any] = {**TWO_ENTRIES, "nodes": 2, "terms": 3}
 CONFLICTING_TERM: dict[str, Any] = {**TWO_ENTRIES, "nodes": 3, "terms": 3}
 

@@ -33,7 +33,7 @@ def test_a_server_joins_by_a_snapshot() -> None:
 
 def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
     """The whole with a variable: to write, to read, to hand over, to add or remove a server."""
-    whole: Any = partial(FullRaft, every=1, keep=0)
+    whole: Any = partial(FullRaft, snapshot_every=1, trailing_entries=0)
     made: Any = raft_reads(protocol=whole, nodes=nodes, requests=2, **bounds)
     first, new = made.nodes[:members], frozenset(made.nodes[members:])
     change = ConfChange(add=new) if new else ConfChange(remove=frozenset(first[-1:]))
@@ -46,10 +46,12 @@ def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
 @pytest.mark.parametrize(
     ("members", "bounds"),
     [
-        pytest.param(1, {"terms": 1, "log": 3}, id="one joins"),
-        pytest.param(2, {"terms": 1, "log": 2}, id="one leaves", marks=pytest.mark.slow),
-        pytest.param(1, {"terms": 2, "log": 3}, id="one joins and leads", marks=pytest.mark.slow),
-        pytest.param(2, {"terms": 2, "log": 2}, id="leader leaves", marks=pytest.mark.slow),
+        pytest.param(1, {"terms": 1, "max_log": 3}, id="one joins"),
+        pytest.param(2, {"terms": 1, "max_log": 2}, id="one leaves", marks=pytest.mark.slow),
+        pytest.param(
+            1, {"terms": 2, "max_log": 3}, id="one joins and leads", marks=pytest.mark.slow
+        ),
+        pytest.param(2, {"terms": 2, "max_log": 2}, id="leader leaves", marks=pytest.mark.slow),
     ],
 )
 def test_reads_of_the_whole_are_linearizable(members: int, bounds: dict[str, Any]) -> None:
@@ -60,10 +62,10 @@ def test_reads_of_the_whole_are_linearizable(members: int, bounds: dict[str, Any
 @pytest.mark.parametrize("walks", [10, pytest.param(3_000, marks=pytest.mark.slow)])
 def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
     """Three servers, of which one may crash, and a fourth; several terms and snapshots."""
-    large: dict[str, Any] = {"nodes": 3, "terms": 3, "log": 5, "requests": 2}
+    large: dict[str, Any] = {"nodes": 3, "terms": 3, "max_log": 5, "requests": 2}
     for model in (
         raft_full(**large, faults=Faults(crashes=1)),
-        with_reads(members=3, nodes=4, terms=3, log=5),
+        with_reads(members=3, nodes=4, terms=3, max_log=5),
     ):
         found = simulate(model, walks=walks, depth=120)
         assert found.violation is None
@@ -72,14 +74,14 @@ def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
-    both_hold(raft_full(nodes=1, log=3))
+    both_hold(raft_full(nodes=1, max_log=3))
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     "model",
     [
-        raft_reads(protocol=FullRaft, nodes=2, log=1, noop=False),
+        raft_reads(protocol=FullRaft, nodes=2, max_log=1, noop=False),
         raft_leases(protocol=FullLeaseRaft, nodes=2, requests=1),
     ],
     ids=["ReadIndex", "leases"],
@@ -93,7 +95,7 @@ def test_the_whole_holds_with_a_witness() -> None:
     """Properties do not look at it, as in raft-witness."""
     one_at_a_time = Network(lossy=True, capacity=1)
     plain = raft_snapshots(
-        protocol=FullRaft, terms=2, log=1, requests=1, noop=False, network=one_at_a_time
+        protocol=FullRaft, terms=2, max_log=1, requests=1, noop=False, network=one_at_a_time
     )
     protocol: Any = plain.protocol
     *others, last = plain.nodes
@@ -116,7 +118,7 @@ def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, t
             protocol=FullRaft,
             nodes=nodes,
             terms=terms,
-            log=1,
+            max_log=1,
             network=one_at_a_time,
             refinement=True,
         )
@@ -129,7 +131,9 @@ def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, t
     [
         pytest.param({"nodes": 1}, id="one joins another"),
         pytest.param({"nodes": 2}, id="one joins two", marks=pytest.mark.slow),
-        pytest.param({"nodes": 1, "terms": 2, "log": 3}, id="two terms", marks=pytest.mark.slow),
+        pytest.param(
+            {"nodes": 1, "terms": 2, "max_log": 3}, id="two terms", marks=pytest.mark.slow
+        ),
     ],
 )
 def test_the_whole_refines_the_spec_of_changing_members(bounds: dict[str, Any]) -> None:

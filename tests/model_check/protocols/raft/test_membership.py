@@ -20,7 +20,7 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
 
 def test_engine_and_oracle_agree() -> None:
     """On a server that another replaces: joint consensus, and a leader that leaves."""
-    both_hold(raft_membership(nodes=1, remove=1, terms=1, log=3))
+    both_hold(raft_membership(nodes=1, remove=1, terms=1, max_log=3))
 
 
 @pytest.mark.thorough
@@ -35,4 +35,4 @@ def test_a_server_is_added_though_another_crashes() -> None:
 
 @pytest.mark.thorough
 def test_a_server_may_begin_as_a_learner() -> None:
-    assert_holds(raft_membership(nodes=2, learners=True, requests=2, terms=1, log=3))
+    assert_holds(raft_membership(nodes=2, learners=True, requests=2, terms=1, max_log=3))

@@ -20,10 +20,14 @@ ONE_REPLACES_ANOTHER = {"nodes": 1, "spare": 1, "add": 1, "remove": 1}
 @pytest.mark.parametrize(
     "bounds",
     [
-        pytest.param({**ONE_REPLACES_ANOTHER, "terms": 1, "log": 3}, id="joint consensus"),
-        pytest.param({**ONE_LEAVES, "terms": 2, "log": 2}, id="two terms"),
-        pytest.param({**ONE_LEAVES, "terms": 1, "log": 2, "faults": Faults(crashes=1)}, id="crash"),
-        pytest.param({"nodes": 2, "terms": 2, "log": 2}, id="one joins", marks=pytest.mark.slow),
+        pytest.param({**ONE_REPLACES_ANOTHER, "terms": 1, "max_log": 3}, id="joint consensus"),
+        pytest.param({**ONE_LEAVES, "terms": 2, "max_log": 2}, id="two terms"),
+        pytest.param(
+            {**ONE_LEAVES, "terms": 1, "max_log": 2, "faults": Faults(crashes=1)}, id="crash"
+        ),
+        pytest.param(
+            {"nodes": 2, "terms": 2, "max_log": 2}, id="one joins", marks=pytest.mark.slow
+        ),
     ],
 )
 def test_raft_refines_its_spec_while_members_change(bounds: dict[str, Any]) -> None:
@@ -48,7 +52,7 @@ BREAKS = {
 def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
     """The guard is the rule that it is without; it fails no later than the property falls."""
     bug, (action, because) = ZOO[number], BREAKS[number]
-    model = bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.shown)
+    model = bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
     violation = explore(model).violation
 
     assert violation is not None

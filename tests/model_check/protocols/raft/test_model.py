@@ -32,7 +32,7 @@ NETWORKS = [
 def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
     """Two servers, two terms, one entry: every network, every fault."""
     model = raft(
-        nodes=2, terms=1 if faults != Faults() else 2, log=1, network=network, faults=faults
+        nodes=2, terms=1 if faults != Faults() else 2, max_log=1, network=network, faults=faults
     )
     oracle = reference.explore(model, max_states=50_000)
 
@@ -44,9 +44,9 @@ def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
 @pytest.mark.parametrize(
     "bounds",
     [
-        {"nodes": 3, "terms": 1, "log": 1, "network": Network(delivery=ANY)},
-        {"nodes": 3, "terms": 1, "log": 2, "requests": 1, "network": Network(capacity=1)},
-        {"nodes": 2, "terms": 1, "log": 2, "requests": 1, "noop": False, "value_count": 2},
+        {"nodes": 3, "terms": 1, "max_log": 1, "network": Network(delivery=ANY)},
+        {"nodes": 3, "terms": 1, "max_log": 2, "requests": 1, "network": Network(capacity=1)},
+        {"nodes": 2, "terms": 1, "max_log": 2, "requests": 1, "noop": False, "value_count": 2},
     ],
     ids=str,
 )
@@ -60,7 +60,7 @@ def test_engine_and_oracle_agree_on_more(bounds: dict[str, object]) -> None:
 @pytest.mark.thorough
 def test_symmetry_sees_one_state_of_each_orbit() -> None:
     """Three servers are renamed in six ways; few states are their own image."""
-    model = raft(terms=2, log=1, network=Network(delivery=ANY, lossy=True, capacity=1))
+    model = raft(terms=2, max_log=1, network=Network(delivery=ANY, lossy=True, capacity=1))
     orbits, states = explore(model, whole=True), explore(model, symmetry=False, whole=True)
 
     assert 5 * orbits.states < states.states <= 6 * orbits.states
@@ -69,7 +69,7 @@ def test_symmetry_sees_one_state_of_each_orbit() -> None:
 @pytest.mark.thorough
 def test_three_servers_two_terms_any_messages() -> None:
     """Loss, duplication and reordering without limit: what was ever sent may arrive at any time."""
-    holds(raft(terms=2, log=2))
+    holds(raft(terms=2, max_log=2))
 
 
 @pytest.mark.slow
@@ -78,7 +78,7 @@ def test_three_servers_three_terms_and_a_crash() -> None:
     holds(
         raft(
             terms=3,
-            log=1,
+            max_log=1,
             network=Network(delivery=ANY, lossy=True, capacity=1),
             faults=Faults(crashes=1),
         )
@@ -88,7 +88,7 @@ def test_three_servers_three_terms_and_a_crash() -> None:
 @pytest.mark.slow
 def test_three_servers_three_terms_two_entries() -> None:
     """Entries that conflict, are replaced, and reappear."""
-    holds(raft(terms=3, log=2, network=Network(delivery=ANY, lossy=True, capacity=1)))
+    holds(raft(terms=3, max_log=2, network=Network(delivery=ANY, lossy=True, capacity=1)))
 
 
 @pytest.mark.thorough
@@ -97,7 +97,7 @@ def test_clients() -> None:
     holds(
         raft(
             terms=2,
-            log=2,
+            max_log=2,
             noop=False,
             requests=1,
             value_count=2,
@@ -108,10 +108,10 @@ def test_clients() -> None:
 
 def test_a_lost_disk() -> None:
     """A server without its disk does not participate; the other two continue."""
-    holds(raft(terms=1, log=1, faults=Faults(disk_losses=1)))
+    holds(raft(terms=1, max_log=1, faults=Faults(disk_losses=1)))
 
 
 @pytest.mark.thorough
 def test_five_servers() -> None:
     """A majority of three, one term."""
-    holds(raft(nodes=5, terms=1, log=1, network=Network(delivery=ANY, lossy=True, capacity=1)))
+    holds(raft(nodes=5, terms=1, max_log=1, network=Network(delivery=ANY, lossy=True, capacity=1)))

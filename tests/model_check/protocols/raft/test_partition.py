@@ -15,12 +15,12 @@ from support.mutants import assert_holds, explore
 @pytest.mark.thorough
 @pytest.mark.parametrize(("nodes", "witnesses"), [(5, 0), (5, 1), (3, 1)])
 def test_the_larger_side_goes_on(nodes: int, witnesses: int) -> None:
-    assert_holds(raft_partition(nodes=nodes, apart=nodes // 2, witnesses=witnesses))
+    assert_holds(raft_partition(nodes=nodes, partition_size=nodes // 2, witnesses=witnesses))
 
 
 @pytest.mark.parametrize("nodes", [2, 4])
 def test_neither_half_goes_on(nodes: int) -> None:
-    result = explore(raft_partition(nodes=nodes, apart=nodes // 2))
+    result = explore(raft_partition(nodes=nodes, partition_size=nodes // 2))
 
     assert result.verdict is Verdict.UNREACHED
     assert [name for name, reached in result.witnesses.items() if reached] == ["a write is stuck"]
@@ -28,18 +28,18 @@ def test_neither_half_goes_on(nodes: int) -> None:
 
 @pytest.mark.thorough
 def test_what_was_committed_in_the_partition_stays_when_it_heals() -> None:
-    assert_holds(raft_partition(calm=True))
+    assert_holds(raft_partition(liveness=True))
 
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
-    both_hold(raft_partition(nodes=3, apart=1))
+    both_hold(raft_partition(nodes=3, partition_size=1))
 
 
 @pytest.mark.thorough
 def test_the_old_leader_cannot_commit_and_then_follows() -> None:
     """The run of docs/explanation/split-brain.md: five servers, of which the leader reaches one."""
-    trace = tour(raft_partition(calm=True)).trace
+    trace = tour(raft_partition(liveness=True)).trace
     assert trace.calm is not None
     apart = Trace(trace.initial, trace.steps[: trace.calm]).end
 

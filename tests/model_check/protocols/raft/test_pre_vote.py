@@ -20,7 +20,7 @@ from support.mutants import (
 )
 
 
-@pytest.mark.parametrize("bug", each([*bugs.listed, *bugs.controls]))
+@pytest.mark.parametrize("bug", each([*bugs.listed, *bugs.survivors]))
 def test_a_bug_removes_one_rule(bug: Bug) -> None:
     assert bug.rule in dir(PreVoteRaft)
 
@@ -28,7 +28,7 @@ def test_a_bug_removes_one_rule(bug: Bug) -> None:
 def test_every_rule_has_a_mutant() -> None:
     ours, theirs = ({rule.name for rule in rules(of)} for of in (PreVoteRaft, Raft))
 
-    assert ours - theirs <= {bug.rule for bug in (*bugs.listed, *bugs.controls)}
+    assert ours - theirs <= {bug.rule for bug in (*bugs.listed, *bugs.survivors)}
 
 
 class PlainRaft(PreVoteRaft):
@@ -46,7 +46,7 @@ class PlainRaft(PreVoteRaft):
 
 @pytest.mark.thorough
 def test_in_plain_raft_one_broken_connection_is_enough_for_no_leader_to_stay() -> None:
-    bounds: dict[str, Any] = {**CALM, "reach": 1}
+    bounds: dict[str, Any] = {**CALM, "reachable_peers": 1}
     plain, whole = (
         explore(raft_pre_vote(protocol=each, **bounds)) for each in (PlainRaft, PreVoteRaft)
     )
@@ -58,7 +58,7 @@ def test_in_plain_raft_one_broken_connection_is_enough_for_no_leader_to_stay() -
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
-    both_hold(raft_pre_vote(nodes=2, log=0, noop=False))
+    both_hold(raft_pre_vote(nodes=2, max_log=0, noop=False))
 
 
 @pytest.mark.thorough
@@ -73,5 +73,5 @@ def test_raft_with_pre_votes_refines_the_spec_of_raft() -> None:
 
 
 def test_a_broken_link_without_a_calm_network_is_refused() -> None:
-    with pytest.raises(ModelError, match="need calm=True"):
-        raft_pre_vote(reach=1)
+    with pytest.raises(ModelError, match="need liveness=True"):
+        raft_pre_vote(reachable_peers=1)

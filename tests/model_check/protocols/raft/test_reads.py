@@ -41,7 +41,7 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
-    both_hold(raft_reads(nodes=2, log=1, noop=False))
+    both_hold(raft_reads(nodes=2, max_log=1, noop=False))
     both_hold(raft_leases(nodes=2, terms=1, requests=1))
 
 

@@ -21,11 +21,13 @@ ZOO = {bug.number: bug for bug in (*elections.listed, *logs.listed)}
 @pytest.mark.parametrize(
     "bounds",
     [
-        pytest.param({"nodes": 1, "terms": 1, "log": 2, "requests": 1}, id="alone"),
-        pytest.param({"nodes": 2, "terms": 3, "log": 2}, id="three terms"),
-        pytest.param({"nodes": 3, "terms": 1, "log": 2, "faults": Faults(crashes=1)}, id="a crash"),
+        pytest.param({"nodes": 1, "terms": 1, "max_log": 2, "requests": 1}, id="alone"),
+        pytest.param({"nodes": 2, "terms": 3, "max_log": 2}, id="three terms"),
         pytest.param(
-            {"nodes": 3, "terms": 2, "log": 1}, id="three servers", marks=pytest.mark.slow
+            {"nodes": 3, "terms": 1, "max_log": 2, "faults": Faults(crashes=1)}, id="a crash"
+        ),
+        pytest.param(
+            {"nodes": 3, "terms": 2, "max_log": 1}, id="three servers", marks=pytest.mark.slow
         ),
     ],
 )
@@ -40,7 +42,7 @@ def test_raft_refines_its_spec(bounds: dict[str, Any]) -> None:
 
 @pytest.mark.thorough
 def test_both_explorers_agree() -> None:
-    model = raft(nodes=2, terms=1, log=1, faults=Faults(crashes=1), refinement=True)
+    model = raft(nodes=2, terms=1, max_log=1, faults=Faults(crashes=1), refinement=True)
     one, other = explore(model, symmetry=False, whole=True), explore_by_reference(model)
 
     assert one.verdict is other.verdict
@@ -50,7 +52,7 @@ def test_both_explorers_agree() -> None:
 
 def refining(bug: Bug) -> Model:
     """The bounds of a bug, with refinement."""
-    return bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.shown)
+    return bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
 
 
 # bug -> the action that its step would be, and the guard that fails, in parts.

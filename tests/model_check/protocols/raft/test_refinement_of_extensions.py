@@ -15,7 +15,7 @@ from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.raft.extensions.snapshots import SnapshotFacts
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
-from paxiom.model_check.protocols.raft.facts import RaftFacts, log_of_term, refinement
+from paxiom.model_check.protocols.raft.refinement import RaftFacts, log_of_term, refinement
 from paxiom.model_check.refinement.facts import Facts
 from paxiom.model_check.refinement.refinement import refined
 from support.mutants import assert_holds
@@ -31,11 +31,15 @@ def refining(model: Model, log: Any, facts: Monitor, terms: int, length: int) ->
 @pytest.mark.parametrize(
     ("model", "terms", "length"),
     [
-        pytest.param(raft_reads(nodes=2, terms=1, log=2), 1, 2, id="reads"),
+        pytest.param(raft_reads(nodes=2, terms=1, max_log=2), 1, 2, id="reads"),
         pytest.param(
-            raft_reads(nodes=3, terms=1, log=2), 1, 2, id="reads of three", marks=pytest.mark.slow
+            raft_reads(nodes=3, terms=1, max_log=2),
+            1,
+            2,
+            id="reads of three",
+            marks=pytest.mark.slow,
         ),
-        pytest.param(raft_leases(nodes=2, terms=2, log=1), 2, 1, id="leases"),
+        pytest.param(raft_leases(nodes=2, terms=2, max_log=1), 2, 1, id="leases"),
     ],
 )
 def test_raft_refines_its_spec_while_it_reads(model: Model, terms: int, length: int) -> None:
@@ -62,6 +66,6 @@ class FactsWithData(RaftFacts):
 
 @pytest.mark.thorough
 def test_raft_refines_its_spec_with_a_witness() -> None:
-    model = raft_witness(terms=1, log=2, network=Network(lossy=True, capacity=1))
+    model = raft_witness(terms=1, max_log=2, network=Network(lossy=True, capacity=1))
 
     assert_holds(refining(model, model.protocol, FactsWithData(model.protocol), 1, 2))

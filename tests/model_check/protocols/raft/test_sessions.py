@@ -18,7 +18,7 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
-    both_hold(raft_sessions(nodes=2, terms=1, requests=2, times=1))
+    both_hold(raft_sessions(nodes=2, terms=1, requests=2, session_expiries=1))
 
 
 @pytest.mark.thorough

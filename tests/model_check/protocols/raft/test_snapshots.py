@@ -23,24 +23,24 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
-    both_hold(raft_snapshots(nodes=2, log=1))
+    both_hold(raft_snapshots(nodes=2, max_log=1))
 
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree_on_a_snapshot_that_is_installed() -> None:
-    both_hold(raft_snapshots(terms=1, log=1))
+    both_hold(raft_snapshots(terms=1, max_log=1))
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("terms", [1, pytest.param(2, marks=pytest.mark.slow)])
 def test_snapshots_hold_though_some_entries_are_kept(terms: int) -> None:
-    assert_holds(raft_snapshots(terms=terms, keep=1))
+    assert_holds(raft_snapshots(terms=terms, trailing_entries=1))
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("terms", [1, pytest.param(2, marks=pytest.mark.slow)])
 def test_raft_with_snapshots_refines_the_spec_of_raft(terms: int) -> None:
-    assert_holds(raft_snapshots(terms=terms, log=1, refinement=True))
+    assert_holds(raft_snapshots(terms=terms, max_log=1, refinement=True))
 
 
 @pytest.mark.slow

@@ -28,7 +28,7 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
-    both_hold(raft_transfer(nodes=2, terms=1, log=0, noop=False))
+    both_hold(raft_transfer(nodes=2, terms=1, max_log=0, noop=False))
 
 
 @pytest.mark.thorough

@@ -14,4 +14,4 @@ def test_witnesses_hold() -> None:
 
 @pytest.mark.thorough
 def test_engine_and_oracle_agree() -> None:
-    both_hold(raft_witness(terms=1, log=1))
+    both_hold(raft_witness(terms=1, max_log=1))

@@ -61,7 +61,7 @@ def test_models_beyond_the_spec_are_rejected(bounds: dict[str, Any], why: str) -
 
 def refining(bug: Bug) -> Model:
     """The bounds of a bug, with refinement; the spec has no recovery."""
-    shown = {name: value for name, value in bug.shown.items() if name != "faults"}
+    shown = {name: value for name, value in bug.found_at.items() if name != "faults"}
     return bug.model(protocol=bug.protocol, refinement=True, **shown)
 
 

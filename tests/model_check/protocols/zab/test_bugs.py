@@ -45,4 +45,4 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
     """Except the one that the test above removes."""
     names = {rule.name for rule in rules(Zab)}
 
-    assert names == {bug.rule for bug in (*bugs.listed, *bugs.controls)} | {"may_accept"}
+    assert names == {bug.rule for bug in (*bugs.listed, *bugs.survivors)} | {"may_accept"}

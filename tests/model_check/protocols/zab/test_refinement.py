@@ -90,7 +90,7 @@ SLOW = {"Z03", "ZB01", "ZB02", "ZB03", "ZB07", "ZB08", "ZB19"}
 def test_a_bug_takes_a_step_that_the_spec_does_not_allow(number: str) -> None:
     """The action that it would be has a guard that fails, or there is none."""
     found = bug(number)
-    model = found.model(protocol=found.protocol, refinement=True, **found.wrong, **found.shown)
+    model = found.model(protocol=found.protocol, refinement=True, **found.wrong, **found.found_at)
     violation = explore(model).violation
 
     assert violation is not None
@@ -103,15 +103,15 @@ def test_a_bug_takes_a_step_that_the_spec_does_not_allow(number: str) -> None:
 def test_the_spec_allows_to_broadcast_at_once() -> None:
     found = bug("ZB09")
 
-    model = found.model(protocol=found.protocol, refinement=True, **found.shown)
+    model = found.model(protocol=found.protocol, refinement=True, **found.found_at)
 
     assert stands(explore(model))
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("control", bugs.controls, ids=lambda control: control.number)
+@pytest.mark.parametrize("control", bugs.survivors, ids=lambda control: control.number)
 def test_a_harmless_deviation_refines_the_spec(control: Bug) -> None:
-    result = explore(control.model(protocol=control.protocol, refinement=True, **control.shown))
+    result = explore(control.model(protocol=control.protocol, refinement=True, **control.found_at))
 
     assert stands(result)
 

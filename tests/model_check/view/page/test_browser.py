@@ -204,7 +204,7 @@ def test_every_bug_of_the_zoo_is_shown(reader: Reader) -> None:
         steps = len(document["steps"])
         assert now(tab) == str(steps)
         if not Kind(document["property"]["kind"]).is_temporal:  # else no step violates it
-            assert f"violates {bug.breaks}" in tab.locator("#panel .step").inner_text()
+            assert f"violates {bug.violates}" in tab.locator("#panel .step").inner_text()
         press(tab, "Home", "m", "ArrowRight", "End")
         assert now(tab) == str(steps)
         reader.contexts[-1].close()

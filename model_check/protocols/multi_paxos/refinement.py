@@ -1,6 +1,6 @@
 """Multi-Paxos refines FlexibleMultiPaxos: messages, persisted votes and applied commands are facts.
 
-As in ``protocols.paxos.facts``, for each slot; slots are the spec's indexes, and a no-op is one of
+As in ``protocols.paxos.refinement``, for each slot; slots are the spec's indexes, and a no-op is one of
 its values. ``prepared``, ``promised`` and ``left`` cover all slots. A ``decision`` is announced or
 applied. A step may propose in several slots, or apply several: that is as many actions in a row.
 """
