@@ -90,7 +90,7 @@ async def load(clients: int, seconds: float, call: Call, nodes: Sequence[int]) -
 
 @asynccontextmanager
 async def paxiom(*words: str, spread: bool = False) -> AsyncIterator[tuple[AsyncClient, Processes]]:
-    """Run a key-value store with these words for ``paxiom run``."""
+    """Run a key-value store with these words for ``paxiom cluster start``."""
     addresses = {node: f"127.0.0.1:{PORT + at}" for at, node in enumerate(node_ids(3))}
     with TemporaryDirectory() as folder:
         nodes = Processes(["kv", *words], addresses, Path(folder))

@@ -30,7 +30,7 @@ from paxiom.impl.runtime.upgrade import final_record, has_snapshots, open_journa
 
 log = logging.getLogger("paxiom")
 
-REPLACE = "It may have been restored from an old copy. Replace the node with paxiom member"
+REPLACE = "It may have been restored from an old copy. Replace the node with paxiom cluster member"
 
 
 class LoopClock:

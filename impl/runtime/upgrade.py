@@ -22,7 +22,7 @@ from paxiom.impl.runtime.ports import Disk, Random
 from paxiom.impl.service import CLOCK, Close, Open, Table, operations_in
 
 STOP_CLEANLY = (
-    "Run the old code, stop the clients, wait until paxiom status shows no node behind, and stop "
+    "Run the old code, stop the clients, wait until paxiom cluster status shows no node behind, and stop "
     "the nodes with SIGINT or SIGTERM"
 )
 
@@ -49,7 +49,7 @@ def open_journal(
     except DamagedJournalError as error:
         raise RefusedError(
             f"{path / 'journal'} is damaged: {error}. Do not repair it: {owner.node} may have "
-            "promised what is lost. Replace the node with paxiom member"
+            "promised what is lost. Replace the node with paxiom cluster member"
         ) from None
     except MalformedError as error:
         raise RefusedError(
@@ -60,7 +60,7 @@ def open_journal(
     if is_changed and has_operations(journal.record):
         raise RefusedError(
             f"{path} has operations that are not in its snapshot, which the new code could apply "
-            f"differently. {STOP_CLEANLY}; or replace this node with paxiom member"
+            f"differently. {STOP_CLEANLY}; or replace this node with paxiom cluster member"
         )
     return journal
 

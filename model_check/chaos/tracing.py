@@ -1,4 +1,4 @@
-"""Runs of a cluster as traces, which ``paxiom trace`` and the page can show."""
+"""Runs of a cluster as traces, which ``paxiom trace show`` and the page can show."""
 
 from bisect import bisect_left
 from collections import Counter

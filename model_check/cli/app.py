@@ -1,9 +1,11 @@
 """The commands of ``paxiom``; the module of a command is imported when it is called."""
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from importlib import import_module
+from typing import Any
 
-from cyclopts import App, CycloptsError, Parameter, UnusedCliTokensError
+from cyclopts import App, CycloptsError, Group, Parameter, UnusedCliTokensError
 
 from paxiom.model_check.cli.exit_codes import INTERRUPTED, SUCCESS, USAGE
 from paxiom.model_check.cli.output import say
@@ -12,37 +14,55 @@ from paxiom.model_check.model.options import UnknownOptionError, suggestion
 from paxiom.model_check.traces.format import own_version
 from paxiom.model_check.view.reports.github import refusal
 
-COMMANDS = {
-    "check": "Visit every state of a model, and check its properties.",
-    "simulate": "Walk through a model at random, when it has too many states to visit.",
-    "explore": "Step through a model in the browser.",
-    "tour": "Show what a model does, in one run.",
-    "models": "List the built-in models and their options.",
-    "bugs": "List mutants, or show the counterexample of one.",
-    "claims": "Judge what is said about consensus, and show why.",
-    "why": "Explain a rule of a protocol by what goes wrong without it.",
-    "prove": "Prove specs for any number of nodes.",
-    "verify": "Verify that code refines a spec, and that the spec is safe.",
-    "compare": "Compare the protocols: delays, messages, faults tolerated.",
-    "quorums": "Compare quorum systems: which intersect, how many nodes each can lose.",
-    "generals": "Ask whether Byzantine generals can agree, whatever traitors say.",
-    "chaos": "Run a replicated service while things go wrong, and judge what clients see.",
-    "histories": "Decide whether recorded histories are linearizable.",
-    "flp": "Show why no protocol without a coin or a clock always decides.",
-    "trace": "Show a saved counterexample, or convert it to another format.",
-    "replay": "Replay a saved counterexample on the current model.",
-    "shrink": "Find the smallest bounds that show a saved counterexample.",
-    "graph": "Draw all states of a small model.",
-    "run": "Run a replicated service.",
-    "call": "Call a running service.",
-    "member": "Add, remove or replace a node of a running service.",
-    "recover": "Let one node go on alone when most are lost for good.",
-    "status": "Show how the nodes of a running service are.",
+COMMANDS = {  # by heading
+    "Check": {
+        "check": "Check a model's properties in every reachable state.",
+        "simulate": "Run random walks on a model that is too large to check.",
+        "explore": "Step through a model interactively, in the browser.",
+        "graph": "Export the state graph of a small model.",
+        "models": "List the built-in models, or describe one.",
+    },
+    "Prove": {
+        "prove": "Prove a spec's invariants for any number of nodes.",
+        "verify": "Check that code refines a spec, and prove the spec.",
+    },
+    "Debug": {
+        "trace": "Show, replay or shrink a trace, or generate an example.",
+        "why": "Explain a protocol rule by a counterexample without it.",
+        "bugs": "List the mutants, or show the counterexample for one.",
+    },
+    "Run": {"cluster": "Run, operate and test a replicated service (POSIX only)."},
+    "Learn": {"learn": "Test claims about consensus; compare protocols and quorums."},
+}
+SUBCOMMANDS = {
+    "trace": {
+        "show": "Print a saved trace, or convert it to another format.",
+        "replay": "Replay a saved counterexample on the current model.",
+        "shrink": "Find the smallest bounds that reproduce a counterexample.",
+        "example": "Generate an example trace of a model.",
+    },
+    "cluster": {
+        "start": "Start a replicated service.",
+        "call": "Execute an operation on a running service.",
+        "status": "Show each node's role, term and replication lag.",
+        "member": "Add, remove or replace a node.",
+        "recover": "Force a new cluster from one node after loss of quorum.",
+        "chaos": "Inject faults into a cluster and check linearizability.",
+        "check-history": "Check recorded histories for linearizability.",
+    },
+    "learn": {
+        "claims": "List common claims about consensus, or test one.",
+        "compare": "Compare protocols: latency, messages, fault tolerance.",
+        "quorums": "Compare quorum systems: intersection and fault tolerance.",
+        "generals": "Check the Byzantine generals against every traitor strategy.",
+        "flp": "Demonstrate the FLP impossibility result.",
+    },
 }
 
 HELP = ("-h", "--help")
 OPTIONS = (*HELP, "--version")
-CLUSTER = "--cluster"
+RAY = "--ray"
+PORTABLE = {"check-history", *HELP}  # what follows ``cluster`` and works on every platform
 
 app = App(
     name="paxiom",
@@ -58,8 +78,29 @@ app = App(
     ),
     suppress_keyboard_interrupt=False,
 )
-for number, (name, summary) in enumerate(COMMANDS.items()):
-    app.command(f"{__package__}.commands.{name}:{name}", help=summary, sort_key=number)
+
+
+def _register(parent: App, package: str, summaries: Mapping[str, str], group: Group | str) -> None:
+    """Add commands to ``parent`` without importing their modules from ``package``."""
+    for number, (name, summary) in enumerate(summaries.items()):
+        listing: dict[str, Any] = {
+            "name": name,
+            "help": summary,
+            "sort_key": number,
+            "group": group,
+        }
+        module = name.replace("-", "_")
+        if name in SUBCOMMANDS:
+            parent.command(App(**listing, help_epilogue="", group_parameters="Options"))
+            _register(parent[name], f"{package}.{module}", SUBCOMMANDS[name], "Commands")
+        else:
+            parent.command(f"{package}.{module}:{module}", **listing)
+
+
+for heading, commands in COMMANDS.items():
+    _register(app, f"{__package__}.commands", commands, Group.create_ordered(heading))
+for option in OPTIONS:
+    app[option].group = "Options"
 
 
 def run(words: Sequence[str]) -> int:
@@ -86,29 +127,44 @@ def run(words: Sequence[str]) -> int:
 
 
 def _with_address(words: Sequence[str]) -> Sequence[str]:
-    """Give --cluster an empty address if it has none."""
-    at = words.index(CLUSTER) + 1 if CLUSTER in words else 0
+    """Give --ray an empty address if it has none."""
+    at = words.index(RAY) + 1 if RAY in words else 0
     if at and (at == len(words) or words[at].startswith("-")):
         return [*words[:at], "", *words[at:]]
     return words
 
 
 def _find_command(words: Sequence[str]) -> tuple[App | None, Sequence[str]]:
-    """Find the command in ``words``, if any, and what follows it."""
-    _, apps, rest = app.parse_commands(words)
-    if len(apps) > 1:
-        apps[1].help, apps[1].help_epilogue = None, ""  # the docstring of the command has both
-        return apps[1], rest
+    """Return the command that ``words`` select, if any, and its arguments."""
+    if words and words[0] == "cluster" and PORTABLE.isdisjoint(words[1:2]):
+        _require_posix()
+    path, apps, rest = app.parse_commands(words)
+    for command in apps:
+        if command.default_command and command.name[0] not in OPTIONS:
+            command.help, command.help_epilogue = None, ""  # its docstring has both
+            return command, rest
     if rest and rest[0] not in OPTIONS:
-        hint = suggestion(rest[0], [*COMMANDS, *OPTIONS])
-        raise UserError(f"no command {rest[0]!r}{hint}; paxiom -h lists them")
+        nested = [f"{parent} {name}" for parent, names in SUBCOMMANDS.items() for name in names]
+        exact = [name for name in nested if name.endswith(f" {rest[0]}")]
+        hint = f" (did you mean {exact[0]}?)" if exact else suggestion(rest[0], apps[-1])
+        raise UserError(
+            f"no command {rest[0]!r}{hint}; {' '.join(('paxiom', *path))} -h lists them"
+        )
     return None, rest
+
+
+def _require_posix() -> None:
+    """Raise UserError on platforms without the file locks and signals that the runtime needs."""
+    try:
+        import_module("fcntl")
+    except ImportError:
+        raise UserError("paxiom cluster is POSIX only: use Linux, macOS or WSL") from None
 
 
 def _describe(error: Exception, words: Sequence[str]) -> str:
     """Return the message of an error as part of a line."""
     if isinstance(error, UnknownOptionError):  # perhaps a misspelt option of the command itself
-        options = app[words[0]].assemble_argument_collection()
+        options = app.parse_commands(words)[1][-1].assemble_argument_collection()
         return error.describe(name for option in options for name in option.names)
     if isinstance(error, UnusedCliTokensError) and error.unused_tokens:
         return f"unexpected argument {error.unused_tokens[0]!r}"

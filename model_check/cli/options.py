@@ -43,10 +43,10 @@ NoSearch = Annotated[bool, Parameter(help="Print only the description, without a
 
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RunOptions:
+class TraceOptions:
     """How to show a run, and where to save it."""
 
-    view: HowDetailed = Detail.LANES
+    detail: HowDetailed = Detail.LANES
     trace: OutputFile | None = None
     """Save the run to this file, as JSON."""
     html: OutputFile | None = None

@@ -8,7 +8,7 @@ from msgspec import to_builtins
 from rich.console import Console
 from rich.text import Text
 
-from paxiom.model_check.cli.options import RunOptions
+from paxiom.model_check.cli.options import TraceOptions
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import Model
@@ -60,7 +60,7 @@ def view_of(detail: Detail) -> View:
 
 
 def save_run(
-    options: RunOptions, trace: TraceDocument | None, page: Callable[[TraceDocument], str]
+    options: TraceOptions, trace: TraceDocument | None, page: Callable[[TraceDocument], str]
 ) -> None:
     """Save a counterexample where the options say.
 

@@ -23,7 +23,7 @@ class Replication:
 
     protocol: ProtocolName = "raft"
     """The protocol that keeps the log."""
-    without: str | None = None
+    mutant: str | None = None
     """Leave out a rule, such as raft.is_of_current_term, or run a mutant: R18."""
     groups: Annotated[int, within(1, 64)] = 1
     """Deal the keys to this many groups, each with a log and a leader of its own."""
@@ -34,7 +34,7 @@ class Replication:
     def words(self) -> list[str]:
         """The same options as on the command line."""
         words = ["--protocol", self.protocol, "--groups", str(self.groups)]
-        words += ["--without", self.without] if self.without else []
+        words += ["--mutant", self.mutant] if self.mutant else []
         return words + (["--witness", self.witness] if self.witness else [])
 
     def cluster(self, title: str, service: Service, nodes: tuple[NodeId, ...]) -> Cluster:
@@ -44,7 +44,7 @@ class Replication:
                 f"{title} has no method key(operation), so its operations may need all of the "
                 "data: it cannot be divided into groups"
             )
-        without = find_without(self.without, self.protocol) if self.without else None
+        without = find_without(self.mutant, self.protocol) if self.mutant else None
         witnesses = self.find_witnesses(nodes)
         return cluster(service, title, nodes, self.protocol, without, self.groups, witnesses)
 

@@ -77,7 +77,7 @@ class SearchOptions(Limits):
     """Go on with files when paxiom uses this much memory, such as 4GB; stop if it needs more."""
     symmetry: Annotated[bool, Parameter(negative="--no-symmetry")] = True
     """Visit one state of each orbit instead of every state."""
-    whole: Annotated[bool, Parameter(negative="")] = False
+    whole: Annotated[bool, Parameter(name="--no-reduction")] = False
     """Visit all states, even those that no property can tell from others."""
     reference: bool = False
     """Use the slow, simple reference explorer instead of the engine."""
@@ -109,7 +109,7 @@ def _explore_on_cluster(model: Model, address: str, **how: Any) -> Result:
     except ModuleNotFoundError as error:
         if error.name != "ray":
             raise
-        raise UserError(f"--cluster needs Ray: {sys.executable} -m pip install ray") from None
+        raise UserError(f"--ray needs Ray: {sys.executable} -m pip install ray") from None
     return on_ray.explore(model, address or None, **how)
 
 
@@ -118,7 +118,7 @@ def _explore_on_cluster(model: Model, address: str, **how: Any) -> Result:
 class CheckOptions(SearchOptions):
     """Options of a search that can be saved and resumed."""
 
-    dead_end: bool = False
+    dead_end: Annotated[bool, Parameter(name="--deadlock")] = False
     """Show a shortest run to a state without a next step."""
     checkpoint: Directory | None = None
     """Save the search in this directory every minute."""
@@ -126,7 +126,7 @@ class CheckOptions(SearchOptions):
     """Seconds between two checkpoints."""
     resume: ExistingDirectory | None = None
     """Resume the search saved in this directory and keep checkpointing there."""
-    cluster: str | None = None
+    cluster: Annotated[str | None, Parameter(name="--ray")] = None
     """Search on all machines of the Ray cluster at this address; without one, on this machine."""
 
     def __post_init__(self) -> None:
@@ -134,7 +134,7 @@ class CheckOptions(SearchOptions):
         if self.reference and (self.checkpoint or self.resume):
             raise UserError("the reference explorer cannot save a search")
         if self.reference and self.cluster is not None:
-            raise UserError("the reference explorer does not support --cluster")
+            raise UserError("the reference explorer does not support --ray")
 
 
 @Parameter(name="*")
@@ -148,7 +148,7 @@ class SimulationOptions(Limits):
     """Maximum number of steps of a walk."""
     seed: Annotated[int, within(0, 2**64 - 1)] = 0
     """Seed of the random choices: the same seed gives the same walks."""
-    rarity: Annotated[int, within(1, 1_000)] = 20
+    rarity: Annotated[int, within(1, 1_000), Parameter(name="--fault-one-in")] = 20
     """How many times rarer faults, losses and steps without effect are."""
 
     def explore(self, model: Model, watch: Watch) -> Result:

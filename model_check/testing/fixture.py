@@ -50,7 +50,7 @@ class ModelCheck:
     item: pytest.Item
     artifacts: Path
     baseline: Path | None
-    bless: bool
+    update: bool
     options: Mapping[str, Any]  # of the markers
     searches: int = field(default=0, init=False)
 
@@ -91,7 +91,7 @@ class ModelCheck:
             has = ", ".join([*known, "allow_incomplete", "strict"])
             raise ReportError(f"model_check has no option {unknown[0]}; it has {has}")
         if self.baseline:
-            baseline.require_usable(self.baseline, self.name, bless=self.bless)
+            baseline.require_usable(self.baseline, self.name, update=self.update)
         workers = None if options.get("reference") else _share_of_cores()
         limits = {name: _parsed(name, options[name]) for name in PARSED if name in options}
         how = SearchOptions(**{"workers": workers, **options, **limits})
@@ -123,7 +123,7 @@ class ModelCheck:
             return as_text(verdict_lines(record, WIDTH_PIPED))
         if self.baseline is None:
             return ""
-        case = baseline.compare(self.baseline, self.name, record, bless=self.bless)
+        case = baseline.compare(self.baseline, self.name, record, update=self.update)
         if case.outcome is Outcome.PASSED:
             return ""
         return f"{self.name} does not count what {_relative(self.baseline)} has:\n{case.detail}"
@@ -144,7 +144,7 @@ def _save(run: TraceDocument, trace: Path, page: Path) -> str:
         page.write_text(page_of(run), encoding="utf-8")
     except OSError as error:
         return f"Not saved: cannot write {error.filename}: {error.strerror}"
-    return f"Saved: paxiom trace {_relative(trace)}\nIn the browser: {_relative(page)}"
+    return f"Saved: paxiom trace show {_relative(trace)}\nIn the browser: {_relative(page)}"
 
 
 def _relative(path: Path) -> Path:

@@ -43,17 +43,17 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="Fail a test if the counts of its model differ from those in this file.",
     )
     group.addoption(
-        "--paxiom-bless",
+        "--paxiom-update-baseline",
         action="store_true",
         help="Record the counts of models that hold in the baseline.",
     )
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Declare the marker, and refuse --paxiom-bless without a baseline."""
+    """Declare the marker, and refuse --paxiom-update-baseline without a baseline."""
     config.addinivalue_line("markers", MARKER)
-    if config.getoption("--paxiom-bless") and not config.getoption("--paxiom-baseline"):
-        raise pytest.UsageError("--paxiom-bless needs --paxiom-baseline FILE")
+    if config.getoption("--paxiom-update-baseline") and not config.getoption("--paxiom-baseline"):
+        raise pytest.UsageError("--paxiom-update-baseline needs --paxiom-baseline FILE")
 
 
 @pytest.fixture
@@ -72,6 +72,6 @@ def model_check(request: pytest.FixtureRequest) -> "ModelCheck":
         request.node,
         artifacts=here / config.getoption("--paxiom-artifacts"),
         baseline=here / baseline if baseline else None,
-        bless=config.getoption("--paxiom-bless"),
+        update=config.getoption("--paxiom-update-baseline"),
         options=options,
     )

@@ -1,4 +1,4 @@
-"""Saved runs as regression tests, as ``paxiom trace`` writes them.
+"""Saved runs as regression tests, as ``paxiom trace show`` writes them.
 
 Such a test fails until the bug is fixed. After that some of the steps may no longer be possible;
 the others are taken all the same, and a warning says at which step the run departs. But a run with

@@ -83,7 +83,7 @@ class Violated(AssertionError):  # noqa: N818 - as a result calls it
 
     def __str__(self) -> str:
         text = as_text(trace_lines(self.document(), WIDTH_PIPED))
-        saved = f"\n\nSaved: paxiom trace {self.path}" if self.path else ""
+        saved = f"\n\nSaved: paxiom trace show {self.path}" if self.path else ""
         return f"\n{text}{saved}"
 
 

@@ -133,7 +133,7 @@ def test_the_example_of_a_difference_is_real(paxiom: Run, tmp_path: Path) -> Non
     place = tmp_path / "my_protocol.py"
     place.write_text(COUNTER)
     words = ("check", "my_protocol.py:model", "--reference", "--baseline", "counts.json")
-    paxiom(*words, "--bless")
+    paxiom(*words, "--update-baseline")
     place.write_text(COUNTER.replace("if count < 3", "if count < 2"))
     output = paxiom(*words).err.splitlines()
     shown = re.search(r"^ {4}counts\.json: .*?(?=\n\n)", PAGE, re.MULTILINE | re.DOTALL)
@@ -146,6 +146,8 @@ def test_the_example_of_a_difference_is_real(paxiom: Run, tmp_path: Path) -> Non
     assert output[-2:] == lines[-2:]
 
 
-@pytest.mark.parametrize("option", ["--paxiom-artifacts", "--paxiom-baseline", "--paxiom-bless"])
+@pytest.mark.parametrize(
+    "option", ["--paxiom-artifacts", "--paxiom-baseline", "--paxiom-update-baseline"]
+)
 def test_every_option_of_the_plugin_is_on_the_page(option: str) -> None:
     assert option in PAGE

@@ -39,13 +39,13 @@ def test_the_page_leads_to_a_running_service(tmp_path: Path) -> None:
     require_shown(also_told, spawn(*holds.split(), cwd=tmp_path).out)
 
     port = port_of_three()
-    with cluster(tmp_path, *run.split()[1:], "--port", str(port)) as running:
+    with cluster(tmp_path, *run.split()[2:], "--port", str(port)) as running:
         assert running.stderr
         for line in addresses.splitlines()[:4]:
             shown = re.sub("700([123])", lambda found: str(port + int(found[1]) - 1), line.strip())
             assert PID.sub("", running.stderr.readline()) == PID.sub("", f"{shown}\n")
         for words, answer in calls:
-            call = [*shlex.split(words), "--at", f"127.0.0.1:{port}"]
+            call = [*shlex.split(words), "--endpoints", f"127.0.0.1:{port}"]
             require_shown(answer, patiently(partial(spawn, *call, cwd=tmp_path)).out)
         assert output_of(client.replace("7001", str(port)), tmp_path) == "cem\n"
     assert output_of(embedded.replace("7011", str(port)), tmp_path) == "dee\n"

@@ -29,7 +29,7 @@ def test_the_page_replaces_a_node_and_restores_the_cluster(tmp_path: Path) -> No
             if dead:
                 running[dead].kill()
                 running[dead].wait()
-            elif words[0] == "run":
+            elif words[:2] == ["cluster", "start"]:
                 process = subprocess.Popen(  # noqa: S603 - our own command
                     [*COMMAND, *words], cwd=tmp_path, stderr=subprocess.PIPE, text=True
                 )

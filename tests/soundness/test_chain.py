@@ -171,7 +171,7 @@ def test_built_in_axioms_are_instances(name: str, bounds: dict[str, Any]) -> Non
 
 @pytest.mark.thorough
 def test_grid_quorums_leave_a_theorem_about_sizes_assumed(paxiom: Run) -> None:
-    ran = paxiom("verify", "paxos", "--nodes=4", "--grid-rows=2", "--ballots=1", "--no-second")
+    ran = paxiom("verify", "paxos", "--nodes=4", "--grid-rows=2", "--ballots=1", "--no-cross-check")
 
     assert ran.code == 3
     assert ran.out.startswith("INCOMPLETE")
@@ -209,15 +209,17 @@ model = paxos(protocol=Swaps, nodes=1, ballots=1, refinement=True)
 
 @pytest.mark.thorough
 def test_a_violated_property_of_the_model_breaks_the_chain(paxiom: Run) -> None:
-    ran = paxiom("verify", write("swaps.py", SWAPS), "--no-second", "--json", "--trace", "t.json")
+    ran = paxiom(
+        "verify", write("swaps.py", SWAPS), "--no-cross-check", "--json", "--trace", "t.json"
+    )
     *others, own = json.loads(ran.out)["links"]
-    replayed = paxiom("replay", "t.json", "swaps.py")
+    replayed = paxiom("trace", "replay", "t.json", "swaps.py")
 
     assert ran.code == 1
     assert {link["verdict"] for link in others} == {"HOLDS"}
     assert own["search"]["trace"]["property"]["name"] == "validity"
     assert replayed.code == 1
     assert "validity" in replayed.out
-    assert "validity is violated" in paxiom("shrink", "t.json", "swaps.py").out
+    assert "validity is violated" in paxiom("trace", "shrink", "t.json", "swaps.py").out
     with pytest.raises(AssertionError, match="validity"):
         check_saved_run(Path("t.json"), "swaps.py")

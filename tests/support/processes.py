@@ -1,4 +1,4 @@
-"""Clusters in processes of their own, as ``paxiom run`` makes them."""
+"""Clusters in processes of their own, as ``paxiom cluster start`` makes them."""
 
 import os
 import signal
@@ -14,7 +14,7 @@ from support.command import COMMAND, Ran
 @contextmanager
 def cluster(folder: Path, *words: str) -> Iterator[subprocess.Popen[str]]:
     """Run a cluster, and end it as a service manager does."""
-    command = [*COMMAND, "run", *words]
+    command = [*COMMAND, "cluster", "start", *words]
     with subprocess.Popen(command, cwd=folder, stderr=subprocess.PIPE, text=True) as process:  # noqa: S603 - ours
         try:
             yield process

@@ -63,7 +63,7 @@ async def serve(
         peers: HOST:PORT of each founding member; with ``join``, only that of this node.
         data: The data directory, which is created if necessary.
         listen: The address to listen on; by default ``peers[name]``.
-        join: The address of a running node, whose cluster ``paxiom member add`` will add this to.
+        join: The address of a running node, whose cluster ``paxiom cluster member add`` will add this to.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
         insecure: Allow listening to other machines without certificates.
         upgrade: Accept data that another version of the service has written.

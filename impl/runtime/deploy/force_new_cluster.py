@@ -111,7 +111,7 @@ def require_loss(log: Membership, server: Server, alive: Mapping[NodeId, Status]
     if log.quorum_of(server).is_quorum(alive.keys()) or any(
         status.leader not in (None, server.id) for status in alive.values() if not status.is_witness
     ):
-        raise RefusedError(f"{names} answer, and can go on: use paxiom member")
+        raise RefusedError(f"{names} answer, and can go on: use paxiom cluster member")
     for node, status in alive.items():
         if status.applied > server.last_index and not status.is_witness:
             raise RefusedError(

@@ -19,7 +19,7 @@ GRACE = 5.0  # seconds
 
 @dataclass
 class Processes:
-    """Runs ``paxiom run`` with these ``words`` for each node, at its address.
+    """Runs ``paxiom cluster start`` with these ``words`` for each node, at its address.
 
     The folders of the nodes are in ``data``. Each process runs the Python code ``first``.
     """
@@ -39,7 +39,7 @@ class Processes:
             *("--peers", ",".join(f"{name}={address}" for name, address in others.items())),
         ]
         environment = {**os.environ, **FIXED_ORDER, PARENT: str(os.getpid())}
-        words = command("run", *words, first=self.first)
+        words = command("cluster", "start", *words, first=self.first)
         self.running[node] = subprocess.Popen(words, env=environment)  # noqa: S603 - it is paxiom
 
     def stop(self) -> None:

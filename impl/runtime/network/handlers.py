@@ -120,7 +120,7 @@ class Gateway:
         if hello.cluster != own:
             return f"{self.node} belongs to another cluster: {own}"
         if node not in self.nodes or node == self.node:
-            return f"{self.node} knows no other node {node}; paxiom member adds one"
+            return f"{self.node} knows no other node {node}; paxiom cluster member adds one"
         if hello.code != self.cluster.code:
             return f"{self.node} runs another version of {self.cluster.name}: upgrade all nodes"
         if not self.folder.has_met(node, hello.mark):

@@ -59,7 +59,7 @@ class Outcome:
 
 
 class Chaos:
-    """Runs ``cluster`` as ``paxiom run`` does with these ``words``, and lets faults strike.
+    """Runs ``cluster`` as ``paxiom cluster start`` does with these ``words``, and lets faults strike.
 
     ``tell`` is called with a line for each fault.
     """

@@ -1,4 +1,4 @@
-"""A node as ``paxiom run`` runs it, on a disk and with a clock that can fail.
+"""A node as ``paxiom cluster start`` runs it, on a disk and with a clock that can fail.
 
 What is wrong is in the file ``fault`` beside the node's data: see :class:`Fault`.
 """

@@ -7,7 +7,7 @@ from paxiom.model_check.analyses.bug_search import (
     zoo_record,
 )
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
-from paxiom.model_check.cli.options import AsJson, NoSearch, Quiet, RunOptions
+from paxiom.model_check.cli.options import AsJson, NoSearch, Quiet, TraceOptions
 from paxiom.model_check.cli.output import save_run, search, show, show_result, view_of
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
@@ -21,7 +21,7 @@ def bugs(
     /,
     *,
     how: SearchOptions = SearchOptions(),
-    run: RunOptions = RunOptions(),
+    run: TraceOptions = TraceOptions(),
     no_search: NoSearch = False,
     as_json: AsJson = False,
     quiet: Quiet = False,
@@ -48,7 +48,7 @@ def bugs(
 
 
 def show_bug(
-    bug: Bug, how: SearchOptions, run: RunOptions, *, as_json: bool = False, quiet: bool
+    bug: Bug, how: SearchOptions, run: TraceOptions, *, as_json: bool = False, quiet: bool
 ) -> int:
     """Search for a bug, show its run, and return the exit code."""
     found = BugSearch(bug, search(bug.broken(), how, quiet=quiet))
@@ -59,7 +59,7 @@ def show_bug(
     )
     show_result(
         found.document(),
-        lambda width: report.found_lines(found, width, view_of(run.view)),
+        lambda width: report.found_lines(found, width, view_of(run.detail)),
         as_json=as_json,
     )
     match found.as_recorded:

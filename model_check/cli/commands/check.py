@@ -16,7 +16,7 @@ from paxiom.model_check.cli.options import (
     AsJson,
     ModelWords,
     Quiet,
-    RunOptions,
+    TraceOptions,
     require_model,
     require_writable,
 )
@@ -36,11 +36,11 @@ from paxiom.model_check.view.text.result import result_lines
 def check(
     *model: ModelWords,
     how: CheckOptions = CheckOptions(),
-    run: RunOptions = RunOptions(),
+    run: TraceOptions = TraceOptions(),
     reports: ReportOptions = ReportOptions(),
     point_of_no_return: bool = False,
     baseline: Path | None = None,
-    bless: bool = False,
+    update_baseline: bool = False,
     strict: Strict = False,
     as_json: AsJson = False,
     quiet: Quiet = False,
@@ -56,16 +56,16 @@ def check(
 
     :param point_of_no_return: Find the step after which the violation cannot be ruled out.
     :param baseline: Exit with 1 if a count differs from the one recorded in this file.
-    :param bless: Record the counts in the baseline.
+    :param update_baseline: Record the counts in the baseline.
     """
     target, words = require_model(model)
     name = shlex.join(model)
-    if bless and not baseline:
-        raise ReportError("--bless needs --baseline FILE")
+    if update_baseline and not baseline:
+        raise ReportError("--update-baseline needs --baseline FILE")
     if baseline:
-        if bless:
+        if update_baseline:
             require_writable(None, baseline)
-        baselines.require_usable(baseline, name, bless=bless)
+        baselines.require_usable(baseline, name, update=update_baseline)
     found = find(target)
     made = make(found, words)
     result = search(made, how, quiet=quiet, found=found)
@@ -80,14 +80,14 @@ def check(
     save_run(run, record.trace, lambda trace: page_of(trace, late))
     suite = suite_of(name, record, place_of_rules(type(changed_part(made.protocol)), _workspace()))
     suite = suite.strict() if strict else suite
-    if baseline and (case := _counts(baseline, name, record, bless=bless)):
+    if baseline and (case := _counts(baseline, name, record, update=update_baseline)):
         suite = replace(suite, cases=(*suite.cases, case))
     reports.publish([suite])
 
     def lines(width: int) -> list[Text]:
         steps = len(record.trace.steps) if record.trace else 0
         end = [Text(), *hang("", no_return_text(late, steps), width)] if late else []
-        return [*result_lines(record, width, view_of(run.view)), *end]
+        return [*result_lines(record, width, view_of(run.detail)), *end]
 
     extra = {"point_of_no_return": late} if late else {}
     show_result({**to_builtins(record), **extra}, lines, as_json=as_json)
@@ -103,12 +103,12 @@ def _workspace() -> Path:
     return Path(os.environ.get("GITHUB_WORKSPACE") or Path.cwd())
 
 
-def _counts(path: Path, name: str, record: ResultRecord, *, bless: bool) -> Case | None:
+def _counts(path: Path, name: str, record: ResultRecord, *, update: bool) -> Case | None:
     """Compare the counts with the baseline, or record them there."""
     if record.verdict in (Verdict.VIOLATED, Verdict.INCOMPLETE):
         say(f"{path}: not compared: the search was incomplete")
         return None
-    case = baselines.compare(path, name, record, bless=bless)
+    case = baselines.compare(path, name, record, update=update)
     say(f"{path}: {name}: {case.verdict}")
     say(textwrap.indent(case.detail, "  "))
     return case

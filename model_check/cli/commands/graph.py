@@ -12,7 +12,7 @@ from paxiom.model_check.view.export import formats, state_graph
 
 def graph(
     *model: ModelWords,
-    to: str | None = None,
+    form: Annotated[str | None, Parameter(name="--format")] = None,
     out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
     max_states: Quantity = state_graph.MOST_STATES,
 ) -> None:
@@ -22,12 +22,12 @@ def graph(
 
     Exit codes: 0 success, 2 the command or the model is wrong, or has too many states.
 
-    :param to: Format: dot or graphml; default: that of the file, otherwise dot.
+    :param form: Format: dot or graphml; default: that of the file, otherwise dot.
     :param out: Write to this file instead of standard output.
     :param max_states: Refuse to draw more states.
     """
-    to = to or (None if out else "dot")
-    form = formats.choose(to, out, {name: f".{name}" for name in state_graph.FORMATS})
+    form = form or (None if out else "dot")
+    form = formats.choose(form, out, {name: f".{name}" for name in state_graph.FORMATS})
     with load_model(*require_model(model)) as made:
         drawn = state_graph.state_graph(made, max_states)
     write_out(state_graph.FORMATS[form](drawn), out)

@@ -32,7 +32,7 @@ from paxiom.spec.logic.text import system_lines
 
 def prove(
     *names: Annotated[str, Parameter(name="SPEC")],
-    second: bool = False,
+    cross_check: bool = False,
     seeds: Annotated[int, within(0, 1_000)] = 0,
     audit: bool = False,
     show: bool = False,
@@ -50,7 +50,7 @@ def prove(
 
     :param names: Built-in specs, FILE.py:CLASS, or quorum for the theorems about quorums that the
         axioms of the specs rest on; default: everything built in.
-    :param second: Check each proof with cvc5 as well.
+    :param cross_check: Check each proof with cvc5 as well.
     :param seeds: Repeat each proof with this many other seeds.
     :param audit: Omit each guard, axiom and invariant in turn, and report which are needed.
     :param show: Print the specs as mathematics, and prove nothing.
@@ -60,12 +60,12 @@ def prove(
     if show:
         _show(wanted, systems, as_json=as_json)
         return SUCCESS
-    if second:
+    if cross_check:
         try:
             require_cvc5()
         except SecondSolverError as error:
             raise UserError(str(error)) from None
-    how = Options(second=second, seeds=seeds, workers=workers)
+    how = Options(second=cross_check, seeds=seeds, workers=workers)
     specs: list[SpecProofs] = []
     quorums = None
     with counting(quiet=quiet) as watch:
@@ -74,7 +74,7 @@ def prove(
             if not specs[-1].complete:
                 break
         if QUORUM in wanted and all(each.complete for each in specs):
-            quorums = prove_quorums(watch(QUORUM, "theorems"), second=second, workers=workers)
+            quorums = prove_quorums(watch(QUORUM, "theorems"), second=cross_check, workers=workers)
     suites = [*map(suite_of_spec, specs), *([suite_of_quorums(quorums)] if quorums else [])]
     reports.publish(suites)
 

@@ -2,7 +2,7 @@
 
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.cli.exit_codes import exit_code
-from paxiom.model_check.cli.options import AsJson, ModelWords, Quiet, RunOptions, require_model
+from paxiom.model_check.cli.options import AsJson, ModelWords, Quiet, TraceOptions, require_model
 from paxiom.model_check.cli.output import save_run, search, show_result, view_of
 from paxiom.model_check.targets.search import SimulationOptions, find, make
 from paxiom.model_check.view.page.page import page_of
@@ -12,7 +12,7 @@ from paxiom.model_check.view.text.result import result_lines
 def simulate(
     *model: ModelWords,
     how: SimulationOptions = SimulationOptions(),
-    run: RunOptions = RunOptions(),
+    run: TraceOptions = TraceOptions(),
     as_json: AsJson = False,
     quiet: Quiet = False,
 ) -> int:
@@ -31,6 +31,6 @@ def simulate(
     record = record_of(made, result)
     save_run(run, record.trace, page_of)
     show_result(
-        record, lambda width: result_lines(record, width, view_of(run.view)), as_json=as_json
+        record, lambda width: result_lines(record, width, view_of(run.detail)), as_json=as_json
     )
     return exit_code(result.verdict.value, result.stopped)

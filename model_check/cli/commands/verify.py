@@ -19,7 +19,7 @@ from paxiom.model_check.cli.options import (
     AsJson,
     ModelWords,
     Quiet,
-    RunOptions,
+    TraceOptions,
     require_model,
 )
 from paxiom.model_check.cli.output import save_run, search, show_result, view_of
@@ -40,9 +40,9 @@ OPTION = "--refinement"  # of models that refine a spec on request
 
 def verify(
     *model: ModelWords,
-    second: Annotated[bool | None, Parameter(negative="--no-second")] = None,
+    cross_check: Annotated[bool | None, Parameter(negative="--no-cross-check")] = None,
     how: SearchOptions = SearchOptions(),
-    run: RunOptions = RunOptions(),
+    run: TraceOptions = TraceOptions(),
     reports: ReportOptions = ReportOptions(),
     strict: Strict = False,
     as_json: AsJson = False,
@@ -60,16 +60,18 @@ def verify(
     command or the model is wrong, 3 one is incomplete: a search was cut short, a solver gave up, or
     an axiom is not an instance of the theorem that it names, 130 interrupted.
 
-    :param second: Check each proof with cvc5 as well; default: if it is installed.
+    :param cross_check: Check each proof with cvc5 as well; default: if it is installed.
     """
     name, words = require_model(model)
-    proving = Options(second=_use_cvc5(wanted=second), workers=how.workers)
+    proving = Options(second=_use_cvc5(wanted=cross_check), workers=how.workers)
     chain = _chain(name, words, how, proving, quiet=quiet)
     traces = (link.search.trace for link in chain.links if link.search is not None)
     save_run(run, next(filter(None, traces), None), page_of)
     suite = suite_of_chain(chain)
     reports.publish([suite.strict() if strict else suite])
-    show_result(chain, lambda width: chain_lines(chain, width, view_of(run.view)), as_json=as_json)
+    show_result(
+        chain, lambda width: chain_lines(chain, width, view_of(run.detail)), as_json=as_json
+    )
     code = exit_code(chain.verdict)
     return VIOLATED if code == SUCCESS and strict and suite.warnings else code
 

@@ -11,7 +11,7 @@ from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.analyses.replay import second_run
 from paxiom.model_check.cli.commands.bugs import show_bug
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
-from paxiom.model_check.cli.options import NoSearch, Quiet, RunOptions
+from paxiom.model_check.cli.options import NoSearch, Quiet, TraceOptions
 from paxiom.model_check.cli.output import save_run, search, show, view_of
 from paxiom.model_check.model.source import changed_part
 from paxiom.model_check.targets.models import split_target
@@ -26,7 +26,7 @@ def why(
     /,
     *,
     how: SearchOptions = SearchOptions(),
-    run: RunOptions = RunOptions(),
+    run: TraceOptions = TraceOptions(),
     no_search: NoSearch = False,
     quiet: Quiet = False,
 ) -> int:
@@ -54,7 +54,7 @@ def why(
 
 
 def _explain_deviation(
-    name: str, how: SearchOptions, run: RunOptions, *, no_search: bool, quiet: bool
+    name: str, how: SearchOptions, run: TraceOptions, *, no_search: bool, quiet: bool
 ) -> int:
     """Show what goes wrong in a model whose protocol overrides rules, and what they prevent."""
     found = find(name)
@@ -77,5 +77,5 @@ def _explain_deviation(
         Shown(title="with the rule", document=second.document, taken=second.taken),
     )
     save_run(run, trace, lambda _: page(page_data(traces, parts_at=second.departs_at, late=late)))
-    show(lambda w: [Text(), *report.run_lines(trace, second, late, w, view_of(run.view))])
+    show(lambda w: [Text(), *report.run_lines(trace, second, late, w, view_of(run.detail))])
     return SUCCESS

@@ -169,7 +169,7 @@ def explore(
     """
     if model.is_temporal or model.calm:
         what = model.is_temporal[0].name if model.is_temporal else "a network that becomes calm"
-        raise UserError(f"{what!r} needs all states on one machine: leave out --cluster")
+        raise UserError(f"{what!r} needs all states on one machine: leave out --ray")
     began, seconds, saved = time.monotonic(), how.pop("max_seconds", None), resume or checkpoint
     with _connected(address):
         content, count = _pickled(model), len(_machines())

@@ -208,7 +208,7 @@ class Checkpoint:
         if manifest["model"] != fingerprint(search.model, symmetric=symmetric):
             self._refuse("for another model, other bounds or another symmetry")
         if manifest["reduced"] and not search.tables.reduced:
-            self._refuse("of a reduced search: resume it without --whole and --dead-end")
+            self._refuse("of a reduced search: resume it without --no-reduction and --deadlock")
         if not manifest["reduced"]:
             search.tables.take_all_steps(manifest["unreduced_reason"])
         for name, each in manifest["files"].items():

@@ -53,7 +53,7 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         """How far the evidence reaches."""
         if self.shows.startswith(("HOLDS", "UNREACHED")):
             return EVERY
-        return SCOPES.get(self.run.split()[0], "a run")
+        return SCOPES.get(self.run.removeprefix("learn ").split()[0], "a run")
 
     @property
     def answer(self) -> str:
@@ -98,7 +98,9 @@ def find(words: str) -> tuple[Topic, ...]:
         if claims:
             found.append(Topic(topic.title, claims))
     if not found:
-        raise ClaimError(f"no claim says {words!r}: try another word; paxiom claims lists all")
+        raise ClaimError(
+            f"no claim says {words!r}: try another word; paxiom learn claims lists all"
+        )
     return tuple(found)
 
 
@@ -108,4 +110,4 @@ def claim(number: int) -> Claim:
         for each in topic.claims:
             if each.number == number:
                 return each
-    raise ClaimError(f"there is no claim {number}: paxiom claims lists them")
+    raise ClaimError(f"there is no claim {number}: paxiom learn claims lists them")

@@ -15,7 +15,7 @@ def topics_lines(topics: Iterable[Topic], width: int) -> Iterator[Text]:
         for claim in topic.claims:
             yield from _said(claim, width)
         yield Text()
-    yield from hang("", "paxiom claims NUMBER runs the evidence.", width)
+    yield from hang("", "paxiom learn claims NUMBER runs the evidence.", width)
 
 
 def claim_lines(claim: Claim, width: int) -> Iterator[Text]:

@@ -21,7 +21,7 @@ class Cost(Struct, frozen=True):
 
 
 class ProtocolRecord(Struct, frozen=True, kw_only=True):
-    """What ``paxiom compare`` measures of a protocol."""
+    """What ``paxiom learn compare`` measures of a protocol."""
 
     name: str
     fault: str

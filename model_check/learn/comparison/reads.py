@@ -48,7 +48,7 @@ WAYS = {
 
 
 class ReadRecord(Struct, frozen=True, kw_only=True):
-    """What ``paxiom compare`` measures of a way to read; ``disks`` is a polynomial in n, too."""
+    """What ``paxiom learn compare`` measures of a way to read; ``disks`` is a polynomial in n, too."""
 
     name: str
     read: Cost

@@ -1,4 +1,4 @@
-"""What ``paxiom compare`` and ``paxiom quorums`` print."""
+"""What ``paxiom learn compare`` and ``paxiom learn quorums`` print."""
 
 from collections.abc import Iterator, Mapping, Sequence
 

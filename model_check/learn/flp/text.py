@@ -1,4 +1,4 @@
-"""What ``paxiom flp`` prints, and sentences about the steps of Ben-Or's protocol."""
+"""What ``paxiom learn flp`` prints, and sentences about the steps of Ben-Or's protocol."""
 
 from collections.abc import Iterator
 from typing import Any

@@ -1,4 +1,4 @@
-"""What ``paxiom generals`` prints."""
+"""What ``paxiom learn generals`` prints."""
 
 from collections.abc import Iterator
 from itertools import chain, repeat

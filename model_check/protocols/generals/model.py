@@ -17,7 +17,7 @@ def generals(
     """OM(1) among ``nodes``; the first commands, and obeys his own order if he is loyal.
 
     So agreement is both conditions of the paper: loyal lieutenants obey the same order, and that of
-    a loyal commander. `paxiom generals` has more traitors, and signed messages.
+    a loyal commander. `paxiom learn generals` has more traitors, and signed messages.
     """
     require_counts("generals", 3, MOST_LABELS, nodes=nodes)
     names = node_ids(nodes)

@@ -60,11 +60,13 @@ def choose(name: str | None, out: Path | None, suffixes: Mapping[str, str]) -> s
             raise ExportError(f"there is no format {name!r}; choose from {known}")
         return name.lower()
     if out is None:
-        raise ExportError(f"no format given: use --to with one of {known}, or -o with a file name")
+        raise ExportError(
+            f"no format given: use --format with one of {known}, or -o with a file name"
+        )
     for each in sorted(suffixes, key=lambda each: -len(suffixes[each])):  # .itf.json before .json
         if out.name.lower().endswith(suffixes[each]):
             return each
-    raise ExportError(f"no format has the suffix of {out}; give --to with one of {known}")
+    raise ExportError(f"no format has the suffix of {out}; give --format with one of {known}")
 
 
 def save(trace: TraceDocument, name: str, out: Path) -> None:

@@ -20,7 +20,7 @@ from paxiom.model_check.model.json_values import Json, plain, read_json
 from paxiom.model_check.view.reports.suites import Case, Outcome, ReportError
 
 FOUND = ("states", "transitions", "depth", "local_states", "actions", "cuts")
-BLESS = "--bless (with pytest: --paxiom-bless)"
+BLESS = "--update-baseline (with pytest: --paxiom-update-baseline)"
 SAME_CLAIM = "The claim is the same, so the protocol or its model has changed."
 OTHER_CLAIM = "The claim has changed, so these are the counts of a different search."
 
@@ -41,28 +41,28 @@ class Baseline(msgspec.Struct, frozen=True):
     models: dict[str, Entry]
 
 
-def require_usable(path: Path, name: str, *, bless: bool) -> None:
+def require_usable(path: Path, name: str, *, update: bool) -> None:
     """Refuse, before the search, a damaged baseline, and one without counts to compare with."""
     known = _read(path)
-    if not bless and name not in known:
+    if not update and name not in known:
         has = f"it has {', '.join(known)}" if known else "it has none"
         raise ReportError(f"{path} has no counts of {name}; {has}. To add them: {BLESS}")
 
 
-def compare(path: Path, name: str, result: ResultRecord, *, bless: bool) -> Case:
-    """Compare the counts of a complete search with the recorded ones; ``bless`` records them."""
+def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Case:
+    """Compare the counts of a complete search with the recorded ones; ``update`` records them."""
     new = _entry(result)
-    old = _record(path, name, new) if bless else _read(path)[name]
+    old = _record(path, name, new) if update else _read(path)[name]
     diff = _differences(old, new) if old else ["not recorded before"]
-    if old and diff and not bless:
+    if old and diff and not update:
         diff.append(SAME_CLAIM if old.claim == new.claim else OTHER_CLAIM)
         if old.paxiom != new.paxiom:
             diff.append(f"They were counted by paxiom {plain(old.paxiom)}: that may be the reason.")
         diff.append(f"If this is intended: {BLESS}")
     return Case(
         name="baseline",
-        outcome=Outcome.FAILED if diff and not bless else Outcome.PASSED,
-        verdict=("blessed" if bless else "changed") if diff else "unchanged",
+        outcome=Outcome.FAILED if diff and not update else Outcome.PASSED,
+        verdict=("blessed" if update else "changed") if diff else "unchanged",
         sentence=f"The counts are those in {path}.",
         detail="\n".join(diff),
     )

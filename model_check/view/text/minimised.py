@@ -1,4 +1,4 @@
-"""What ``paxiom shrink`` prints."""
+"""What ``paxiom trace shrink`` prints."""
 
 from collections.abc import Iterator
 from enum import Enum

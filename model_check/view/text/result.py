@@ -222,9 +222,9 @@ def _search(result: ResultRecord) -> Iterator[Row]:
         if reason := result.unreduced_reason:
             yield "not reduced", reason
         if ends := result.dead_ends:
-            yield "dead ends", f"{count(ends, noun)} without a next step; --dead-end shows one"
+            yield "dead ends", f"{count(ends, noun)} without a next step; --deadlock shows one"
         elif result.reduced:
-            yield "dead ends", "not counted; --dead-end looks for one"
+            yield "dead ends", "not counted; --deadlock looks for one"
         ready = result.compile_seconds
         loading = f", after {duration(ready)} to load the kernel" if ready else ""
         yield "time", f"{duration(result.seconds)}{loading}"

@@ -182,7 +182,7 @@ def _lane_lines(document: TraceDocument, run: Story, lanes: Lanes, view: View) -
 def _omitted(numbers: list[int]) -> Text:
     first, last = numbers[0], numbers[-1]
     which = f"step {first} does" if first == last else f"steps {first} to {last} do"
-    return Text(f"{which} not matter here (--view all)", DIM)
+    return Text(f"{which} not matter here (--detail all)", DIM)
 
 
 def _step_lines(step: StepRecord, moment: Moment, run: Story, room: int) -> Iterator[Text]:

@@ -118,7 +118,12 @@ def test_the_command_line_accepts_the_data_of_an_embedded_node(paxiom: Run) -> N
             pass
 
     asyncio.run(host())
-    assert paxiom("recover", "tally.py:Tally", "--name=n1", f"--listen={at}", "--data=d").code == 0
+    assert (
+        paxiom(
+            "cluster", "recover", "tally.py:Tally", "--name=n1", f"--listen={at}", "--data=d"
+        ).code
+        == 0
+    )
 
 
 def test_a_restart_may_name_the_current_members_instead_of_the_founders(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""``paxiom tour``: one run to all that the properties of a model call reachable."""
+"""``paxiom trace example``: one run to all that the properties of a model call reachable."""
 
 import pytest
 
@@ -45,7 +45,7 @@ def test_a_tour_goes_on_when_the_network_is_calm() -> None:
 def test_what_a_tour_does_not_reach_is_named(
     paxiom: Run, words: list[str], code: int, told: str
 ) -> None:
-    ran = paxiom("tour", "raft-partition", *words)
+    ran = paxiom("trace", "example", "raft-partition", *words)
 
     never = "not found: impossible from there within the bounds"
     assert (ran.code, ran.err) == (code, told.replace("NEVER", never))
@@ -53,4 +53,4 @@ def test_what_a_tour_does_not_reach_is_named(
 
 
 def test_a_model_that_calls_nothing_reachable_has_no_tour(paxiom: Run) -> None:
-    assert "with @reachable" in refused(paxiom("tour", "paxos-dueling"))
+    assert "with @reachable" in refused(paxiom("trace", "example", "paxos-dueling"))

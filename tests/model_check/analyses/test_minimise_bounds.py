@@ -165,7 +165,7 @@ def run_of(paxiom: Run) -> Callable[..., None]:
 def test_a_users_model_is_shrunk_along_its_options(paxiom: Run, run_of: Find) -> None:
     """To the bounds and the length that the zoo has of the same bug."""
     run_of("mine.py", "--nodes=3", "--terms=3", "--capacity=3", "--crashes=1")
-    told = paxiom("shrink", "run", "mine.py", "-q", "--trace", "small", "--max-states=20k")
+    told = paxiom("trace", "shrink", "run", "mine.py", "-q", "--trace", "small", "--max-states=20k")
     bug = zoo.bug("R05")
     small = parse("small", Path("small").read_bytes())
 
@@ -176,7 +176,7 @@ def test_a_users_model_is_shrunk_along_its_options(paxiom: Run, run_of: Find) ->
     assert len(small.steps) == bug.length
     assert small.made_by is not None
     assert small.made_by.options["nodes"] == bug.found_at["nodes"]
-    assert paxiom("replay", "small", "mine.py").code == 1
+    assert paxiom("trace", "replay", "small", "mine.py").code == 1
 
 
 def test_an_interrupted_search_ends_the_others(
@@ -191,14 +191,14 @@ def test_an_interrupted_search_ends_the_others(
 
     monkeypatch.setattr("paxiom.model_check.targets.search.search", interrupted)
 
-    assert paxiom("shrink", "run", "mine.py", "-q").code == 130
+    assert paxiom("trace", "shrink", "run", "mine.py", "-q").code == 130
     assert len(asked) == 1
 
 
 @pytest.mark.thorough
 def test_a_single_axis_may_be_lowered(paxiom: Run, run_of: Find) -> None:
     run_of("mine.py", *SMALL, "--crashes=1")
-    told = paxiom("shrink", "run", "mine.py", "-q", "--axis=crashes")
+    told = paxiom("trace", "shrink", "run", "mine.py", "-q", "--only=crashes")
     report, trace = told.out.split("\n\n", 1)
 
     assert re.search(r"^  crashes +1 -> 0 ", report, re.MULTILINE)
@@ -208,7 +208,7 @@ def test_a_single_axis_may_be_lowered(paxiom: Run, run_of: Find) -> None:
 
 def test_a_model_without_options_loses_steps_alone(paxiom: Run, run_of: Find) -> None:
     run_of("mine.py:fixed")
-    told = paxiom("shrink", "run", "mine.py:fixed", "-q")
+    told = paxiom("trace", "shrink", "run", "mine.py:fixed", "-q")
 
     assert "only steps were left out" in told.out
     assert f"is violated after {zoo.bug('R05').length} steps" in told.out
@@ -219,7 +219,7 @@ def test_a_model_without_options_loses_steps_alone(paxiom: Run, run_of: Find) ->
     [
         (["stands"], "no longer violates anything: there is nothing to shrink"),
         (["run"], "the trace names 'mine.py:model'"),
-        (["run", "mine.py", "--axis=colour"], "there is no axis 'colour'; the model has nodes"),
+        (["run", "mine.py", "--only=colour"], "there is no axis 'colour'; the model has nodes"),
         (["run", "mine.py", "--terms=1"], "within the bounds of this model: holds ("),
         (
             ["run", "mine.py", "--max-states=no"],
@@ -235,4 +235,4 @@ def test_it_refuses_what_cannot_be_shrunk(
     document["made_by"] = {"target": "raft", "options": {}}
     Path("stands").write_text(json.dumps(document))
 
-    assert reason in refused(paxiom("shrink", *words))
+    assert reason in refused(paxiom("trace", "shrink", *words))

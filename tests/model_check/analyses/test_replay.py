@@ -167,12 +167,12 @@ def test_the_command_takes_what_check_and_simulate_write(
         told = paxiom(*search, mine, found)
         if found == "--json":
             (tmp_path / "found").write_text(told.out)
-        again = paxiom("replay", "found", mine)
-        mended = paxiom("replay", "found", mine, "--correct")
+        again = paxiom("trace", "replay", "found", mine)
+        mended = paxiom("trace", "replay", "found", mine, "--correct")
 
         assert told.code == again.code == 1
         assert again.out.startswith('Counterexample to "monotone commit": ')
-        assert again.out.splitlines()[1:] == paxiom("trace", "found").out.splitlines()[1:]
+        assert again.out.splitlines()[1:] == paxiom("trace", "show", "found").out.splitlines()[1:]
         assert mended.code == 0
         assert mended.out.startswith("On the current model, ")
         assert "\nmonotone commit holds: " in mended.out
@@ -182,16 +182,16 @@ def test_the_command_takes_what_check_and_simulate_write(
 def test_it_reads_standard_input(paxiom: Run, mine: str) -> None:
     told = paxiom("check", mine, "--json")
 
-    assert paxiom("replay", "-", mine, stdin=told.out.encode()).code == 1
+    assert paxiom("trace", "replay", "-", mine, stdin=told.out.encode()).code == 1
 
 
 def test_it_refuses_a_run_of_something_else(paxiom: Run, mine: str) -> None:
     paxiom("check", mine, "--trace=found")
 
-    message = refused(paxiom("replay", "found", "raft", "--nodes=1"))
+    message = refused(paxiom("trace", "replay", "found", "raft", "--nodes=1"))
     assert message.startswith("On the current model, the initial state differs.")
     assert "step 2 of 8 is not possible in raft: receive" in message
-    message = refused(paxiom("replay", "found", "paxos"))
+    message = refused(paxiom("trace", "replay", "found", "paxos"))
     assert "paxos has no property 'monotone commit'" in message
 
 
@@ -213,7 +213,7 @@ def test_it_refuses_what_is_wrong_politely(
     paxiom("check", mine, "--trace=found")
     Path("holds").write_text(paxiom("check", "raft", "--nodes=1", "--json").out)
 
-    assert reason in refused(paxiom("replay", *words))
+    assert reason in refused(paxiom("trace", "replay", *words))
 
 
 def test_what_goes_wrong_in_a_users_file_names_its_line(paxiom: Run, mine: str) -> None:
@@ -223,7 +223,7 @@ def test_what_goes_wrong_in_a_users_file_names_its_line(paxiom: Run, mine: str) 
     broken += "    return dataclasses.replace(bug.broken(), observe=lambda server: 1 // 0)\n"
     Path("mine.py").write_text(broken)
 
-    assert "mine.py, line 11: " in refused(paxiom("replay", "found", mine))
+    assert "mine.py, line 11: " in refused(paxiom("trace", "replay", "found", mine))
 
 
 # --- where a run departs -------------------------------------------------------------------------
@@ -255,7 +255,7 @@ def test_a_departure_has_the_step_that_is_taken_instead() -> None:
 
 def test_a_departure_is_described(paxiom: Run) -> None:
     Path("found").write_text(json.dumps(zoo_run("R07")))
-    ran = paxiom("replay", "found", "raft", "--crashes=1", "--terms=1")
+    ran = paxiom("trace", "replay", "found", "raft", "--crashes=1", "--terms=1")
 
     assert ran.code == 2
     assert " ".join(ran.err.splitlines()[:2]) == (
@@ -292,7 +292,7 @@ def test_the_run_of_a_built_in_model_or_a_bug_names_it(paxiom: Run) -> None:
         "options": {"nodes": 2, "ballots": 2, "phase1": 1, "phase2": 1, "lossy": True},
     }
     for name in ("found", "bug"):
-        again = paxiom("replay", name)
+        again = paxiom("trace", "replay", name)
         assert again.code == 1
         assert again.out.startswith("Counterexample to ")
 
@@ -301,8 +301,8 @@ def test_options_are_added_to_those_of_the_run(paxiom: Run) -> None:
     words = ["paxos", "--nodes=2", "--ballots=2", "--phase1=1", "--phase2=1"]
     assert paxiom("check", *words, "--trace=found").code == 1
 
-    assert paxiom("replay", "found", "paxos", "--ballots=3").code == 1
-    mended = paxiom("replay", "found", "paxos", "--phase2=2")
+    assert paxiom("trace", "replay", "found", "paxos", "--ballots=3").code == 1
+    mended = paxiom("trace", "replay", "found", "paxos", "--phase2=2")
     assert (mended.code, mended.out.split()[0]) == (0, "On")
 
 
@@ -313,7 +313,7 @@ def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
     for target in ("evil.py", "evil.py:model", "./evil.py:paxos", "spec:evil.py", "spec:evil.py:x"):
         document["made_by"] = {"target": target, "options": {}}
         Path("found").write_text(json.dumps(document))
-        message = refused(paxiom("replay", "found"))
+        message = refused(paxiom("trace", "replay", "found"))
         assert "the trace names" in message
 
 
@@ -335,11 +335,11 @@ def test_an_origin_that_makes_no_sense_is_refused(
     document["made_by"] = made_by
     Path("found").write_text(json.dumps(document))
 
-    assert reason in refused(paxiom("replay", "found"))
+    assert reason in refused(paxiom("trace", "replay", "found"))
 
 
 def test_a_bug_takes_no_options(paxiom: Run) -> None:
     Path("found").write_text(json.dumps(zoo_run("R31b")))
 
-    message = refused(paxiom("replay", "found", "--set", "nodes=3"))
+    message = refused(paxiom("trace", "replay", "found", "--set", "nodes=3"))
     assert "bug R31b has no options" in message

@@ -79,7 +79,12 @@ def test_every_call_is_answered_as_if_there_were_one_store(protocol: str, seed: 
 def test_many_schedules(protocol: str, paxiom: Run) -> None:
     runs = "1000" if protocol == "raft" else "200"
 
-    assert paxiom("chaos", "kv", "--simulate", runs, "--protocol", protocol).code == 0
+    assert (
+        paxiom(
+            "cluster", "chaos", "kv", "--deterministic", "--runs", runs, "--protocol", protocol
+        ).code
+        == 0
+    )
 
 
 class IgnoresReads(Server):

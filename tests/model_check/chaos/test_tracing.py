@@ -83,7 +83,18 @@ def test_a_schedule_is_shortened() -> None:
 
 @pytest.mark.slow
 def test_the_command_shows_the_run(paxiom: Run) -> None:
-    ran = paxiom("chaos", "kv", "--simulate", "50", "--without", "X01", "--html", "run.html")
+    ran = paxiom(
+        "cluster",
+        "chaos",
+        "kv",
+        "--deterministic",
+        "--runs",
+        "50",
+        "--mutant",
+        "X01",
+        "--html",
+        "run.html",
+    )
 
     assert ran.code == 1
     assert ran.out.startswith("Counterexample to linearizability: ")
@@ -93,7 +104,7 @@ def test_the_command_shows_the_run(paxiom: Run) -> None:
 
 @pytest.mark.thorough
 def test_the_command_counts_what_went_well(paxiom: Run) -> None:
-    ran = paxiom("chaos", "kv", "--simulate", "2")
+    ran = paxiom("cluster", "chaos", "kv", "--deterministic", "--runs", "2")
 
     assert ran.code == 0
     assert " ".join(ran.out.split()) == (

@@ -169,14 +169,14 @@ def test_a_saved_trace_is_shown_like_the_original(paxiom: Run) -> None:
     """From a file, from standard input, and from the JSON of a result."""
     write("mine.py", STUBBORN)
     checked = paxiom("check", "mine.py", "--reference", "--trace", "trace.json")
-    shown = paxiom("trace", "trace.json")
+    shown = paxiom("trace", "show", "trace.json")
     result = paxiom("check", "mine.py", "--reference", "--json").out
 
     assert shown.code == 0
     assert shown.out.startswith("Shortest counterexample")
     assert checked.out.endswith("\n\n" + shown.out)
-    assert paxiom("trace", "-", stdin=Path("trace.json").read_bytes()).out == shown.out
-    assert paxiom("trace", "-", stdin=result.encode()).out == shown.out
+    assert paxiom("trace", "show", "-", stdin=Path("trace.json").read_bytes()).out == shown.out
+    assert paxiom("trace", "show", "-", stdin=result.encode()).out == shown.out
 
 
 @pytest.mark.thorough
@@ -202,16 +202,16 @@ def test_an_unwritable_trace_file_is_refused(paxiom: Run, place: str) -> None:
     ],
 )
 def test_a_file_that_is_not_a_trace_is_refused(paxiom: Run, content: bytes, reason: str) -> None:
-    assert reason in refused(paxiom("trace", "-", stdin=content))
+    assert reason in refused(paxiom("trace", "show", "-", stdin=content))
 
 
 def test_a_missing_trace_is_refused(paxiom: Run) -> None:
-    assert "No such file" in refused(paxiom("trace", "nowhere.json"))
-    assert "directory" in refused(paxiom("trace", "."))
+    assert "No such file" in refused(paxiom("trace", "show", "nowhere.json"))
+    assert "directory" in refused(paxiom("trace", "show", "."))
 
 
 def test_control_characters_in_file_names_are_escaped(paxiom: Run) -> None:
-    ran = paxiom("trace", "\x1b[2J.json")
+    ran = paxiom("trace", "show", "\x1b[2J.json")
 
     assert "\x1b" not in ran.err
     assert "\\x1b[2J.json" in refused(ran)
@@ -270,7 +270,7 @@ def test_a_model_shows_its_options(paxiom: Run, words: list[str]) -> None:
 @pytest.mark.parametrize("flag", ["-h", "--help"])
 @pytest.mark.parametrize(
     "words",
-    [["graph"], ["replay"], ["trace"], ["shrink"], ["explore"]],
+    [["graph"], ["trace", "replay"], ["trace", "show"], ["trace", "shrink"], ["explore"]],
     ids=" ".join,
 )
 def test_help_needs_neither_model_nor_file(paxiom: Run, words: list[str], flag: str) -> None:
@@ -328,7 +328,7 @@ def test_help_does_not_wait_for_numba(tmp_path: Path) -> None:
 @pytest.mark.thorough
 def test_engine_and_reference_explorer_agree(paxiom: Run) -> None:
     results = []
-    for explorer in (["--reference"], ["--whole", "--no-symmetry", "--workers=1"]):
+    for explorer in (["--reference"], ["--no-reduction", "--no-symmetry", "--workers=1"]):
         result = json.loads(paxiom("check", "paxos", "--nodes=2", *explorer, "--json").out)
         results.append(
             {key: result[key] for key in ("verdict", "states", "transitions", "depth", "actions")}
@@ -339,8 +339,8 @@ def test_engine_and_reference_explorer_agree(paxiom: Run) -> None:
 
 @pytest.mark.thorough
 def test_a_search_is_saved_and_resumed(paxiom: Run) -> None:
-    whole = json.loads(paxiom("check", "paxos", "--whole", "--json").out)
-    first = paxiom("check", "paxos", "--whole", "--max-states=20k", "--checkpoint", "saved")
+    whole = json.loads(paxiom("check", "paxos", "--no-reduction", "--json").out)
+    first = paxiom("check", "paxos", "--no-reduction", "--max-states=20k", "--checkpoint", "saved")
     rest = paxiom("check", "paxos", "--resume", "saved", "--json")
 
     assert first.code == 3

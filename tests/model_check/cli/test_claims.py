@@ -1,4 +1,4 @@
-"""The command ``paxiom claims``; what its evidence shows is in analyses/test_claims.py."""
+"""The command ``paxiom learn claims``; what its evidence shows is in analyses/test_claims.py."""
 
 import json
 from pathlib import Path
@@ -7,7 +7,7 @@ from support.command import Run, refused
 
 
 def test_all_claims_are_listed_by_topic(paxiom: Run) -> None:
-    ran = paxiom("claims")
+    ran = paxiom("learn", "claims")
 
     assert ran.code == 0
     assert ran.out.startswith("Quorums\n    1  Any two majorities")
@@ -15,13 +15,13 @@ def test_all_claims_are_listed_by_topic(paxiom: Run) -> None:
 
 
 def test_words_are_found_in_sentences_and_reasons(paxiom: Run) -> None:
-    found = json.loads(paxiom("claims", "figure", "8", "--json").out)["topics"]
+    found = json.loads(paxiom("learn", "claims", "figure", "8", "--json").out)["topics"]
 
     assert [claim["number"] for topic in found for claim in topic["claims"]] == [57, 171]
 
 
 def test_the_evidence_of_a_claim_is_shown(paxiom: Run) -> None:
-    ran = paxiom("claims", "87", "--html", "run.html")
+    ran = paxiom("learn", "claims", "87", "--html", "run.html")
 
     assert ran.code == 0
     assert "87  Raft carries out each request exactly once.\n       False. A client" in ran.out
@@ -31,23 +31,23 @@ def test_the_evidence_of_a_claim_is_shown(paxiom: Run) -> None:
 
 
 def test_a_violation_is_what_should_be_shown(paxiom: Run) -> None:
-    assert paxiom("claims", "140").code == 0
+    assert paxiom("learn", "claims", "140").code == 0
 
 
 def test_a_claim_whose_evidence_is_incomplete_is_not_settled(paxiom: Run) -> None:
-    ran = paxiom("claims", "22", "--max-states", "10")
+    ran = paxiom("learn", "claims", "22", "--max-states", "10")
 
     assert ran.code == 3
     assert "claim 22 is not settled here" in ran.err
 
 
 def test_what_is_not_there_is_refused(paxiom: Run) -> None:
-    assert "there is no claim 999" in refused(paxiom("claims", "999"))
-    assert "no claim says 'blockchain'" in refused(paxiom("claims", "blockchain"))
+    assert "there is no claim 999" in refused(paxiom("learn", "claims", "999"))
+    assert "no claim says 'blockchain'" in refused(paxiom("learn", "claims", "blockchain"))
 
 
 def test_evidence_that_needs_the_checkout_says_so(paxiom: Run) -> None:
-    ran = paxiom("claims", "125")
+    ran = paxiom("learn", "claims", "125")
 
     assert ran.code == 2
     assert "examples/ is in the checkout of paxiom: run this command there" in ran.err

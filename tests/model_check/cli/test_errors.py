@@ -22,14 +22,17 @@ WITH_THEIR_OWN = ("check", "simulate", "graph", "bugs", "explore", "prove", "ver
         ("chek", "no command 'chek' (did you mean check?); paxiom -h lists them"),
         ("zzz", "no command 'zzz'; paxiom -h lists them"),
         ("--versoin", "no command '--versoin' (did you mean --version?); paxiom -h lists them"),
-        ("prove --secnd", "unknown option: --secnd. Did you mean --second?"),
+        ("prove --secnd", "unknown option: --secnd. Did you mean --cross-check?"),
         ("prove -z", "unknown option: -z."),
         ("why", 'command "why" parameter RULE requires an argument.'),
         ("bugs P03 P04", "unexpected argument 'P04'"),
         ("check paxos --workers", 'command "check" parameter --workers requires an argument.'),
         ("check paxos --workers 0", 'invalid value "0" for --workers. Must be >= 1.'),
         ("check paxos --workers two", 'invalid value for --workers: unable to convert "two" into '),
-        ("check paxos --view up", 'invalid value "up" for --view. Choose from: "lanes", "all", '),
+        (
+            "check paxos --detail up",
+            'invalid value "up" for --detail. Choose from: "lanes", "all", ',
+        ),
         ("check paxos --max-seconds x", 'invalid value for --max-seconds: unable to convert "x"'),
         ("check paxos --max-seconds nan", "--max-seconds must be above 0, not nan"),
         ("check paxos --checkpoint-seconds -1", 'invalid value "-1.0" for --checkpoint-seconds.'),
@@ -63,7 +66,7 @@ def test_a_cluster_needs_ray(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setitem(sys.modules, "ray", None)
     monkeypatch.delitem(sys.modules, CLUSTER, raising=False)
 
-    assert "pip install ray" in refused(paxiom("check", "paxos", "--cluster"))
+    assert "pip install ray" in refused(paxiom("check", "paxos", "--ray"))
 
 
 def test_a_file_without_write_permission_is_refused(

@@ -1,4 +1,4 @@
-"""``paxiom histories``."""
+"""``paxiom cluster check-history``."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ INFO  jepsen.util - 1\t:ok\t:read\tnil
 
 
 def test_a_violation_is_explained(paxiom: Run) -> None:
-    ran = paxiom("histories", write("stale.log", STALE))
+    ran = paxiom("cluster", "check-history", write("stale.log", STALE))
 
     assert ran.code == 1
     assert (
@@ -36,7 +36,7 @@ def test_several_files_are_judged_one_by_one(paxiom: Run) -> None:
     empty = write("empty", "")
     other = write("other", "Hello")
 
-    ran = paxiom("histories", good, empty, other)
+    ran = paxiom("cluster", "check-history", good, empty, other)
 
     assert ran.code == 2
     assert ran.out == (
@@ -44,21 +44,23 @@ def test_several_files_are_judged_one_by_one(paxiom: Run) -> None:
         "INCOMPLETE  empty: 0 operations read, 0 skipped; no operation succeeded\n"
     )
     assert ran.err == "error: other is not a history: no line is like 3 :invoke :write 7\n"
-    assert paxiom("histories", good).code == 0
-    assert paxiom("histories", good, empty).code == 3
+    assert paxiom("cluster", "check-history", good).code == 0
+    assert paxiom("cluster", "check-history", good, empty).code == 3
 
 
 def test_what_was_skipped_is_reported(paxiom: Run) -> None:
     text = f"starting\n:nemesis :info :kill nil\n{STALE.replace(':info', ':fail')}"
-    out = " ".join(paxiom("histories", write("a.log", text)).out.split())
+    out = " ".join(paxiom("cluster", "check-history", write("a.log", text)).out.split())
     edn = write("a.edn", "{:process 0 :type :invoke :f :read :shard 2}")
 
     assert "3 operations read, 1 skipped (failed); ignored 1 nemesis event, 1 other line" in out
-    assert "ignored field :shard" in paxiom("histories", edn).out
+    assert "ignored field :shard" in paxiom("cluster", "check-history", edn).out
 
 
 def test_a_conversion_that_would_change_a_value_is_rejected(paxiom: Run) -> None:
-    ran = paxiom("histories", write("a.log", "0 :invoke :write :x"), "--to", "json")
+    ran = paxiom(
+        "cluster", "check-history", write("a.log", "0 :invoke :write :x"), "--format", "json"
+    )
 
     assert refused(ran) == "error: a.log, line 1: JSON cannot express :x; use EDN"
 
@@ -66,9 +68,12 @@ def test_a_conversion_that_would_change_a_value_is_rejected(paxiom: Run) -> None
 def test_a_history_is_converted_and_back(paxiom: Run) -> None:
     stale = write("stale.log", STALE.replace("\t:timed-out", '\tnil\t"timed-out"'))
 
-    assert paxiom("histories", stale, "--to", "edn", "-o", "stale.edn").code == 0
-    assert paxiom("histories", "stale.edn", "--to", "json", "-o", "stale.json").code == 0
-    back = paxiom("histories", "stale.json", "--to", "log")
+    assert paxiom("cluster", "check-history", stale, "--format", "edn", "-o", "stale.edn").code == 0
+    assert (
+        paxiom("cluster", "check-history", "stale.edn", "--format", "json", "-o", "stale.json").code
+        == 0
+    )
+    back = paxiom("cluster", "check-history", "stale.json", "--format", "log")
 
     assert back.out == Path(stale).read_text()
 
@@ -78,8 +83,8 @@ def test_a_history_is_converted_and_back(paxiom: Run) -> None:
     [
         ([], "error: no file given"),
         (["nowhere"], "error: cannot read nowhere: No such file or directory"),
-        (["a", "b", "--to", "edn"], "error: --to converts one file at a time"),
+        (["a", "b", "--format", "edn"], "error: --format converts one file at a time"),
     ],
 )
 def test_wrong_commands_are_refused(paxiom: Run, words: list[str], message: str) -> None:
-    assert refused(paxiom("histories", *words)) == message
+    assert refused(paxiom("cluster", "check-history", *words)) == message

@@ -25,11 +25,11 @@ from support.running import free_addresses
     ],
 )
 def test_what_makes_no_sense_is_refused(paxiom: Run, words: str, message: str) -> None:
-    assert refused(paxiom(*words.split())).startswith(f"error: {message}")
+    assert refused(paxiom("cluster", *words.split())).startswith(f"error: {message}")
     assert not Path("there").exists()
 
 
 def test_a_service_that_does_not_answer(paxiom: Run) -> None:
     (address,) = free_addresses(1)
-    ran = paxiom("member", "remove", "n1", "--at", address)
+    ran = paxiom("cluster", "member", "remove", "n1", "--endpoints", address)
     assert refused(ran).startswith(f"error: no node answers at {address}")

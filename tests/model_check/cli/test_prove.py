@@ -157,7 +157,7 @@ def test_json_has_everything_about_a_spec(paxiom: Run, lock: str) -> None:
 
 
 def test_further_seeds_and_cvc5_are_counted(paxiom: Run, lock: str) -> None:
-    ran = paxiom("prove", f"{lock}:Good", "--second", "--seeds", "2", "--json")
+    ran = paxiom("prove", f"{lock}:Good", "--cross-check", "--seeds", "2", "--json")
     (spec,) = json.loads(ran.out)["specs"]
 
     assert ran.code == 0
@@ -221,4 +221,4 @@ def test_a_missing_file_is_refused(paxiom: Run) -> None:
 def test_a_missing_cvc5_is_reported(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "cvc5", None)
 
-    assert "pip install 'paxiom[cvc5]'" in refused(paxiom("prove", "consensus", "--second"))
+    assert "pip install 'paxiom[cvc5]'" in refused(paxiom("prove", "consensus", "--cross-check"))

@@ -58,7 +58,7 @@ def test_all_theorems_hold_and_are_tight(paxiom: Run) -> None:
 
 @pytest.mark.thorough
 def test_json_has_the_counterexample_of_each_looser_rule(paxiom: Run) -> None:
-    ran = paxiom("prove", "quorum", "--second", "--json")
+    ran = paxiom("prove", "quorum", "--cross-check", "--json")
     document = json.loads(ran.out)
     found = {each["name"]: each for each in document["quorums"]["theorems"]}
 

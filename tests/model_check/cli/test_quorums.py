@@ -1,4 +1,4 @@
-"""The command ``paxiom quorums``; test_quorum_sizes.py compares such sizes with runs of Paxos."""
+"""The command ``paxiom learn quorums``; test_quorum_sizes.py compares such sizes with runs of Paxos."""
 
 import json
 
@@ -8,7 +8,7 @@ from support.command import Run, refused
 
 
 def test_the_table_is_shown(paxiom: Run) -> None:
-    ran = paxiom("quorums", "--nodes", "4")
+    ran = paxiom("learn", "quorums", "--nodes", "4")
     lines = [line.split() for line in ran.out.splitlines()]
 
     assert ran.code == 0
@@ -18,7 +18,7 @@ def test_the_table_is_shown(paxiom: Run) -> None:
 
 
 def test_four_nodes_survive_one_stop_and_five_survive_two(paxiom: Run) -> None:
-    ran = paxiom("quorums", "--json", "--nodes", "5")
+    ran = paxiom("learn", "quorums", "--json", "--nodes", "5")
     _, _, _, four, five = json.loads(ran.out)["systems"]["majorities"]
 
     assert (four["reads_survive"], four["writes_survive"]) == (1, 1)
@@ -27,4 +27,4 @@ def test_four_nodes_survive_one_stop_and_five_survive_two(paxiom: Run) -> None:
 
 @pytest.mark.parametrize("nodes", ["0", "10", "many"])
 def test_a_number_of_nodes_out_of_range_is_refused(paxiom: Run, nodes: str) -> None:
-    assert "--nodes" in refused(paxiom("quorums", "--nodes", nodes))
+    assert "--nodes" in refused(paxiom("learn", "quorums", "--nodes", nodes))

@@ -1,4 +1,4 @@
-"""Running a service: paxiom run, call and status."""
+"""Running a service: paxiom cluster start, call and status."""
 
 import asyncio
 import json
@@ -18,7 +18,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.cli.commands.status import lines
+from paxiom.model_check.cli.commands.cluster.status import lines
 from support.command import Ran, Run, refused, spawn
 from support.processes import cluster, patiently, port_of_three
 from support.running import free_addresses, impatient, place
@@ -83,10 +83,10 @@ nothing = 7
         ("kv --witness n3 --protocol vr", "vr has no witnesses; raft has"),
         ("kv --protocol paxos", 'invalid value "paxos" for --protocol.'),
         (
-            "kv --without raft.may_comit",
+            "kv --mutant raft.may_comit",
             "there is no rule 'raft.may_comit'; did you mean raft.may_",
         ),
-        ("kv --without paxos.may_vote", "paxos.may_vote is no rule of raft, on which this cluster"),
+        ("kv --mutant paxos.may_vote", "paxos.may_vote is no rule of raft, on which this cluster"),
         (
             "kv --listen 127.0.0.1:1",
             "only one node by itself has options such as --listen: add --nam",
@@ -104,14 +104,14 @@ nothing = 7
 )
 def test_what_cannot_run_is_refused(paxiom: Run, words: str, message: str) -> None:
     Path("counter.py").write_text(COUNTER)
-    ran = paxiom("run", *words.split())
+    ran = paxiom("cluster", "start", *words.split())
     assert refused(ran).startswith(f"error: {message}")
 
 
 def test_a_call_to_nobody(paxiom: Run) -> None:
     (address,) = free_addresses(1)
     for words in (("call", "Get('x')"), ("status",)):
-        ran = paxiom(*words, "--at", address)
+        ran = paxiom("cluster", *words, "--endpoints", address)
         assert refused(ran).startswith(f"error: no node answers at {address}: Connect call failed")
 
 
@@ -123,22 +123,22 @@ def test_a_service_of_ones_own(tmp_path: Path) -> None:
     words = "counter.py:Counter", "--port", str(port)
 
     def paxiom(*words: str) -> Ran:
-        return spawn(*words, "--at", f"127.0.0.1:{port + 1}", cwd=tmp_path)
+        return spawn(*words, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
 
     with cluster(tmp_path, *words) as running:
-        first = patiently(lambda: paxiom("call", "Add(5)"))
+        first = patiently(lambda: paxiom("cluster", "call", "Add(5)"))
         assert first.out == "5\n"
-        assert paxiom("call", "Add(amount=2)").out == "7\n"
-        assert "there are Add(amount)" in refused(paxiom("call", "Sub(1)"))
-        (nodes,) = json.loads(paxiom("status", "--json").out)
+        assert paxiom("cluster", "call", "Add(amount=2)").out == "7\n"
+        assert "there are Add(amount)" in refused(paxiom("cluster", "call", "Sub(1)"))
+        (nodes,) = json.loads(paxiom("cluster", "status", "--json").out)
         assert set(nodes) == {"n1", "n2", "n3"}
         assert len({each["leader"] for each in nodes.values()}) == 1
     assert running.returncode == 0
 
     with cluster(tmp_path, *words):
-        assert patiently(lambda: paxiom("call", "Add(0)")).out == "7\n"
+        assert patiently(lambda: paxiom("cluster", "call", "Add(0)")).out == "7\n"
 
-    with cluster(tmp_path, *words, "--without", "raft.is_of_current_term") as running:
+    with cluster(tmp_path, *words, "--mutant", "raft.is_of_current_term") as running:
         _, told = running.communicate()
         assert running.returncode == 2
         assert re.search("Counter-data/n. has the data of another cluster: counter.py:Count", told)
@@ -151,7 +151,7 @@ def test_a_service_in_groups(tmp_path: Path) -> None:
     (new,) = free_addresses(1)
 
     def paxiom(*words: str) -> Ran:
-        return spawn(*words, "--at", f"127.0.0.1:{port + 1}", cwd=tmp_path)
+        return spawn(*words, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
 
     own = "--name", "n4", "--listen", new, "--data", "n4", "--join", f"127.0.0.1:{port}"
     with ExitStack() as running:
@@ -159,8 +159,8 @@ def test_a_service_in_groups(tmp_path: Path) -> None:
         store = running.enter_context(connect(KeyValueStore, f"127.0.0.1:{port + 1}", timeout=60))
         assert [store.call(Put(key, key)) for key in "abc"] == [None] * 3
         running.enter_context(cluster(tmp_path, "kv", "--groups", "2", *own))
-        assert paxiom("member", "replace", "n1", f"n4={new}").err == "done\n"
-        groups = json.loads(paxiom("status", "--json").out)
+        assert paxiom("cluster", "member", "replace", "n1", f"n4={new}").err == "done\n"
+        groups = json.loads(paxiom("cluster", "status", "--json").out)
         assert [set(group) for group in groups] == [{"n2", "n3", "n4"}] * 2
         assert [store.call(Get(key)) for key in "abc"] == ["a", "b", "c"]
 
@@ -236,7 +236,9 @@ def test_call_reads_and_prints_enums_sets_and_maps(tmp_path: Path) -> None:
         (address,) = free_addresses(1)
         async with running_nodes(impatient(service=Canvas()), place(tmp_path / "n1", address)):
             text = "Paint(Colour.RED, {7}, {'by': 'n1'})"
-            return await asyncio.to_thread(spawn, "call", text, "--at", address, cwd=tmp_path)
+            return await asyncio.to_thread(
+                spawn, "cluster", "call", text, "--endpoints", address, cwd=tmp_path
+            )
 
     out = " ".join(asyncio.run(run()).out.split())
     assert out.startswith("Paint(colour=Colour.RED, cells=frozenset({7}), notes=frozendict")

@@ -102,7 +102,7 @@ def test_walks_that_miss_a_reachable_property_do_not_pass(simulate: Run) -> None
 
 
 def test_json_reports_the_coverage(simulate: Run) -> None:
-    code, out, _ = simulate("models.py:options", "--walks", "1k", "--rarity", "1", "--json")
+    code, out, _ = simulate("models.py:options", "--walks", "1k", "--fault-one-in", "1", "--json")
     document = json.loads(out)
 
     assert code == 0
@@ -138,7 +138,7 @@ def test_an_interrupted_simulation_exits_with_130(
         (("paxos", "--walks", "many"), "--walks: expected a positive number"),
         (("paxos", "--depth", "0"), "--depth"),
         (("paxos", "--seed", "-1"), "--seed"),
-        (("paxos", "--rarity", "0"), "--rarity"),
+        (("paxos", "--fault-one-in", "0"), "--fault-one-in"),
         (("paxos", "--max-seconds", "0"), "--max-seconds must be above 0"),
         (("paxos", "--nodez", "3"), "no option --nodez (did you mean --nodes?)"),
         (("models.py:options", "--trace", "no/such/place"), "cannot write to no/such/place"),

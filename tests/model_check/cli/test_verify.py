@@ -18,7 +18,7 @@ from paxiom.spec.logic.system import System
 from support.command import Ran, Run, refused
 from support.junit_schema import read
 
-SMALL = ("--nodes", "2", "--ballots", "1", "--no-second")
+SMALL = ("--nodes", "2", "--ballots", "1", "--no-cross-check")
 
 # Models of a user's: without a rule of Paxos, and of a spec without one of its guards.
 OWN = '''
@@ -146,7 +146,7 @@ def test_json_has_every_link(paxiom: Run) -> None:
     ],
 )
 def test_a_broken_protocol_breaks_link_1(paxiom: Run, own: str, name: str, guard: str) -> None:
-    ran = paxiom("verify", f"{own}:{name}", "--no-second", "--trace", "run.json")
+    ran = paxiom("verify", f"{own}:{name}", "--no-cross-check", "--trace", "run.json")
     out = one_line(ran)
 
     assert ran.code == 1
@@ -161,7 +161,7 @@ def test_a_broken_protocol_breaks_link_1(paxiom: Run, own: str, name: str, guard
 
 @pytest.mark.thorough
 def test_the_chain_of_multi_paxos_ends_in_a_replicated_log(paxiom: Run) -> None:
-    ran = paxiom("verify", "multi_paxos", "--nodes", "2", "--ballots", "1", "--no-second")
+    ran = paxiom("verify", "multi_paxos", "--nodes", "2", "--ballots", "1", "--no-cross-check")
     out = one_line(ran)
 
     assert ran.code == 0
@@ -180,7 +180,7 @@ def test_the_chain_of_multi_paxos_ends_in_a_replicated_log(paxiom: Run) -> None:
     ids=["vr", "zab"],
 )
 def test_the_chain_of_a_view_change_holds(paxiom: Run, model: list[str], protocol: str) -> None:
-    ran = paxiom("verify", *model, "--no-second")
+    ran = paxiom("verify", *model, "--no-cross-check")
     out = one_line(ran)
 
     assert ran.code == 0
@@ -191,7 +191,7 @@ def test_the_chain_of_a_view_change_holds(paxiom: Run, model: list[str], protoco
 
 @pytest.mark.slow
 def test_the_chain_of_pbft_holds(paxiom: Run) -> None:
-    ran = paxiom("verify", "pbft", "--no-second")
+    ran = paxiom("verify", "pbft", "--no-cross-check")
     out = one_line(ran)
 
     assert ran.code == 0
@@ -228,7 +228,7 @@ def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
         "def model(refinement: bool = False):\n"
         "    return raft(protocol=VotesForAnyLog, terms=2, max_log=1, refinement=refinement)\n"
     )
-    ran = paxiom("verify", "broken.py", "--no-second")
+    ran = paxiom("verify", "broken.py", "--no-cross-check")
 
     assert ran.code == 1
     assert "1 the code refines the spec BROKEN" in one_line(ran)
@@ -240,7 +240,7 @@ def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
 @pytest.mark.thorough
 def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
     """The code refines it all the same: it does less than the spec allows."""
-    ran = paxiom("verify", f"{own}:eager", "--no-second")
+    ran = paxiom("verify", f"{own}:eager", "--no-cross-check")
     out = one_line(ran)
 
     assert ran.code == 1
@@ -253,7 +253,7 @@ def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
 @pytest.mark.thorough
 def test_quorums_that_do_not_meet_break_link_1(paxiom: Run) -> None:
     """The model is no instance of the spec, nor of the theorem."""
-    ran = paxiom("verify", "paxos", "--phase1", "1", "--no-second", "--json")
+    ran = paxiom("verify", "paxos", "--phase1", "1", "--no-cross-check", "--json")
     broken = json.loads(ran.out)["links"][0]["broken"]
 
     assert ran.code == 1
@@ -265,7 +265,7 @@ def test_quorums_that_do_not_meet_break_link_1(paxiom: Run) -> None:
 @pytest.mark.thorough
 def test_an_axiom_without_a_theorem_leaves_the_chain_open(paxiom: Run, own: str) -> None:
     """Its name and that of its spec are not enough."""
-    ran = paxiom("verify", f"{own}:impostor", "--no-second")
+    ran = paxiom("verify", f"{own}:impostor", "--no-cross-check")
 
     assert ran.code == 3
     assert ran.out.startswith(f"INCOMPLETE  {own}:impostor: ")
@@ -277,7 +277,7 @@ def test_an_axiom_without_a_theorem_leaves_the_chain_open(paxiom: Run, own: str)
 def test_an_axiom_that_names_an_unknown_theorem_leaves_the_chain_open(
     paxiom: Run, own: str
 ) -> None:
-    ran = paxiom("verify", f"{own}:misspelt", "--no-second")
+    ran = paxiom("verify", f"{own}:misspelt", "--no-cross-check")
 
     assert ran.code == 3
     assert "no theorem is called 'majorities met'" in one_line(ran)
@@ -285,7 +285,7 @@ def test_an_axiom_that_names_an_unknown_theorem_leaves_the_chain_open(
 
 @pytest.mark.thorough
 def test_a_search_cut_short_leaves_the_chain_open(paxiom: Run) -> None:
-    ran = paxiom("verify", "paxos", "--max-states", "100", "--no-second")
+    ran = paxiom("verify", "paxos", "--max-states", "100", "--no-cross-check")
 
     assert ran.code == 3
     assert "1 the code refines the spec INCOMPLETE" in one_line(ran)
@@ -381,7 +381,7 @@ def test_a_missing_cvc5_is_an_error_if_requested(
 ) -> None:
     monkeypatch.setitem(sys.modules, "cvc5", None)
 
-    assert "pip install 'paxiom[cvc5]'" in refused(paxiom("verify", "paxos", "--second"))
+    assert "pip install 'paxiom[cvc5]'" in refused(paxiom("verify", "paxos", "--cross-check"))
 
 
 def test_help_lists_the_options_of_a_model(paxiom: Run) -> None:
@@ -394,7 +394,7 @@ def test_help_lists_the_options_of_a_model(paxiom: Run) -> None:
 
 @pytest.mark.thorough
 def test_reports_have_a_case_for_each_link(paxiom: Run, own: str) -> None:
-    words = ("--no-second", "--quiet", "--junit", "report.xml", "--github")
+    words = ("--no-cross-check", "--quiet", "--junit", "report.xml", "--github")
     ran = paxiom("verify", f"{own}:eager", *words)
     (suite,) = read(Path("report.xml").read_bytes())
     failed = [case.find("failure") is not None for case in suite.iter("testcase")]

@@ -49,7 +49,7 @@ sys.addaudithook(kill)
 explore(paxos(ballots=2, value_count=1), checkpoint=Path(sys.argv[1]), checkpoint_seconds=0)
 """
 
-KILLABLE = "paxos --ballots 3 --values 1 --whole --no-symmetry --json"
+KILLABLE = "paxos --ballots 3 --values 1 --no-reduction --no-symmetry --json"
 
 # Everything that may be listed in the order of a set: timers, receivers, messages.
 SETS = """

@@ -86,7 +86,7 @@ def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
 
 def test_questions_about_whole_runs_are_refused(cluster: Any) -> None:
     """They need all states on one machine."""
-    with pytest.raises(UserError, match="leave out --cluster"):
+    with pytest.raises(UserError, match="leave out --ray"):
         cluster.explore(raft(liveness=True))
 
 
@@ -94,6 +94,6 @@ def test_an_address_that_does_not_answer_is_refused() -> None:
     """Without Ray's own patience of two minutes."""
     if not find_spec("ray"):
         missing("Ray is not installed")
-    ran = spawn("check", "paxos", "--cluster", "127.0.0.1:1", cwd=Path())
+    ran = spawn("check", "paxos", "--ray", "127.0.0.1:1", cwd=Path())
 
     assert "no Ray cluster answers at 127.0.0.1:1" in refused(ran)

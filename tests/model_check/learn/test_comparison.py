@@ -155,8 +155,8 @@ def test_a_polynomial_goes_through_all_points_or_is_irregular(
 
 
 def test_the_command_prints_the_measurements(paxiom: Run) -> None:
-    ran = paxiom("compare", "--json")
-    text = paxiom("compare")
+    ran = paxiom("learn", "compare", "--json")
+    text = paxiom("learn", "compare")
     found = {each["name"]: each for each in json.loads(ran.out)["protocols"]}
 
     assert ran.code == text.code == 0

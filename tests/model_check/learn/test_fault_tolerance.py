@@ -10,7 +10,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import Threshold, majority
 from paxiom.impl.raft import Raft
 from paxiom.impl.vr import ViewstampedReplication
-from paxiom.model_check.cli.commands.compare import exit_code_of
+from paxiom.model_check.cli.commands.learn.compare import exit_code_of
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.learn.comparison.fault_tolerance import StopsRecord, explore_stop
 from paxiom.model_check.learn.comparison.protocols import ENTRIES, Entry
@@ -128,8 +128,10 @@ def test_a_run_that_was_not_found_is_not_excluded(monkeypatch: pytest.MonkeyPatc
 
 @pytest.mark.slow
 def test_the_command_explores_on_request(paxiom: Run) -> None:
-    text = paxiom("compare", "--explore", "1", "--quiet")
-    found = json.loads(paxiom("compare", "--explore", "1", "--quiet", "--json").out)["explored"]
+    text = paxiom("learn", "compare", "--faults", "1", "--quiet")
+    found = json.loads(paxiom("learn", "compare", "--faults", "1", "--quiet", "--json").out)[
+        "explored"
+    ]
 
     assert text.code == 0
     assert "a decision can follow" in text.out
@@ -144,7 +146,9 @@ def test_the_command_explores_on_request(paxiom: Run) -> None:
 
 
 def test_a_search_that_reaches_its_limit_is_incomplete(paxiom: Run) -> None:
-    ran = paxiom("compare", "--explore", "1", "--rounds", "2", "--max-states", "100", "--quiet")
+    ran = paxiom(
+        "learn", "compare", "--faults", "1", "--rounds", "2", "--max-states", "100", "--quiet"
+    )
 
     assert ran.code == 3
     assert "unknown: " in ran.out

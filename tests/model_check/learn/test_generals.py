@@ -1,4 +1,4 @@
-"""What traitors can do among the Byzantine generals, and the command ``paxiom generals``."""
+"""What traitors can do among the Byzantine generals, and the command ``paxiom learn generals``."""
 
 import json
 from collections.abc import Iterator
@@ -102,15 +102,15 @@ def test_one_of_three_generals_hears_the_same_in_two_runs() -> None:
 
 
 def test_the_command_shows_the_lies_and_both_runs(paxiom: Run) -> None:
-    ran = paxiom("generals")
+    ran = paxiom("learn", "generals")
 
     assert ran.code == 1
     assert "n3 tells n2 that n1 said retreat" in ran.out
     assert "Two runs that n2 cannot tell apart" in ran.out
-    assert paxiom("generals", "--generals", "4").code == 0
-    assert json.loads(paxiom("generals", "--signed", "--json").out)["betrayal"] is None
+    assert paxiom("learn", "generals", "--generals", "4").code == 0
+    assert json.loads(paxiom("learn", "generals", "--signed", "--json").out)["betrayal"] is None
 
 
 @pytest.mark.parametrize("words", [("--traitors", "4"), ("--generals", "11"), ("--rounds", "-1")])
 def test_impossible_numbers_are_refused(paxiom: Run, words: tuple[str, str]) -> None:
-    assert words[0] in refused(paxiom("generals", *words))
+    assert words[0] in refused(paxiom("learn", "generals", *words))

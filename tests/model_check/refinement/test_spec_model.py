@@ -251,7 +251,7 @@ def test_a_violation_of_a_user_spec_is_replayed(paxiom: Run, tmp_path: Path) -> 
     (tmp_path / "eager.py").write_text(EAGER)
     target = (f"spec:{tmp_path / 'eager.py'}:Eager", "--node=1", "--round=3")
     ran = paxiom("check", *target, "--reference", "--trace", "found.json")
-    again = paxiom("replay", "found.json", *target)
+    again = paxiom("trace", "replay", "found.json", *target)
 
     assert (ran.code, again.code) == (1, 1)
     assert "VIOLATED" in ran.out.splitlines()[0]

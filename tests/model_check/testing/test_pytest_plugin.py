@@ -61,12 +61,12 @@ def test_a_violation_fails_with_the_trace_and_without_internals(pytester: pytest
     ran = run(pytester, FALLS)
     text = ran.stdout.str()
     (saved,) = (pytester.path / ".paxiom").glob("*.json")
-    shown = spawn("trace", str(saved), cwd=pytester.path).out
+    shown = spawn("trace", "show", str(saved), cwd=pytester.path).out
 
     ran.assert_outcomes(failed=1)
     assert shown.startswith("Shortest counterexample to tiny: 3 steps of counter\n")
     page = saved.with_suffix(".html")
-    assert f"\n{shown}\nSaved: paxiom trace .paxiom/{saved.name}\n" in text
+    assert f"\n{shown}\nSaved: paxiom trace show .paxiom/{saved.name}\n" in text
     assert f"\nIn the browser: .paxiom/{page.name}\n" in text
     assert page.read_text().startswith("<!doctype html>")
     assert "Traceback" not in text
@@ -187,7 +187,7 @@ def test_artifacts_are_deleted_when_the_test_passes(
     ran = run(pytester, FALLS, "--paxiom-artifacts", "kept/here")
     saved, page = sorted((pytester.path / "kept" / "here").iterdir(), reverse=True)
 
-    assert f"paxiom trace kept/here/{saved.name}" in ran.stdout.str()
+    assert f"paxiom trace show kept/here/{saved.name}" in ran.stdout.str()
     run(pytester, HOLDS, "--paxiom-artifacts", "kept/here").assert_outcomes(passed=1)
     assert not saved.exists()
     assert not page.exists()
@@ -242,9 +242,9 @@ def test_counts_are_compared_with_the_baseline(pytester: pytest.Pytester) -> Non
     words = ("--paxiom-baseline", "counts.json")
     ran = run(pytester, HOLDS, *words)
     ran.assert_outcomes(failed=1)
-    ran.stdout.fnmatch_lines(["*no counts of test_mine.py::test_it*--paxiom-bless*"])
+    ran.stdout.fnmatch_lines(["*no counts of test_mine.py::test_it*--paxiom-update-baseline*"])
 
-    run(pytester, HOLDS, *words, "--paxiom-bless").assert_outcomes(passed=1)
+    run(pytester, HOLDS, *words, "--paxiom-update-baseline").assert_outcomes(passed=1)
     run(pytester, HOLDS, *words).assert_outcomes(passed=1)
     ran = run(pytester, HOLDS.replace("SMALL", "model(nodes=1)"), *words)
     ran.assert_outcomes(failed=1)
@@ -256,7 +256,7 @@ def test_counts_are_compared_with_the_baseline(pytester: pytest.Pytester) -> Non
 
 def test_a_damaged_baseline_fails_and_is_left_unchanged(pytester: pytest.Pytester) -> None:
     (pytester.path / "counts.json").write_text("{")
-    for more in ((), ("--paxiom-bless",)):
+    for more in ((), ("--paxiom-update-baseline",)):
         ran = run(pytester, HOLDS, "--paxiom-baseline", "counts.json", *more)
         ran.assert_outcomes(failed=1)
         ran.stdout.fnmatch_lines(["*counts.json is not a valid baseline*"])
@@ -264,7 +264,7 @@ def test_a_damaged_baseline_fails_and_is_left_unchanged(pytester: pytest.Pyteste
 
 
 def test_blessing_without_a_baseline_is_refused(pytester: pytest.Pytester) -> None:
-    ran = run(pytester, HOLDS, "--paxiom-bless")
+    ran = run(pytester, HOLDS, "--paxiom-update-baseline")
 
     assert ran.ret is pytest.ExitCode.USAGE_ERROR
     ran.stderr.fnmatch_lines(["*--paxiom-baseline FILE*"])
@@ -284,7 +284,7 @@ def test_broken(model_check):
 """
     pytester.makepyfile(test_mine=HEAD + text)
     words = ("-n2", "--paxiom-baseline", "counts.json", "--junitxml", "report.xml", "-v")
-    ran = pytester.runpytest_subprocess(*words, "--paxiom-bless")
+    ran = pytester.runpytest_subprocess(*words, "--paxiom-update-baseline")
     models = json.loads((pytester.path / "counts.json").read_text())["models"]
 
     ran.assert_outcomes(passed=12, failed=1)

@@ -140,7 +140,7 @@ def test_a_users_protocol_fails_its_test_until_it_is_fixed(paxiom: Run, tmp_path
     Path("mine.py").write_text(MINE)
     Path("tests").mkdir()
     paxiom("check", "mine.py:mine", "--trace=found")
-    ran = paxiom("trace", "found", "--to=test", "-o", "tests/test_mine.py")
+    ran = paxiom("trace", "show", "found", "--format=test", "-o", "tests/test_mine.py")
     test = tmp_path / "tests" / "test_mine.py"
 
     assert (ran.code, ran.err) == (0, "")
@@ -169,6 +169,6 @@ def test_a_run_that_violates_nothing_makes_no_test(paxiom: Run) -> None:
     Path("run").write_text(json.dumps(document))
 
     assert "this run violates nothing" in refused(
-        paxiom("trace", "run", "--to=test", "-o", "test_it.py")
+        paxiom("trace", "show", "run", "--format=test", "-o", "test_it.py")
     )
     assert not Path("test_it.json").exists()

@@ -155,14 +155,14 @@ def test_a_test_case_fails_with_the_run_and_saves_it(tmp_path: Path) -> None:
     path = tmp_path / "new" / "paxos.json"
     command = "from paxiom.model_check.cli.main import main; main()"
     shown = subprocess.run(  # noqa: S603 - our own interpreter
-        [sys.executable, "-P", "-c", command, "trace", str(path)],
+        [sys.executable, "-P", "-c", command, "trace", "show", str(path)],
         capture_output=True,
         text=True,
         check=True,
     ).stdout
 
     assert not outcome.errors
-    assert f"Saved: paxiom trace {path}" in failure
+    assert f"Saved: paxiom trace show {path}" in failure
     assert "state.step(" not in failure
     steps = [line for line in shown.splitlines() if re.match(r" *\d+\. ", line)]
     assert len(steps) >= 18

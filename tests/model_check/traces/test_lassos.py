@@ -198,9 +198,12 @@ def test_a_saved_loop_is_shown_replayed_and_shrunk(paxiom: Run) -> None:
     paxiom("check", target, "--trace", "run.json")
 
     for view in ("lanes", "details"):
-        assert "steps 1 and 2 repeat for ever:\n" in paxiom("trace", "run.json", "--view", view).out
-    assert paxiom("replay", "run.json", target).code == 1
-    assert paxiom("shrink", "run.json", target).code == 0
+        assert (
+            "steps 1 and 2 repeat for ever:\n"
+            in paxiom("trace", "show", "run.json", "--detail", view).out
+        )
+    assert paxiom("trace", "replay", "run.json", target).code == 1
+    assert paxiom("trace", "shrink", "run.json", target).code == 0
 
 
 def test_a_loop_becomes_a_test_that_fails_until_it_is_gone(
@@ -208,7 +211,7 @@ def test_a_loop_becomes_a_test_that_fails_until_it_is_gone(
 ) -> None:
     target = f"{write('mine.py', FOR_EVER)}:asking"
     paxiom("check", target, "--trace", "run.json")
-    assert paxiom("trace", "run.json", "-o", "test_it.py").code == 0
+    assert paxiom("trace", "show", "run.json", "-o", "test_it.py").code == 0
     document = parse("run.json", Path("test_it.json").read_bytes())
 
     with pytest.raises(AssertionError, match="nothing more has to happen"):
@@ -220,17 +223,17 @@ def test_a_loop_is_shrunk_to_the_smallest_bounds(paxiom: Run) -> None:
     """One loss instead of two; the run that shows it is closed and fair as well."""
     target = f"{write('mine.py', FOR_EVER)}:asking"
     paxiom("check", target, "--drops=2", "--trace", "run.json")
-    ran = paxiom("shrink", "run.json", target, "--axis=drops", "--trace", "less.json")
+    ran = paxiom("trace", "shrink", "run.json", target, "--only=drops", "--trace", "less.json")
 
     assert ran.code == 0
     assert "drops  2 -> 1        0: holds" in ran.out
-    assert paxiom("replay", "less.json", target).code == 1
+    assert paxiom("trace", "replay", "less.json", target).code == 1
 
 
 def test_a_run_out_of_the_bounds_is_replayed_with_exit_code_3(paxiom: Run) -> None:
     target = f"{write('mine.py', FOR_EVER)}:counting"
     paxiom("check", target, "--trace", "run.json")
-    ran = paxiom("replay", "run.json", target)
+    ran = paxiom("trace", "replay", "run.json", target)
 
     assert (ran.code, ran.out) == (3, "somebody goes is still to come: 3 steps of counting\n")
 

@@ -27,7 +27,7 @@ CHECK = ("check", "counter.py", "--reference", "--baseline", "counts.json")
 def counter(paxiom: Run) -> Run:
     """Bless the model, in a file of this directory."""
     Path("counter.py").write_text(COUNTER)
-    ran = paxiom(*CHECK, "--bless")
+    ran = paxiom(*CHECK, "--update-baseline")
     assert ran.code == 0
     assert ran.err == "counts.json: counter.py: blessed\n  not recorded before\n"
     return paxiom
@@ -74,20 +74,20 @@ def test_a_count_that_moves_fails_and_says_that_the_protocol_has_changed(counter
         assert f'  + "{name}": {after[name]}\n' in ran.err
     assert '  - "three": "reached"\n  + "three": "never reached"\n' in ran.err
     assert "The claim is the same, so the protocol or its model has changed" in ran.err
-    assert "--bless" in ran.err
+    assert "--update-baseline" in ran.err
     assert failure.get("type") == "changed"
     assert f'+ "states": {after["states"]}' in (failure.text or "")
 
 
 def test_blessed_counts_are_the_new_record(counter: Run) -> None:
     changed("(Send(self.nodes[-1], count),)", "()")
-    ran = counter(*CHECK, "--bless")
+    ran = counter(*CHECK, "--update-baseline")
 
     assert ran.code == 0
     assert "counts.json: counter.py: blessed\n" in ran.err
     assert '+ "states": ' in ran.err
     assert counter(*CHECK).code == 0
-    assert counter(*CHECK, "--bless").err == "counts.json: counter.py: unchanged\n"
+    assert counter(*CHECK, "--update-baseline").err == "counts.json: counter.py: unchanged\n"
 
 
 @pytest.mark.parametrize(
@@ -117,9 +117,9 @@ def test_a_changed_claim_is_reported_as_such(
 
 def test_the_engine_counts_what_the_reference_explorer_counts(counter: Run) -> None:
     """Except local states, which the latter does not count."""
-    words = ("check", "counter.py", "--whole", "--baseline", "counts.json")
+    words = ("check", "counter.py", "--no-reduction", "--baseline", "counts.json")
     assert counter(*words).code == 0
-    assert counter(*words, "--bless").code == 0
+    assert counter(*words, "--update-baseline").code == 0
     entry = json.loads(Path("counts.json").read_text())["models"]["counter.py"]
 
     assert entry["found"]["local_states"] == 2 * 5  # 0 to 3, and the 4 that is cut off
@@ -135,7 +135,7 @@ def test_another_version_of_paxiom_is_named(counter: Run) -> None:
     assert "They were counted by paxiom 9." in counter(*CHECK).err
 
 
-@pytest.mark.parametrize("more", [(), ("--bless",)], ids=["compare", "bless"])
+@pytest.mark.parametrize("more", [(), ("--update-baseline",)], ids=["compare", "bless"])
 @pytest.mark.parametrize(
     ("words", "allowed", "code"), [(("--max-states", "3"), 4, 3), ((), 2, 1)], ids=["cut", "fell"]
 )
@@ -157,19 +157,19 @@ def test_an_incomplete_search_is_neither_compared_nor_blessed(
 def test_an_entry_belongs_to_a_model_and_its_options(counter: Run) -> None:
     message = refused(counter(*CHECK, "--nodes", "1"))
     assert "no counts of counter.py --nodes 1; it has counter.py." in message
-    assert "--bless" in message
+    assert "--update-baseline" in message
 
-    assert counter(*CHECK, "--nodes", "1", "--bless").code == 0
+    assert counter(*CHECK, "--nodes", "1", "--update-baseline").code == 0
     assert counter(*CHECK, "--nodes", "1").code == 0
     assert counter(*CHECK).code == 0
 
 
 def test_the_file_is_sorted_and_a_change_changes_few_lines(counter: Run) -> None:
     for step in ("3", "2"):
-        counter(*CHECK, "--step", step, "--bless")
+        counter(*CHECK, "--step", step, "--update-baseline")
     before = Path("counts.json").read_text()
     changed("if count < 3", "if count < 2")
-    counter(*CHECK, "--bless")
+    counter(*CHECK, "--update-baseline")
     after = Path("counts.json").read_text()
     document = json.loads(after)
 
@@ -200,7 +200,7 @@ def test_the_file_is_sorted_and_a_change_changes_few_lines(counter: Run) -> None
         ("\udcff", "utf-8"),
     ],
 )
-@pytest.mark.parametrize("more", [(), ("--bless",)], ids=["compare", "bless"])
+@pytest.mark.parametrize("more", [(), ("--update-baseline",)], ids=["compare", "bless"])
 def test_a_damaged_baseline_is_refused_and_left_unchanged(
     paxiom: Run, content: str, reason: str, more: tuple[str, ...]
 ) -> None:
@@ -218,10 +218,10 @@ def test_a_damaged_baseline_is_refused_and_left_unchanged(
 @pytest.mark.parametrize(
     ("words", "reason"),
     [
-        (("--bless",), "--baseline FILE"),
-        (("--baseline", "nowhere/counts.json", "--bless"), "cannot write"),
+        (("--update-baseline",), "--baseline FILE"),
+        (("--baseline", "nowhere/counts.json", "--update-baseline"), "cannot write"),
         (("--baseline", "."), "cannot read"),
-        (("--baseline", "counts.json"), "it has none. To add them: --bless"),
+        (("--baseline", "counts.json"), "it has none. To add them: --update-baseline"),
     ],
 )
 def test_a_baseline_that_cannot_be_used_is_refused(
@@ -285,6 +285,6 @@ def test_a_link_to_a_baseline_stays_a_link(counter: Run) -> None:
     changed("(Send(self.nodes[-1], count),)", "()")
     words = ("check", "counter.py", "--reference", "--baseline", "link.json")
 
-    assert counter(*words, "--bless").code == 0
+    assert counter(*words, "--update-baseline").code == 0
     assert Path("link.json").is_symlink()
     assert counter(*CHECK).code == 0

@@ -180,21 +180,24 @@ def test_no_name_in_a_record_looks_like_a_form_of_the_format() -> None:
 def test_the_command_writes_it(paxiom: Run) -> None:
     Path("run.json").write_text(json.dumps(zoo_run("R31b")))
 
-    assert paxiom("trace", "run.json", "-o", "run.itf.json").code == 0
+    assert paxiom("trace", "show", "run.json", "-o", "run.itf.json").code == 0
     VALID.validate(json.loads(Path("run.itf.json").read_text()))
 
 
 @pytest.mark.parametrize(
     ("words", "reason"),
     [
-        (["missing", "--to=itf"], "cannot read missing"),
-        (["run.json", "--to=pdf"], "there is no format 'pdf'; choose from text, html, test, json"),
+        (["missing", "--format=itf"], "cannot read missing"),
+        (
+            ["run.json", "--format=pdf"],
+            "there is no format 'pdf'; choose from text, html, test, json",
+        ),
         (
             ["run.json", "-o", "run.pdf"],
             "no format has the suffix of run.pdf",
         ),
         (["run.json", "-o", "nowhere/run.mmd"], "cannot write to nowhere/run.mmd: there is no"),
-        (["half.json", "--to=itf"], "half.json is not a trace, or is truncated"),
+        (["half.json", "--format=itf"], "half.json is not a trace, or is truncated"),
     ],
 )
 def test_the_command_refuses_politely(paxiom: Run, words: list[str], reason: str) -> None:
@@ -202,4 +205,4 @@ def test_the_command_refuses_politely(paxiom: Run, words: list[str], reason: str
     Path("run.json").write_text(text)
     Path("half.json").write_text(text[: len(text) // 2])
 
-    assert reason in refused(paxiom("trace", *words))
+    assert reason in refused(paxiom("trace", "show", *words))

@@ -144,7 +144,7 @@ def test_steps_that_do_not_matter_are_left_out_but_named() -> None:
         "6. ●◄───┤    │  n1 receives ouch from n2",
         "   │    ┆    │    bye to n3 stays in flight",
     ]
-    assert "   ⋮    ⋮    ⋮  step 2 does not matter here (--view all)" in text
+    assert "   ⋮    ⋮    ⋮  step 2 does not matter here (--detail all)" in text
 
 
 def test_a_terminal_without_these_characters_gets_plain_ones() -> None:

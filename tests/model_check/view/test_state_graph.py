@@ -175,16 +175,19 @@ def test_the_command_writes_either_format(paxiom: Run) -> None:
 @pytest.mark.parametrize(
     ("words", "reason"),
     [
-        (["paxos", "--nodes=1", "--to=svg"], "there is no format 'svg'; choose from dot, graphml"),
+        (
+            ["paxos", "--nodes=1", "--format=svg"],
+            "there is no format 'svg'; choose from dot, graphml",
+        ),
         (["paxos", "--nodes=1", "-o", "a.txt"], "no format has the suffix of a.txt"),
         (
             ["paxos", "--nodes=1", "-o", "no/a.dot"],
             "cannot write to no/a.dot: there is no directory no",
         ),
-        (["paxos", "--to=dot"], "paxos has more than 2,000 states within its bounds"),
-        (["paxos", "--to=dot", "--max-states=many"], "--max-states: expected a positive"),
-        (["--to=dot"], "no model given: name one of"),
-        (["paxos", "--to=dot", "--terms=2"], "paxos has no option --terms"),
+        (["paxos", "--format=dot"], "paxos has more than 2,000 states within its bounds"),
+        (["paxos", "--format=dot", "--max-states=many"], "--max-states: expected a positive"),
+        (["--format=dot"], "no model given: name one of"),
+        (["paxos", "--format=dot", "--terms=2"], "paxos has no option --terms"),
     ],
 )
 def test_the_command_refuses_politely(paxiom: Run, words: list[str], reason: str) -> None:

@@ -8,7 +8,7 @@ bugs = Bugs(
     raft_recovery,
     omitted={
         "F02": "tikv/tikv#11932: the server that goes on may lack what was committed. That cannot "
-        "be ruled out: paxiom recover says where its log ends.",
+        "be ruled out: paxiom cluster recover says where its log ends.",
         "F03": "etcd-io/etcd#15548: a check compares the data of two clusters. Here clusters do "
         "not speak to each other.",
     },

@@ -1,4 +1,4 @@
-"""The page of paxiom flp: the run that it follows never decides, and its buttons may."""
+"""The page of paxiom learn flp: the run that it follows never decides, and its buttons may."""
 
 import pytest
 

@@ -98,7 +98,7 @@ def test_embedded_data_is_read_back_unchanged() -> None:
 def test_a_trace_becomes_a_page(paxiom: Run, tmp_path: Path) -> None:
     (tmp_path / "run.json").write_text(dumps(zoo_run("P03")))
 
-    ran = paxiom("trace", "run.json", "-o", "run.html")
+    ran = paxiom("trace", "show", "run.json", "-o", "run.html")
 
     assert (ran.code, ran.out, ran.err) == (0, "", "")
     (trace,) = json.loads(Parts((tmp_path / "run.html").read_text()).text("script", id="data"))[
@@ -111,7 +111,7 @@ def test_a_trace_becomes_a_page(paxiom: Run, tmp_path: Path) -> None:
 def test_two_traces_are_shown_side_by_side(paxiom: Run, tmp_path: Path) -> None:
     (tmp_path / "other.json").write_text(dumps(zoo_run("P01")))
 
-    words = ("trace", "-", "--beside", "other.json", "--to", "html")
+    words = ("trace", "show", "-", "--diff", "other.json", "--format", "html")
     ran = paxiom(*words, stdin=dumps(zoo_run("P03")).encode())
 
     assert (ran.code, ran.err) == (0, "")
@@ -126,10 +126,12 @@ def test_a_page_that_cannot_be_made_is_refused(paxiom: Run, tmp_path: Path) -> N
     strange["history"] = float("nan")
     (tmp_path / "nan.json").write_text(dumps(strange))
 
-    assert "NaN is not a JSON number" in refused(paxiom("trace", "nan.json", "--to=html"))
-    assert "cannot read none.json" in refused(paxiom("trace", "none.json"))
+    assert "NaN is not a JSON number" in refused(
+        paxiom("trace", "show", "nan.json", "--format=html")
+    )
+    assert "cannot read none.json" in refused(paxiom("trace", "show", "none.json"))
     assert "cannot write to no/where.html" in refused(
-        paxiom("trace", "run.json", "-o", "no/where.html")
+        paxiom("trace", "show", "run.json", "-o", "no/where.html")
     )
 
 

@@ -1,4 +1,4 @@
-"""The command ``paxiom compare``."""
+"""The command ``paxiom learn compare``."""
 
 from collections.abc import Iterable, Iterator
 from typing import Annotated
@@ -20,7 +20,7 @@ from paxiom.model_check.view.text.progress import progress
 
 def compare(
     *,
-    explore: Annotated[int, within(0, 2)] = 0,
+    faults: Annotated[int, within(0, 2)] = 0,
     rounds: Annotated[int, within(1, MOST)] = 1,
     how: SearchOptions = SearchOptions(),
     as_json: AsJson = False,
@@ -31,12 +31,12 @@ def compare(
     Exit codes: 0 success, 1 exploration contradicts the measurements, 2 the command is wrong, 3 a
     search is incomplete, 130 interrupted.
 
-    :param explore: Explore whether each protocol survives up to this many stops, and not one more.
+    :param faults: Explore whether each protocol survives up to this many stops, and not one more.
     :param rounds: Number of ballots, terms or views to explore.
     """
     protocols, reads = measure_all(), measure_reads()
-    with progress(quiet=quiet or not explore) as watch:
-        explored = explore_stops(protocols, explore, rounds, how, watch)
+    with progress(quiet=quiet or not faults) as watch:
+        explored = explore_stops(protocols, faults, rounds, how, watch)
 
     def lines(width: int) -> Iterator[Text]:
         yield from protocols_lines(protocols, width)

@@ -1,4 +1,4 @@
-"""The command ``paxiom run``."""
+"""The command ``paxiom cluster start``."""
 
 import asyncio
 import gc
@@ -47,7 +47,7 @@ class OneNode:
     peers: str = ""
     """Where the nodes are: n1=HOST:PORT,n2=HOST:PORT,n3=HOST:PORT."""
     join: str = ""
-    """HOST:PORT of any node of a running service, to join it; then use paxiom member."""
+    """HOST:PORT of any node of a running service, to join it; then use paxiom cluster member."""
     listen: str = ""
     """HOST:PORT to listen on; default: where --peers says that this node is."""
     advertise: str = ""
@@ -91,7 +91,7 @@ class OneNode:
         )
 
 
-def run(
+def start(
     service: ServiceName,
     /,
     *,

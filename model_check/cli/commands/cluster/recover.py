@@ -1,4 +1,4 @@
-"""The command ``paxiom recover``."""
+"""The command ``paxiom cluster recover``."""
 
 import asyncio
 from dataclasses import replace
@@ -7,7 +7,7 @@ from pathlib import Path
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
 from paxiom.impl.runtime.disk.data_dir import RefusedError, began_with
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
-from paxiom.model_check.cli.commands.run import OneNode, ServiceName
+from paxiom.model_check.cli.commands.cluster.start import OneNode, ServiceName
 from paxiom.model_check.cli.exit_codes import SUCCESS
 from paxiom.model_check.cli.output import say
 from paxiom.model_check.cli.replication import Replication
@@ -25,7 +25,7 @@ def recover(
 ) -> int:
     """Let one node go on alone, when most nodes of SERVICE are lost for good.
 
-    The options are those of paxiom run for this node, which must not run. This is refused while a
+    The options are those of paxiom cluster start for this node, which must not run. This is refused while a
     majority answers. What only the lost nodes had stored is gone, and they must never come back.
 
     Exit codes: 0 done, 2 refused.
@@ -45,5 +45,5 @@ def recover(
         raise UserError(str(error)) from None
     address = place.peers[place.node]
     say(f"{place.node} goes on alone, with {end} entries of the log")
-    say(f"run it with --peers {place.node}={address}, and add new nodes with paxiom member")
+    say(f"run it with --peers {place.node}={address}, and add new nodes with paxiom cluster member")
     return SUCCESS

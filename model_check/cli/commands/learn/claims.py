@@ -1,4 +1,4 @@
-"""The command ``paxiom claims``."""
+"""The command ``paxiom learn claims``."""
 
 import shlex
 from typing import Annotated

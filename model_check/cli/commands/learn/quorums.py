@@ -1,4 +1,4 @@
-"""The command ``paxiom quorums``."""
+"""The command ``paxiom learn quorums``."""
 
 from typing import Annotated
 

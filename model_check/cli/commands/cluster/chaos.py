@@ -1,4 +1,4 @@
-"""The command ``paxiom chaos``."""
+"""The command ``paxiom cluster chaos``."""
 
 import asyncio
 import logging
@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
+from typing import Annotated
 
 from rich.console import Console
 from rich.progress import track
@@ -22,12 +23,14 @@ from paxiom.model_check.chaos.live.cluster import Chaos, Outcome
 from paxiom.model_check.chaos.simulated import schedules
 from paxiom.model_check.chaos.simulated.traced import shortened_trace
 from paxiom.model_check.chaos.workloads import calls_of
-from paxiom.model_check.cli.commands.run import ServiceName
+from paxiom.model_check.cli.commands.cluster.start import ServiceName
 from paxiom.model_check.cli.exit_codes import exit_code
-from paxiom.model_check.cli.options import RunOptions
+from paxiom.model_check.cli.options import TraceOptions
 from paxiom.model_check.cli.output import save_run, say, show, view_of
 from paxiom.model_check.cli.replication import ProtocolName, find_without
 from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.model.model import UserError
+from paxiom.model_check.targets.search import within
 from paxiom.model_check.targets.services import find_service
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.page.page import page_of
@@ -42,10 +45,11 @@ def chaos(
     seconds: float = 60,
     seed: int = 1,
     protocol: ProtocolName = "raft",
-    without: str | None = None,
+    mutant: str | None = None,
     history: Path | None = None,
-    simulate: int = 0,
-    run: RunOptions = RunOptions(),
+    deterministic: bool = False,
+    runs: Annotated[int, within(1, 10**9)] | None = None,
+    run: TraceOptions = TraceOptions(),
 ) -> int:
     """Run a replicated SERVICE, let things go wrong, and judge what its clients see.
 
@@ -59,19 +63,22 @@ def chaos(
     :param seconds: How long things go wrong.
     :param seed: Decides what goes wrong, and what clients call.
     :param protocol: The protocol that keeps the log.
-    :param without: Leave out a rule, such as raft.is_of_current_term, or run a mutant: R18.
-    :param history: Save the calls to this file, for paxiom histories; those of a violation are
+    :param mutant: Leave out a rule, such as raft.is_of_current_term, or run a mutant: R18.
+    :param history: Save the calls to this file, for paxiom cluster check-history; those of a violation are
         always saved.
-    :param simulate: Instead of processes, run this many clusters in a simulated world. What goes
-        wrong there can be shown step by step.
+    :param deterministic: Use deterministic simulation instead of processes. A failure is then
+        reproducible from its seed, and is shown as a trace.
+    :param runs: Number of deterministic simulations, with consecutive seeds; default: 1.
     """
+    if runs and not deterministic:
+        raise UserError("--runs needs --deterministic")
     title, made = find_service(service)
-    left_out = find_without(without, protocol) if without else None
+    left_out = find_without(mutant, protocol) if mutant else None
     running = cluster(made, title, node_ids(3), protocol, left_out)
     logging.disable(logging.WARNING)
-    if simulate:
-        return _simulate(running, range(seed, seed + simulate), run)
-    words = [service, "--protocol", protocol, *(("--without", without) if without else ())]
+    if deterministic:
+        return _simulate(running, range(seed, seed + (runs or 1)), run)
+    words = [service, "--protocol", protocol, *(("--mutant", mutant) if mutant else ())]
     calls = calls_of(made, Random(seed))  # noqa: S311 - the same calls for the same seed
     with TemporaryDirectory(prefix="paxiom-") as folder:
         chaos = Chaos(running, words, Path(folder), seed, say)
@@ -82,16 +89,16 @@ def chaos(
         run = replace(run, trace=Path(f"chaos-{seed}.json"))
     save_run(run, document, page_of)
     if document:
-        say(f"the last steps are in {run.trace}: paxiom trace {run.trace}")
+        say(f"the last steps are in {run.trace}: paxiom trace show {run.trace}")
     if outcome.verdict is Verdict.VIOLATED or history:
         file = history or Path(f"chaos-{seed}.jsonl")
         lines = map(FORMS["json"], outcome.recorder.events)
         file.write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
-        say(f"all calls are in {file}: paxiom histories {file}")
+        say(f"all calls are in {file}: paxiom cluster check-history {file}")
     return exit_code(outcome.verdict.value)
 
 
-def _simulate(running: Cluster, seeds: range, how: RunOptions) -> int:
+def _simulate(running: Cluster, seeds: range, how: TraceOptions) -> int:
     """Run a schedule for each seed, until one goes wrong; show that."""
     calls = faults = telling = undecided = 0
     for seed in track(seeds, console=Console(stderr=True), transient=True):
@@ -120,9 +127,9 @@ def _simulate(running: Cluster, seeds: range, how: RunOptions) -> int:
     return exit_code(verdict.value)
 
 
-def _show_run(document: TraceDocument, how: RunOptions) -> int:
+def _show_run(document: TraceDocument, how: TraceOptions) -> int:
     save_run(how, document, page_of)
-    show(lambda width: trace_lines(document, width, view_of(how.view)))
+    show(lambda width: trace_lines(document, width, view_of(how.detail)))
     return exit_code(document.verdict)
 
 

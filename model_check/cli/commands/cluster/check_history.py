@@ -1,12 +1,12 @@
-"""The command ``paxiom histories``."""
+"""The command ``paxiom cluster check-history``."""
 
 from pathlib import Path
 from typing import Annotated, Literal
 
 from cyclopts import Parameter
 
+from paxiom.model_check.chaos.histories import models
 from paxiom.model_check.chaos.histories.history import FORMS, HistoryError, read_history
-from paxiom.model_check.chaos.histories.models import check_history
 from paxiom.model_check.chaos.histories.text import history_lines, verdict_on
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, USAGE, VIOLATED, exit_code
 from paxiom.model_check.cli.options import OutputFile
@@ -16,9 +16,9 @@ from paxiom.model_check.model.model import UserError
 WORST_FIRST = (VIOLATED, USAGE, INCOMPLETE, SUCCESS)
 
 
-def histories(
+def check_history(
     *files: Annotated[Path, Parameter(name="FILE", help="Histories: JSON, EDN, or a log.")],
-    to: Literal["json", "edn", "log"] | None = None,
+    form: Annotated[Literal["json", "edn", "log"] | None, Parameter(name="--format")] = None,
     out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
 ) -> int:
     """Decide whether recorded histories are linearizable.
@@ -29,18 +29,18 @@ def histories(
     Exit codes: 0 all are linearizable, 1 one is not, 2 one is malformed, ambiguous or unsupported,
     3 one has no completed operation or is too hard.
 
-    :param to: Convert FILE to this form instead.
+    :param form: Convert FILE to this form instead.
     :param out: Write the conversion to this file instead of standard output.
     """
     if not files:
         raise UserError("no file given")
-    if to:
+    if form:
         if len(files) > 1:
-            raise UserError("--to converts one file at a time")
+            raise UserError("--format converts one file at a time")
         history, lines = read_history(files[0]), []
         for at, event in enumerate(history.events):
             try:
-                lines.append(f"{FORMS[to](event)}\n")
+                lines.append(f"{FORMS[form](event)}\n")
             except ValueError as error:
                 raise history.error(at, str(error)) from None
         write_out("".join(lines).encode(), out)
@@ -53,7 +53,7 @@ def _judge(file: Path) -> int:
     """Print the verdict on one history; errors do not stop the others."""
     try:
         history = read_history(file)
-        calls, judgement = check_history(history)
+        calls, judgement = models.check_history(history)
     except HistoryError as error:
         say(f"error: {error}")
         return USAGE

@@ -1,12 +1,12 @@
-"""The command ``paxiom replay``."""
+"""The command ``paxiom trace replay``."""
 
 from rich.text import Text
 
 from paxiom.model_check.analyses.replay import compared, misfit_text, replayed
 from paxiom.model_check.analyses.saved_model import as_recorded, model_of
-from paxiom.model_check.cli.commands.trace import TraceFile, read_trace
+from paxiom.model_check.cli.commands.trace.show import TraceFile, read_trace
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
-from paxiom.model_check.cli.options import ModelWords, RunOptions
+from paxiom.model_check.cli.options import ModelWords, TraceOptions
 from paxiom.model_check.cli.output import save_run, say, show, view_of
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.model.json_values import plain
@@ -18,7 +18,7 @@ from paxiom.model_check.view.text.second_run import departure_lines
 from paxiom.model_check.view.text.trace import trace_lines
 
 
-def replay(file: TraceFile, /, *model: ModelWords, run: RunOptions = RunOptions()) -> int:
+def replay(file: TraceFile, /, *model: ModelWords, run: TraceOptions = TraceOptions()) -> int:
     """Replay the steps in FILE on the current model.
 
     If the model is in a file of your own, name it after FILE, as for paxiom check; its bounds are
@@ -54,5 +54,5 @@ def replay(file: TraceFile, /, *model: ModelWords, run: RunOptions = RunOptions(
         return INCOMPLETE if again.is_open else SUCCESS
     trace = trace_document(free, again.violation, shortest=False)
     save_run(run, trace, page_of)
-    show(lambda width: [*difference(width), *trace_lines(trace, width, view_of(run.view))])
+    show(lambda width: [*difference(width), *trace_lines(trace, width, view_of(run.detail))])
     return VIOLATED

@@ -1,8 +1,8 @@
-"""The command ``paxiom tour``."""
+"""The command ``paxiom trace example``."""
 
 from paxiom.model_check.analyses.example_trace import tour as tour_of
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
-from paxiom.model_check.cli.options import ModelWords, RunOptions, require_model
+from paxiom.model_check.cli.options import ModelWords, TraceOptions, require_model
 from paxiom.model_check.cli.output import save_run, say, show, view_of
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import load_model
@@ -12,7 +12,7 @@ from paxiom.model_check.view.text.trace import trace_lines
 from paxiom.spec.property import Kind
 
 
-def tour(*model: ModelWords, run: RunOptions = RunOptions()) -> int:
+def example(*model: ModelWords, run: TraceOptions = TraceOptions()) -> int:
     """Show what MODEL does: a run to all that its properties call reachable, one after the other.
 
     Each part of the run is as short as possible.
@@ -26,7 +26,7 @@ def tour(*model: ModelWords, run: RunOptions = RunOptions()) -> int:
         found = tour_of(made)
         document = run_document(made, found.trace)
     save_run(run, document, page_of)
-    show(lambda width: trace_lines(document, width, view_of(run.view)))
+    show(lambda width: trace_lines(document, width, view_of(run.detail)))
     for name, stopped in found.missed.items():
         say(f"{name}: not found: {stopped or 'impossible from there within the bounds'}")
     if any(found.missed.values()):

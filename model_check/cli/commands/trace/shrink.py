@@ -1,4 +1,4 @@
-"""The command ``paxiom shrink``."""
+"""The command ``paxiom trace shrink``."""
 
 from dataclasses import replace
 
@@ -7,8 +7,8 @@ from rich.text import Text
 from paxiom.model_check.analyses.minimise_bounds import AXES, Shrinking, require_axes
 from paxiom.model_check.analyses.replay import replayed
 from paxiom.model_check.analyses.saved_model import as_recorded, family_of, model_of
-from paxiom.model_check.cli.commands.trace import TraceFile, read_trace
-from paxiom.model_check.cli.options import ModelWords, Quiet, RunOptions
+from paxiom.model_check.cli.commands.trace.show import TraceFile, read_trace
+from paxiom.model_check.cli.options import ModelWords, Quiet, TraceOptions
 from paxiom.model_check.cli.output import save_run, search, show, view_of
 from paxiom.model_check.explore.rerun import TraceMismatchError, shortened
 from paxiom.model_check.explore.result import INTERRUPTED, Result
@@ -27,9 +27,9 @@ def shrink(
     file: TraceFile,
     /,
     *model: ModelWords,
-    axis: tuple[str, ...] = (),
+    only: tuple[str, ...] = (),
     how: SearchOptions = SearchOptions(),
-    run: RunOptions = RunOptions(),
+    run: TraceOptions = TraceOptions(),
     quiet: Quiet = False,
 ) -> None:
     """Find the smallest bounds that show the counterexample in FILE, and its shortest run.
@@ -38,7 +38,7 @@ def shrink(
     lowered one after the other: nodes, ballots or terms, log, values, requests, faults, losses,
     messages in flight. By default each search stops after a million states.
 
-    :param axis: Lower only this option of the model; may be repeated.
+    :param only: Lower only this option of the model; may be repeated.
     """
     document = read_trace(file)
     how = replace(how, max_states=how.max_states or STATES_MAX)
@@ -52,16 +52,16 @@ def shrink(
     with model_of(document.made_by, model) as made:
         named = family_of(document.made_by, model)
         family = replace(named, make=lambda values: as_recorded(named.make(values), document))
-        require_axes(family, axis)
+        require_axes(family, only)
         free = unbounded(as_recorded(made, document), len(document.steps))
         violation = replayed(free, document).violation
         if violation is None:
             raise TraceMismatchError(
                 "this run no longer violates anything: there is nothing to shrink"
             )
-        done = Shrinking(family, searched, shortened(free, violation), axis or tuple(AXES))
+        done = Shrinking(family, searched, shortened(free, violation), only or tuple(AXES))
         done.run()
     shorter = trace_document(done.model(), done.violation, shortest=done.is_shortest)
     save_run(run, shorter, page_of)
     show(lambda width: shrink_lines(done, len(document.steps), width))
-    show(lambda width: [Text(), *trace_lines(shorter, width, view_of(run.view))])
+    show(lambda width: [Text(), *trace_lines(shorter, width, view_of(run.detail))])

@@ -1,4 +1,4 @@
-"""The command ``paxiom flp``."""
+"""The command ``paxiom learn flp``."""
 
 from paxiom.impl.ben_or import BenOr
 from paxiom.model_check.cli.options import OutputFile

@@ -1,4 +1,4 @@
-"""The command ``paxiom generals``."""
+"""The command ``paxiom learn generals``."""
 
 from collections.abc import Iterator
 from typing import Annotated

@@ -1,4 +1,4 @@
-"""The command ``paxiom trace``."""
+"""The command ``paxiom trace show``."""
 
 import sys
 from pathlib import Path
@@ -6,8 +6,9 @@ from typing import Annotated
 
 from cyclopts import Parameter
 
+from paxiom.model_check.cli import output
 from paxiom.model_check.cli.options import HowDetailed, OutputFile
-from paxiom.model_check.cli.output import show, view_of, write_out
+from paxiom.model_check.cli.output import view_of, write_out
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.traces.files import load
 from paxiom.model_check.traces.format import TraceDocument
@@ -23,35 +24,35 @@ TraceFile = Annotated[
 ]
 
 
-def trace(
+def show(
     file: TraceFile,
     /,
     *,
-    to: str | None = None,
+    form: Annotated[str | None, Parameter(name="--format")] = None,
     out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
-    beside: Path | None = None,
-    view: HowDetailed = Detail.LANES,
+    diff: Path | None = None,
+    detail: HowDetailed = Detail.LANES,
 ) -> None:
     """Show the counterexample in FILE, or convert it to another format.
 
     A test repeats the steps, which are saved beside it, and fails until the bug is fixed.
 
-    :param to: Format: text, html, test, json, mermaid or itf; default: that of OUT.
+    :param form: Format: text, html, test, json, mermaid or itf; default: that of OUT.
     :param out: Write to this file instead of standard output.
-    :param beside: A second trace to show side by side in html.
+    :param diff: A second trace to show side by side in html.
     """
     document = read_trace(file)
-    if to is None and out is None:
-        show(lambda width: trace_lines(document, width, view_of(view)))
+    if form is None and out is None:
+        output.show(lambda width: trace_lines(document, width, view_of(detail)))
         return
-    name = choose(to, out, {name: each.suffix for name, each in FORMATS.items()})
-    if beside:
+    name = choose(form, out, {name: each.suffix for name, each in FORMATS.items()})
+    if diff:
         if name != "html":
-            raise UserError(f"--beside is for html, not for {name}")
+            raise UserError(f"--diff is for html, not for {name}")
         title = document.model.name if str(file) == "-" else file.name
         shown = [
             Shown(title=title, document=document),
-            Shown(title=beside.name, document=read_trace(beside)),
+            Shown(title=diff.name, document=read_trace(diff)),
         ]
         write_out(page(page_data(shown)).encode(), out)
     elif out:

@@ -1,4 +1,4 @@
-"""The command ``paxiom call``."""
+"""The command ``paxiom cluster call``."""
 
 import ast
 import asyncio
@@ -32,8 +32,8 @@ from paxiom.model_check.model.model import UserError
 class Reach:
     """How to reach a running service."""
 
-    at: str = "127.0.0.1:7001"
-    """HOST:PORT of any node."""
+    endpoints: str = "127.0.0.1:7001"
+    """HOST:PORT of any node, or several, separated by commas."""
     certificates: Path | None = None
     """A folder with ca.pem, cert.pem and key.pem."""
     timeout: float = 10.0
@@ -42,7 +42,7 @@ class Reach:
     def client(self, codec: Codec) -> AsyncClient:
         """Return a client."""
         known = Certificates(self.certificates) if self.certificates else None
-        return AsyncClient(codec, [self.at], known, self.timeout)
+        return AsyncClient(codec, self.endpoints.split(","), known, self.timeout)
 
     @contextmanager
     def explained(self) -> Iterator[None]:
@@ -51,7 +51,9 @@ class Reach:
             yield
         except OSError as error:
             reason = error.strerror or error
-            raise UserError(f"no node answers at {self.at}: {reason}; --at names one") from None
+            raise UserError(
+                f"no node answers at {self.endpoints}: {reason}; --endpoints names one"
+            ) from None
         except (RefusedError, UnsupportedTypeError) as error:
             raise UserError(str(error)) from None
 

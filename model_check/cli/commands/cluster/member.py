@@ -1,4 +1,4 @@
-"""The command ``paxiom member``."""
+"""The command ``paxiom cluster member``."""
 
 import asyncio
 from contextlib import suppress
@@ -12,7 +12,7 @@ from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
-from paxiom.model_check.cli.commands.call import Reach
+from paxiom.model_check.cli.commands.cluster.call import Reach
 from paxiom.model_check.cli.exit_codes import SUCCESS
 from paxiom.model_check.cli.output import say
 from paxiom.model_check.model.model import UserError

@@ -1,4 +1,4 @@
-"""The command ``paxiom status``."""
+"""The command ``paxiom cluster status``."""
 
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
@@ -12,7 +12,7 @@ from rich.text import Text
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.messages import Status
-from paxiom.model_check.cli.commands.call import Reach
+from paxiom.model_check.cli.commands.cluster.call import Reach
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
@@ -77,7 +77,7 @@ def problems(group: Mapping[NodeId, Status | None]) -> dict[str, str]:
             found[node] = f"{node}: {status.divergence}"
         for other in group.keys() & set(status.rolled_back if status else ()):
             found[other] = (
-                f"{other} has lost data that it had synced: replace it with paxiom member"
+                f"{other} has lost data that it had synced: replace it with paxiom cluster member"
             )
     return found
 

@@ -1,0 +1,1 @@
+"""The subcommands of ``paxiom cluster``, which run and operate a replicated service."""

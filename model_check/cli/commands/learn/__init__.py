@@ -1,0 +1,1 @@
+"""The subcommands of ``paxiom learn``, which teach consensus."""

@@ -1,0 +1,1 @@
+"""The subcommands of ``paxiom trace``, which work on traces."""
