@@ -1,4 +1,4 @@
-"""Ballots: proposal numbers of the Paxos family, of which no two proposers share one."""
+"""Ballots: the proposal numbers of the Paxos family, unique to each proposer."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,7 +1,7 @@
-"""Ben-Or's randomised consensus: nodes agree on 0 or 1, however slow messages are.
+"""Ben-Or's randomised consensus: binary consensus in an asynchronous network.
 
 Source: Michael Ben-Or, "Another Advantage of Free Choice: Completely Asynchronous Agreement
-Protocols", PODC 1983 (cited as BO): protocol A, among N nodes of which t < N/2 may stop.
+Protocols", PODC 1983 (cited as BO): protocol A, among N nodes of which t < N/2 may crash.
 
 In each round, every node *reports* its value to all, and waits for N - t reports. If more than half
 of all nodes report the same value, it *proposes* that value, and otherwise none. Of N - t
@@ -12,13 +12,13 @@ Why it is safe: two majorities of reports share a node, so a round has only one 
 more than t nodes propose it, it is among any N - t proposals: all nodes adopt it, and decide it in
 the next round at the latest.
 
-Why it ends: however messages are delayed, all coins of a round may show the same value, and with
-probability 1 they do so sooner or later. Without a coin, every protocol has a run that never
-decides: Fischer, Lynch and Paterson, "Impossibility of Distributed Consensus with One Faulty
-Process", JACM 1985 (cited as FLP). :class:`WithoutCoin` shows it.
+Why it terminates: under any schedule, all coins of a round may agree, and with probability 1 they
+eventually do. Every deterministic protocol has a fair execution that never decides: Fischer, Lynch
+and Paterson, "Impossibility of Distributed Consensus with One Faulty Process", JACM 1985 (cited as
+FLP). :class:`WithoutCoin` shows it.
 
-Departures. A node hears itself at once. A message of a step that its receiver has not reached is
-ignored, and stays in flight. The coin is a timer for each outcome, of which either may fire.
+Departures. A node receives its own messages immediately. A message for a phase that its receiver
+has not reached stays in flight. The coin is modelled as two timers, one per outcome.
 """
 
 from collections.abc import Hashable, Iterable
@@ -55,7 +55,7 @@ class Coin:
 
 
 class Awaited(Enum):
-    """What a node waits for."""
+    """The phase that a node is in."""
 
     INPUT = "input"
     REPORTS = "reports"
@@ -65,7 +65,7 @@ class Awaited(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """One node, and the values that it has heard in the present step, its own included."""
+    """One node, with the values that it has received in this phase, including its own."""
 
     id: NodeId
     round: Round = 0
@@ -75,7 +75,7 @@ class Node:
 
     @property
     def has_just_begun(self) -> bool:
-        """Whether it has heard only itself in this round."""
+        """Whether it has received only its own message in this round."""
         return self.awaits is Awaited.REPORTS and len(self.heard) == 1
 
     def count(self, value: Value) -> int:
@@ -119,7 +119,7 @@ class BenOr(Protocol[Node, Report | Proposal]):
         return Step(Node(node))
 
     def request(self, state: Node, command: Hashable) -> Step[Node] | None:
-        """Start with the client's value, unless there is one already (BO, step 0)."""
+        """Start with the client's value, unless the node already has one (BO, step 0)."""
         if state.awaits is not Awaited.INPUT or not isinstance(command, Value):
             return None
         return self.report(state, command)
@@ -151,7 +151,7 @@ class BenOr(Protocol[Node, Report | Proposal]):
         return self.without_proposal(node)
 
     def receive(self, state: Node, source: NodeId, message: Report | Proposal) -> Step[Node] | None:
-        """Go on to the next step once enough nodes are heard."""
+        """Advance to the next phase after N - t messages."""
         awaited = Awaited.REPORTS if isinstance(message, Report) else Awaited.PROPOSALS
         if (message.round, awaited) != (state.round, state.awaits):
             return None

@@ -1,13 +1,13 @@
-"""Single-decree Paxos: nodes that may crash and messages that may be lost agree on one value.
+"""Single-decree Paxos: agreement on one value despite crashes and message loss.
 
 Source: Leslie Lamport, "Paxos Made Simple", ACM SIGACT News 32(4), 2001 (cited as PMS).
 
 Every node plays all three roles. A *proposer* that receives a value picks a ballot that no other
 proposer can pick and runs two phases. Phase 1: it asks the acceptors to promise to ignore lower
-ballots (prepare, 1a); each answers with the last vote it cast (promise, 1b). Phase 2: with a
+ballots (prepare, 1a); each responds with the last vote it cast (promise, 1b). Phase 2: with a
 quorum of promises it asks for votes on the value of the highest vote reported, or on its own if
-there is none (accept, 2a); an *acceptor* that has promised no higher ballot votes (accepted, 2b).
-A *learner* decides a value once a quorum has voted for it in one ballot.
+there is none (accept, 2a); an *acceptor* that has promised no higher ballot votes (accepted, 2b). A
+*learner* decides a value once a quorum has voted for it in one ballot.
 
 Why it is safe:
 - P2b: if a value is chosen, every proposal with a higher ballot has that value.
@@ -89,7 +89,7 @@ class Timer(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Acceptor:
-    """What an acceptor must never forget (PMS §2.5: stable storage)."""
+    """An acceptor's persistent state (PMS §2.5: stable storage)."""
 
     promised: Ballot | None = None
     accepted: Vote | None = None
@@ -302,5 +302,5 @@ class Paxos(Protocol[Server, Message]):
         assert_never(message)
 
     def persist_then(self, server: Server, *effects: Effect) -> Step[Server]:
-        """Persist what must survive a crash, then carry out ``effects``."""
+        """Return a step that persists the stable state before ``effects``."""
         return Step(server, (Persist(self.stable(server)), *effects))

@@ -1,9 +1,9 @@
-"""Quorum systems: which sets of nodes are enough.
+"""Quorum systems: the sets of nodes that may act for a cluster.
 
-A protocol in which one quorum must learn what another one knows needs quorums that intersect. What
-they must share depends on the faults: one node if nodes only crash; one more than the number of
-liars if nodes may lie; one data node if some nodes store no data. Majorities are one way to ensure
-that. Phases may also use different quorum systems, as long as every two quorums intersect.
+For information to pass from one quorum to another, they must intersect. The required intersection
+depends on the fault model: one node under crash faults, f + 1 nodes under f Byzantine faults, and
+one data node if there are witnesses. Majorities are one way to ensure that. Phases may also use
+different quorum systems, as long as every two quorums intersect.
 
 Sources: Thomas, "A majority consensus approach to concurrency control", TODS 1979; Gifford,
 "Weighted voting for replicated data", SOSP 1979; Pâris, "Voting with witnesses", ICDCS 1986;
@@ -27,7 +27,7 @@ class QuorumSystem(Protocol):
 
     @property
     def members(self) -> Nodes:
-        """The nodes that count."""
+        """The nodes from which quorums are formed."""
         ...
 
     def is_quorum(self, nodes: AbstractSet[NodeId]) -> bool:
@@ -50,7 +50,7 @@ class Threshold:
     size: int
 
     def __post_init__(self) -> None:
-        """Reject a size for which every set, or none, is a quorum."""
+        """Reject a size that makes every set a quorum, or none."""
         if not 1 <= self.size <= len(self.members):
             count = len(self.members)
             raise ValueError(f"a quorum of {self.size} out of {count} nodes: choose 1 to {count}")
@@ -71,7 +71,7 @@ class Weighted:
     least: int
 
     def __post_init__(self) -> None:
-        """Reject negative weights, and a threshold that every set, or none, reaches."""
+        """Reject negative weights, and a threshold that makes every set a quorum, or none."""
         total = sum(weight for _, weight in self.weights)
         if light := [str(node) for node, weight in self.weights if weight < 0]:
             raise ValueError(f"{', '.join(light)} weighs less than 0")
@@ -92,7 +92,7 @@ class Weighted:
 
 @dataclass(frozen=True, slots=True)
 class WholeLine:
-    """All nodes of one line (a row or column of a grid) are a quorum."""
+    """A quorum is any complete line: a row or a column of a grid."""
 
     lines: tuple[Nodes, ...]
 
@@ -102,13 +102,13 @@ class WholeLine:
         return tuple(chain.from_iterable(self.lines))
 
     def is_quorum(self, nodes: AbstractSet[NodeId]) -> bool:
-        """Return whether ``nodes`` contain a whole line."""
+        """Return whether ``nodes`` contain a complete line."""
         return any(nodes >= set(line) for line in self.lines)
 
 
 @dataclass(frozen=True, slots=True)
 class EachLine:
-    """One node of each line (the rows or the columns of a grid) are a quorum."""
+    """A quorum has a node from each line: from each row, or each column, of a grid."""
 
     lines: tuple[Nodes, ...]
 
@@ -124,7 +124,7 @@ class EachLine:
 
 @dataclass(frozen=True, slots=True)
 class Joint:
-    """A set that contains a quorum of ``one`` and a quorum of ``other`` is a quorum."""
+    """A joint quorum contains both a quorum of ``one`` and a quorum of ``other``."""
 
     one: QuorumSystem
     other: QuorumSystem
@@ -140,7 +140,12 @@ class Joint:
 
 
 def majority(members: Nodes) -> Threshold:
-    """Return the majorities of ``members``: any two of them share a node."""
+    """Return the majority quorum system over ``members`` (Thomas 1979).
+
+    Example:
+        >>> majority(("a", "b", "c")).is_quorum({"a", "c"})
+        True
+    """
     return Threshold(members, len(members) // 2 + 1)
 
 
@@ -165,7 +170,7 @@ class QuorumPair:
         return Joint(self.first, self.second).members
 
     def misfit(self) -> tuple[frozenset[NodeId], frozenset[NodeId]] | None:
-        """Return the smallest two quorums that do not intersect as required, or None."""
+        """Return the smallest pair of quorums that violates the intersection property, or None."""
         for ours, theirs in product(minimal_quorums(self.first), minimal_quorums(self.second)):
             if not self.shared.is_quorum(ours & theirs):
                 return ours, theirs
@@ -181,7 +186,7 @@ class QuorumPair:
             )
 
     def tolerates(self) -> int:
-        """Return how many members may stop, in the worst case, with a quorum of each kind left."""
+        """Return the number of crash-stop faults that always leaves a quorum of each kind."""
         return min(tolerates(self.first), tolerates(self.second))
 
 
@@ -219,15 +224,15 @@ def weighted_majorities(weights: tuple[tuple[NodeId, int], ...]) -> QuorumPair:
 def with_witnesses(data: Nodes, witnesses: Nodes) -> QuorumPair:
     """Return majorities in which ``witnesses`` vote but store no data (Pâris 1986).
 
-    Any two quorums must share a data node, so that one has what was written to the other. If they
-    do not, a protocol must wait for more than a quorum.
+    Any two quorums must share a data node, so that every read sees the latest write. Otherwise, a
+    protocol must wait for more than a quorum.
     """
     system = Joint(majority((*data, *witnesses)), Threshold(data, 1))
     return QuorumPair(system, system, Threshold(data, 1))
 
 
 def byzantine(members: Nodes) -> QuorumPair:
-    """Return quorums that share an honest node: (n+f+1)/2 nodes, with f liars of n > 3f nodes.
+    """Return Byzantine quorums, which intersect in a correct node: (n+f+1)/2 of n > 3f nodes.
 
     Of 3f+1 nodes these are 2f+1, the quorums of PBFT (Malkhi and Reiter 1998; Castro and Liskov,
     OSDI 1999).
@@ -238,7 +243,7 @@ def byzantine(members: Nodes) -> QuorumPair:
 
 
 def liars(count: int) -> int:
-    """Return how many of ``count`` nodes may lie: fewer than a third."""
+    """Return the number of Byzantine faults that ``count`` nodes tolerate: under a third."""
     return (count - 1) // 3
 
 
@@ -246,9 +251,9 @@ def liars(count: int) -> int:
 
 
 def minimal_quorums(system: QuorumSystem) -> tuple[frozenset[NodeId], ...]:
-    """Return the quorums that contain no other, the smallest first.
+    """Return the minimal quorums, smallest first.
 
-    This tries every set of members, so it is for clusters of ordinary size.
+    This enumerates all subsets of the members, so it suits only small clusters.
     """
     found: list[frozenset[NodeId]] = []
     for size in range(len(system.members) + 1):
@@ -259,7 +264,7 @@ def minimal_quorums(system: QuorumSystem) -> tuple[frozenset[NodeId], ...]:
 
 
 def tolerates(system: QuorumSystem) -> int:
-    """Return how many members may stop, in the worst case, with a quorum left."""
+    """Return the number of crash-stop faults that always leaves a quorum."""
     members = frozenset(system.members)
     for lost in range(1, len(members) + 1):
         if not all(system.is_quorum(members - set(gone)) for gone in combinations(members, lost)):

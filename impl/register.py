@@ -1,20 +1,19 @@
-"""A register that many may write and read, kept by quorums: no consensus, and no leader.
+"""A multi-writer, multi-reader atomic register, built on quorums without consensus or a leader.
 
 Sources: Hagit Attiya, Amotz Bar-Noy and Danny Dolev, "Sharing Memory Robustly in Message-Passing
 Systems", JACM 42(1), 1995 (ABD: one writer); Nancy Lynch and Alexander Shvartsman, "Robust
 Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts", FTCS 1997 (LS: many).
 
 Every node is a replica and a client. A call has two phases. First the client *queries* the replicas
-until a quorum has answered with its latest value and the *stamp* of it. Then it *stores*: a writer
-its own value, with a stamp above all that it received; a reader the value that it is about to
-return. When a quorum has stored it, the call returns. A replica keeps the value with the highest
-stamp.
+until a quorum has returned their latest values and *timestamps*. Then it *stores*: a writer stores
+its value with a higher timestamp, and a reader writes back the value that it is about to return.
+When a quorum has stored it, the call returns. A replica keeps the value with the highest timestamp.
 
 Why it is linearizable: a quorum of ``queried`` intersects every quorum of ``stored`` on which an
-earlier call has stored its value, so stamps never decrease from one call to the next. Quorums of
-``stored`` need not intersect each other, because writers query too.
+earlier call has stored its value, so timestamps never decrease from one call to the next. Quorums
+of ``stored`` need not intersect each other, because writers query too.
 
-Departures: none but names. Left out: recovery; a node that has stopped does not restart.
+Departures: none but names. Left out: recovery; faults are crash-stop.
 """
 
 from collections.abc import Hashable
@@ -29,7 +28,7 @@ from paxiom.impl.requests import Read, Write
 
 @dataclass(frozen=True, slots=True, order=True)
 class Stamp:
-    """The version of a value; no two writers share a stamp (LS: tags)."""
+    """The timestamp of a value, unique to its writer (LS: tags)."""
 
     number: int
     writer: NodeId
@@ -37,7 +36,7 @@ class Stamp:
 
 @dataclass(frozen=True, slots=True)
 class Stamped:
-    """A value with its stamp; initially neither."""
+    """A value with its timestamp; initially both are absent."""
 
     stamp: Stamp | None = None
     value: Hashable = None
@@ -71,7 +70,7 @@ class Query:
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """The answer to Query: the stored value."""
+    """The response to Query: the stored value."""
 
     call: int
     stored: Stamped
@@ -87,7 +86,7 @@ class Store:
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """The answer to Store: this value, or a newer one, is stored."""
+    """The response to Store: this value, or a newer one, is stored."""
 
     call: int
 
@@ -100,7 +99,7 @@ Message = Query | Answer | Store | Stored
 
 @dataclass(frozen=True, slots=True)
 class Querying:
-    """The first phase of a call, with the answers so far."""
+    """The first phase of a call, with the responses so far."""
 
     command: Write | Read
     answers: Answers = frozenset()
@@ -174,7 +173,7 @@ class QuorumRegister(Protocol[Server, Message]):
         return Step(server, broadcast(self.nodes, Query(server.calls)))
 
     def on_answer(self, server: Server, source: NodeId, answer: Answer) -> Step[Server] | None:
-        """With answers from a quorum, store the value to write or to return."""
+        """With responses from a quorum, store the value to write or to return."""
         if answer.call != server.calls or not isinstance(server.call, Querying):
             return None
         call = replace(server.call, answers=server.call.answers | {(source, answer.stored)})
@@ -205,7 +204,7 @@ class QuorumRegister(Protocol[Server, Message]):
     # Replica.
 
     def on_store(self, server: Server, source: NodeId, store: Store) -> Step[Server]:
-        """Persist the newer value before answering."""
+        """Persist the newer value before responding."""
         kept = self.value_to_keep(server.stored, store.stamped)
         answer = broadcast([source], Stored(store.call))
         return Step(replace(server, stored=kept), (Persist(kept), *answer))

@@ -1,8 +1,8 @@
-"""Multi-Paxos: a log, each slot of which is decided by Paxos, under a leader that prepares once.
+"""Multi-Paxos: one instance of Paxos per log slot, with a leader that runs phase 1 once.
 
 Sources: Leslie Lamport, "Paxos Made Simple", ACM SIGACT News 32(4), 2001, section 3 (cited as PMS);
 Robbert van Renesse and Deniz Altinbuken, "Paxos Made Moderately Complex", ACM Computing Surveys
-47(3), 2015 (PMMC), which has all that PMS leaves open.
+47(3), 2015 (PMMC), for the details that PMS leaves open.
 
 Every node plays all roles. A *candidate* picks a ballot and runs phase 1 once for all slots:
 acceptors promise to ignore lower ballots, and report their last vote in each slot. With a quorum of
@@ -16,13 +16,13 @@ all slots, and in a slot for which a quorum reports no vote, any command may be 
 a no-op. Two concurrent leaders do no harm, because their ballots differ.
 
 Departures. PMMC's scout and commanders are the states ``Candidate`` and ``Leader``, not processes,
-and its replicas are these nodes: commands go directly to the leader, which assigns each a slot. An
-acceptor reports only votes from the first slot that the candidate does not know to be decided, and
-keeps the last vote of each slot (PMMC §4.1). A preempted leader is not notified: it steps down when
-its own acceptor receives a higher ballot.
+and the same nodes are its replicas: commands go directly to the leader, which assigns each a slot.
+An acceptor reports only votes from the first slot that the candidate does not know to be decided,
+and keeps the last vote of each slot (PMMC §4.1). A preempted leader is not notified: it steps down
+when its own acceptor receives a higher ballot.
 
-Left out: when to run for leader (any of ``leaders`` may at any time); catching up on decisions of
-earlier leaders; discarding slots that all have applied; reconfiguration; reads (see
+Left out: when to run for leader (any of ``leaders`` may campaign at any time); catching up on
+decisions of earlier leaders; discarding slots that all have applied; reconfiguration; reads (see
 :mod:`paxiom.impl.multi_paxos.lease`).
 """
 
@@ -108,7 +108,7 @@ class Timer(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Acceptor:
-    """What an acceptor must never forget: one promise for all slots, and its last vote in each."""
+    """An acceptor's persistent state: one promise for all slots, and its last vote in each."""
 
     promised: Ballot | None = None
     votes: Votes = frozenset()
@@ -124,7 +124,7 @@ class Stable:
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """Neither leads nor tries to."""
+    """Neither a leader nor a candidate."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -349,7 +349,7 @@ class MultiPaxos(Protocol[Server, Message]):
         assert_never(message)
 
     def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
-        """Add to a step the write to disk that it needs, and apply what was decided."""
+        """Add the step's Persist effect, and apply newly decided commands."""
         after, apply = self.apply_decided(step.state)
         durable = self.persist(before.stable, after.stable)
         return Step(after, (*durable, *step.effects, *apply))

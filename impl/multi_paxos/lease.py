@@ -47,7 +47,7 @@ PROMISES = 0  # stands for phase 1 among the slots, which are numbered from 1
 
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """For ``left`` more ticks this acceptor promises only to ``to``, or to nobody if None."""
+    """For ``left`` more ticks, this acceptor makes promises only to ``to``; if None, to no one."""
 
     to: NodeId | None
     left: int
@@ -75,7 +75,7 @@ class LeasedServer(Server):
         return written.get(max((slot for slot in written if slot <= self.applied), default=0))
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class LeasedMultiPaxos(MultiPaxos):
     """Multi-Paxos with leases of ``lease_ticks`` ticks, held for ``margin`` ticks less.
 
@@ -94,7 +94,7 @@ class LeasedMultiPaxos(MultiPaxos):
         return free and super().may_promise(server, ballot)
 
     def grant_after_restart(self) -> Grant | None:
-        """After a restart, wait until every grant that was forgotten has expired."""
+        """After a restart, wait until any grant made before the crash has expired."""
         return Grant(None, self.lease_ticks)
 
     def lease_duration(self) -> int:
@@ -134,7 +134,7 @@ class LeasedMultiPaxos(MultiPaxos):
         return LeasedServer(node, role=Retired())
 
     def tick(self, state: Server) -> Step[Server]:
-        """Count down."""
+        """Decrement the grant and the leases."""
         server = leased(state)
         grant = server.grant and replace(server.grant, left=server.grant.left - 1)
         requested = frozenset((slot, left - 1) for slot, left in server.requested if left > 1)
@@ -170,7 +170,7 @@ class LeasedMultiPaxos(MultiPaxos):
         return Step(after, step.effects)
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Answer a read at once or ignore it; propose a write unless another is pending."""
+        """Serve a read under the lease or ignore it; propose a write unless one is pending."""
         server = leased(state)
         match command:
             case Write(value) if server.call is None:
@@ -204,7 +204,7 @@ class LeasedMultiPaxos(MultiPaxos):
         return Step(replace(leased(step.state), lease=lease, requested=requested), step.effects)
 
     def apply_decided(self, server: Server) -> tuple[Server, tuple[Effect, ...]]:
-        """Answer the client once its write is applied, if this leader's proposal was decided."""
+        """Reply to the client once its write is applied, if this leader's proposal was decided."""
         after, effects = super().apply_decided(server)
         after, leader = leased(after), server.role
         if after.call is None or after.applied < after.call:

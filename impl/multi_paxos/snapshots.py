@@ -1,21 +1,21 @@
-"""Snapshots for Multi-Paxos: nodes forget the slots that their state machines have applied.
+"""Snapshots for Multi-Paxos: log compaction.
 
 Source: van Renesse and Altinbuken (PMMC, see :mod:`paxiom.impl.multi_paxos.core`), §4.2, "Garbage
 Collection".
 
-At any time a node may replace what it knows of the slots it has applied, votes included, by a
-*snapshot*: the state of the machine after them. Nodes tell each other how far they are. One that is
-behind gets the decisions that it lacks, or the snapshot.
+At any time a node may replace its votes and decisions for the applied slots with a *snapshot* of
+the state machine. Nodes exchange their progress, and one that is behind receives the missing
+decisions, or the snapshot.
 
-Why it is safe: votes only serve to find out what may have been decided, and a snapshot has what
-was. A candidate that does not know the decisions in it gets the snapshot, and no promise, which
-would hide votes from it.
+Why it is safe: votes only serve to discover what may have been decided, and a snapshot records what
+was. A candidate that is behind the snapshot receives it instead of a promise, since that promise
+would omit votes.
 
-Departures. PMMC forgets a slot once f + 1 replicas have learned of it, as theirs forget what they
-have learned when they crash; here, a snapshot is persisted in place of the votes. An acceptor of
-PMMC adds to its promise from where on it has votes, and here it refuses.
+Departures. PMMC discards a slot once f + 1 replicas have learned it, because its replicas have no
+stable storage; here, a snapshot is persisted in place of the votes. A PMMC acceptor adds its first
+retained slot to its promise; here it withholds the promise.
 
-Left out: sending a snapshot in parts.
+Left out: sending a snapshot in chunks.
 """
 
 from collections.abc import Hashable, Iterable
@@ -42,7 +42,7 @@ from paxiom.impl.protocol import SNAPSHOT, Persist, Restore, Send, Step, broadca
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """The state of a machine that has applied all slots up to ``slot``."""
+    """The state machine after all slots up to ``slot``."""
 
     slot: int = 0
     machine: Any = None
@@ -53,14 +53,14 @@ class Snapshot:
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """To a node that may know more or less: the sender has applied all slots up to ``slot``."""
+    """The sender has applied all slots up to ``slot``."""
 
     slot: int
 
 
 @dataclass(frozen=True, slots=True)
 class News:
-    """To a node that is behind: decisions, or else a snapshot with them."""
+    """To a node that is behind: the missing decisions, or a snapshot."""
 
     votes: Votes
     snapshot: Snapshot | None = None
@@ -74,14 +74,14 @@ Message = core.Message | Progress | News
 
 @dataclass(frozen=True, slots=True)
 class CompactedStable(Stable):
-    """The state that survives a crash: the snapshot too."""
+    """The persistent state, including the snapshot."""
 
     snapshot: Snapshot = Snapshot()
 
 
 @dataclass(frozen=True, slots=True)
 class CompactedServer(Server):
-    """One node, which knows of the slots after its snapshot what a node of the core does."""
+    """One node, which keeps votes and decisions only for the slots after its snapshot."""
 
     stable: CompactedStable = CompactedStable()
 
@@ -103,7 +103,7 @@ class CompactedServer(Server):
 # --- the protocol -----------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class SnapshotPaxos(MultiPaxos):
     """Multi-Paxos with snapshots, which may be taken once ``snapshot_every`` more slots are applied."""
 
@@ -112,15 +112,15 @@ class SnapshotPaxos(MultiPaxos):
     # Rules.
 
     def has_all_votes(self, server: CompactedServer, prepare: Prepare) -> bool:
-        """Promise only if no vote that the candidate asks for is forgotten (PMMC §4.2)."""
+        """Promise only if none of the requested votes has been compacted (PMMC §4.2)."""
         return prepare.first > server.forgotten
 
     def may_forget(self, server: CompactedServer) -> int:
-        """Forget only slots that the machine has applied (PMMC §4.2)."""
+        """Compact only slots that the state machine has applied (PMMC §4.2)."""
         return server.applied
 
     def is_needed(self, server: CompactedServer, snapshot: Snapshot) -> bool:
-        """A snapshot is of no use to a machine that has applied as much."""
+        """Install only a snapshot that is ahead of the state machine."""
         return snapshot.slot > server.applied
 
     # Events.
@@ -130,7 +130,7 @@ class SnapshotPaxos(MultiPaxos):
         return Step(CompactedServer(node), (Persist(CompactedStable()),))
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
-        """Restart from the persisted state, with the machine as it is in the snapshot."""
+        """Restart from the persisted state, and restore the state machine from the snapshot."""
         if not isinstance(record, CompactedStable):
             return Step(self.after_disk_loss(node))
         snapshot = record.snapshot
@@ -142,13 +142,13 @@ class SnapshotPaxos(MultiPaxos):
         return CompactedServer(node, role=Retired())
 
     def timers(self, state: Server) -> Iterable[Hashable]:
-        """Take a snapshot whenever there is enough to forget."""
+        """Take a snapshot once enough slots have been applied."""
         assert isinstance(state, CompactedServer)
         due = self.may_forget(state) >= state.forgotten + self.snapshot_every
         return (*super().timers(state), *((SNAPSHOT,) if due else ()))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
-        """Replace what is known of applied slots by the state of the machine (PMMC §4.2)."""
+        """Replace the votes and decisions of applied slots with a snapshot (PMMC §4.2)."""
         assert isinstance(state, CompactedServer)
         after = self.with_snapshot(state, Snapshot(self.may_forget(state), machine))
         return self.finish_step(state, Step(after))
@@ -158,7 +158,7 @@ class SnapshotPaxos(MultiPaxos):
         return super().receive(state, source, message)  # type: ignore[arg-type]  # dispatches it
 
     def dispatch(self, server: Server, source: NodeId, message: Message) -> Step[Server] | None:
-        """Call the handler of a message, unless it is about a slot that is forgotten."""
+        """Dispatch a message, unless its slot has been compacted."""
         assert isinstance(server, CompactedServer)
         match message:
             case Progress(slot):
@@ -175,7 +175,7 @@ class SnapshotPaxos(MultiPaxos):
                 return super().dispatch(server, source, message)
 
     def with_snapshot(self, server: CompactedServer, snapshot: Snapshot) -> CompactedServer:
-        """Replace all that is known of the slots in ``snapshot``."""
+        """Store ``snapshot``, and discard the votes and decisions that it covers."""
         acceptor = server.acceptor
         votes = frozenset(vote for vote in acceptor.votes if vote.slot > snapshot.slot)
         acceptor = replace(acceptor, votes=votes)
@@ -189,14 +189,14 @@ class SnapshotPaxos(MultiPaxos):
         )
 
     def slots_to_fill(self, server: Server, candidate: Candidate) -> set[int]:
-        """Propose as in Multi-Paxos, but not in slots that were applied and forgotten since."""
+        """Propose as in Multi-Paxos, except in slots that have been compacted since."""
         assert isinstance(server, CompactedServer)
         return {s for s in super().slots_to_fill(server, candidate) if s > server.forgotten}
 
     # Catching up.
 
     def retransmissions(self, server: Server) -> tuple[Send, ...]:
-        """Resend the undecided proposals, and tell the others how far this node is."""
+        """Resend the undecided proposals, and broadcast this node's progress."""
         leader = server.role
         assert isinstance(leader, core.Leader), f"{server.id} does not lead"
         accepts = sorted(leader.open, key=lambda accept: accept.slot)
@@ -206,7 +206,7 @@ class SnapshotPaxos(MultiPaxos):
     def on_progress(
         self, server: CompactedServer, source: NodeId, slot: int
     ) -> Step[Server] | None:
-        """Send what the other node lacks, or tell it that something is lacking here."""
+        """Help a node that is behind, or report this node's progress to one that is ahead."""
         if slot == server.applied:
             return None
         behind = slot < server.applied
@@ -214,7 +214,7 @@ class SnapshotPaxos(MultiPaxos):
         return Step(server, (Send(source, answer),))
 
     def news_for(self, server: CompactedServer, applied: int) -> News:
-        """Return what a node lacks that has applied all slots up to ``applied``."""
+        """Return the catch-up message for a node that has applied the slots up to ``applied``."""
         if applied < server.forgotten:
             return News(frozenset(), server.stable.snapshot)
         following = range(applied + 1, applied + 1 + self.window)
@@ -233,7 +233,7 @@ class SnapshotPaxos(MultiPaxos):
         return Step(after, tuple(effects)) if after != server else None
 
     def install(self, server: CompactedServer, snapshot: Snapshot) -> Step[Server]:
-        """Replace the machine; a node that was so far behind does not lead (PMMC §4.2)."""
+        """Restore the state machine, and step down if leading (PMMC §4.2)."""
         after = replace(
             self.with_snapshot(server, snapshot), applied=snapshot.slot, role=Follower()
         )

@@ -4,12 +4,12 @@ Source: Jehan-François Pâris, "Voting with Witnesses: A Consistency Scheme for
 ICDCS 1986, where a witness stores a version number instead of a file; here, a ballot.
 
 A witness promises and votes like any acceptor, so that any majority is a quorum, but it stores only
-the slot and ballot of its vote. A candidate that receives such a vote knows when a command was
-voted for, but not which. So it waits for promises beyond a quorum, until it has the command of the
+the slot and ballot of its vote. A candidate that receives such a vote learns the ballot of a vote,
+but not its command. So it waits for promises beyond a quorum, until it has the command of the
 highest vote in each slot.
 
 Why it is safe: the leader proposes the command of the highest vote in a quorum, as in Multi-Paxos.
-The price is progress: a command with votes from one data node and some witnesses waits for that
+The cost is availability: a command with votes from one data node and some witnesses waits for that
 node. If any two quorums share a data node (:func:`paxiom.impl.quorum.with_witnesses`), the highest
 vote that comes with its command would be enough.
 
@@ -27,12 +27,12 @@ from paxiom.impl.protocol import Step
 
 
 class Withheld(Enum):
-    """Stands for a command that its voter did not store."""
+    """A placeholder for a command that a witness did not store."""
 
     COMMAND = "withheld"
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class WitnessedMultiPaxos(MultiPaxos):
     """Multi-Paxos in which the ``witnesses`` vote but store no data."""
 

@@ -16,21 +16,21 @@ Why it is safe (RAFT Figure 3):
 - Leader Completeness: a committed entry is in the log of every later leader.
 - State Machine Safety: no two servers apply different entries at the same index.
 
-A follower that rejects entries answers with a *conflict hint*, the index from which the leader
+A follower that rejects entries responds with a *conflict hint*, the index from which the leader
 should resend. The leader thus finds where the logs match in one round trip if the follower's log is
 too short, and one more for each term with conflicting entries (RAFT §5.3, OD §3.5). Safety does not
 depend on the hint: the follower checks the next AppendEntries like any other.
 
-Departures. A server that denies its vote answers only if the candidate's term is old: other denials
-carry no information. The conflict hint is an index without its term, so the leader may resend
-entries of that term which the follower already has, though none that it knows to be committed. A
-rejection never increases nextIndex, nor decreases it to matchIndex, so late or repeated ones do no
-harm. A leader sends entries as soon as it has them, and again with every heartbeat. Servers that do
-not lead ignore client requests; ``leader_hint`` says where to redirect them.
+Departures. A server that denies its vote responds only if the candidate's term is old: other
+denials carry no information. The conflict hint is an index without its term, so the leader may
+resend uncommitted entries of that term that the follower already has. A rejection never increases
+nextIndex, nor decreases it to matchIndex, so late or repeated ones do no harm. A leader sends
+entries as soon as it has them, and again with every heartbeat. Servers that do not lead ignore
+client requests; ``leader_hint`` says where to redirect them.
 
-Left out, for extensions in the modules beside this one: pre-vote, leadership transfer, reads
-without the log, snapshots, membership changes. Clusters run all of them together, as
-:mod:`paxiom.impl.raft.full` has them. Sessions are in :mod:`paxiom.impl.service`.
+The other modules of this package add pre-vote, leadership transfer, ReadIndex, snapshots and
+membership changes. Clusters run their combination, :mod:`paxiom.impl.raft.full`. Sessions are in
+:mod:`paxiom.impl.service`.
 """
 
 from bisect import bisect_left
@@ -70,7 +70,7 @@ class RequestVote:
 
 @dataclass(frozen=True, slots=True)
 class RequestVoteResponse:
-    """The answer to RequestVote, with the voter's term."""
+    """The response to RequestVote, with the voter's term."""
 
     term: Round
     granted: bool
@@ -89,7 +89,7 @@ class AppendEntries:
 
 @dataclass(frozen=True, slots=True)
 class AppendEntriesResponse:
-    """The answer to AppendEntries: the logs match up to ``index``, or it is a conflict hint."""
+    """The response to AppendEntries: ``index`` is the match index, or a conflict hint."""
 
     term: Round
     success: bool
@@ -188,7 +188,7 @@ def term_at(log: Log, index: int) -> int:
 
 
 def extended(log: Log, *entries: Entry) -> Log:
-    """Return ``log`` with more entries: of a tuple, extensions keep len, indexes, slices and +."""
+    """Return ``log`` with more entries; ``log`` may also be a compacted log."""
     return log + entries
 
 
@@ -213,25 +213,25 @@ class Raft(Protocol[Server, Message]):
 
     def __init_subclass__(cls) -> None:
         """Refuse extensions that do not go together."""
-        super(Raft, cls).__init_subclass__()  # the class that slots have made anew
+        super(Raft, cls).__init_subclass__()  # slots=True replaces the class
         refuse_conflicts(cls)
 
-    # Rules: who takes part.
+    # Rules: membership.
 
     def quorum_of(self, server: Server) -> QuorumSystem:
-        """Return the quorums that elect this server and commit its entries: always the same."""
+        """Return the quorum system for elections and commits, which is fixed in core Raft."""
         return self.quorum
 
     def peers_of(self, server: Server) -> tuple[NodeId, ...]:
-        """Return the servers that this one sends its requests to: all others."""
+        """Return the servers to which this one sends its RPCs: all others."""
         return self.others(server.id)
 
     def members_for_snapshot(self, server: Server) -> Hashable:
-        """Return the members that a snapshot has to contain: none, as they are always the same."""
+        """Return the configuration to store in a snapshot: none, since membership is fixed."""
         return None
 
     def with_members(self, server: Server, members: Hashable) -> Server:
-        """Return ``server`` with the members in a snapshot."""
+        """Return ``server`` with the configuration from a snapshot."""
         return server
 
     # Rules: elections.
@@ -418,14 +418,14 @@ class Raft(Protocol[Server, Message]):
         return self.finish_step(state, step or Step(server))
 
     def adopt_term(self, server: Server, message: Message) -> Server:
-        """Follow nobody yet in a term that this server learns of (RAFT §5.1)."""
+        """On seeing a higher term, adopt it and become a follower (RAFT §5.1)."""
         if not self.is_deposed_by(server, message.term):
             return server
         stable = replace(server.stable, term=message.term, vote=self.initial_vote())
         return self.step_down(replace(server, stable=stable))
 
     def step_down(self, server: Server) -> Server:
-        """Follow nobody yet (RAFT §5.1)."""
+        """Become a follower with no known leader (RAFT §5.1)."""
         return replace(server, role=Follower())
 
     def dispatch(self, server: Server, source: NodeId, message: Message) -> Step[Server] | None:
@@ -442,7 +442,7 @@ class Raft(Protocol[Server, Message]):
         assert_never(message)
 
     def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
-        """Add to a step the write to disk that it needs, and apply newly committed entries."""
+        """Add the step's Persist effect, and apply newly committed entries."""
         after = step.state
         durable = self.persist(before.stable, after.stable)
         fresh = range(after.applied + 1, min(after.commit, after.last_index) + 1)
@@ -453,7 +453,7 @@ class Raft(Protocol[Server, Message]):
     # Elections.
 
     def time_out(self, server: Server) -> Step[Server]:
-        """Stand for election when no leader has been heard from (RAFT §5.2)."""
+        """Start an election when the election timeout expires (RAFT §5.2)."""
         return self.start_election(server)
 
     def start_election(
@@ -467,7 +467,7 @@ class Raft(Protocol[Server, Message]):
         return Step(server, self.ask_all(server, request))
 
     def ask_all(self, server: Server, request: type[RequestVote]) -> tuple[Send, ...]:
-        """Send a request with the end of this server's log (RAFT §5.4.1)."""
+        """Broadcast a vote request with the last log index and term (RAFT §5.4.1)."""
         index = server.last_index
         message = request(server.term, index, term_at(server.log, index))
         return tuple(Send(node, message) for node in self.peers_of(server))
@@ -565,7 +565,7 @@ class Raft(Protocol[Server, Message]):
     def advance_commit_index(self, server: Server) -> Server:
         """Advance the commit index to the last entry that may be committed (RAFT Figure 2).
 
-        It is the last entry of some server's log, as far as that is known to match.
+        Only the leader's last index and the peers' match indexes are candidates.
         """
         assert isinstance(server.role, Leader), f"{server.id} does not lead"
         peers = server.role.peers

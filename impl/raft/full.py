@@ -1,4 +1,4 @@
-"""Raft as clusters run it: with all its extensions."""
+"""Raft with all its extensions, as clusters run it."""
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
@@ -31,8 +31,8 @@ class FullServer(SnapshotServer, MemberServer, ReadServer, TransferServer):
 class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
     """Raft with snapshots, membership changes, pre-vote, check-quorum, transfer and ReadIndex.
 
-    There may be witnesses; what they cannot do for lack of data is here. A message carries one
-    entry, and more as long as the ``size`` of their commands adds up to at most ``batch_bytes``.
+    The ``witnesses`` vote, but neither lead nor serve reads. A message carries at least one entry,
+    and more while the total ``size`` of their commands is at most ``batch_bytes``.
     """
 
     state: ClassVar[type[Server]] = FullServer
@@ -61,19 +61,19 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
         return super(FullRaft, replace(self, trailing_entries=keep)).compact(state, machine)
 
     def may_stand(self, server: Server) -> bool:
-        """Only voters that have the data stand for elections."""
+        """Only voters that store data may campaign."""
         return server.id not in self.witnesses and super().may_stand(server)
 
     def may_succeed(self, server: TransferServer, peer: Peer) -> bool:
-        """A leader hands over to no witness."""
+        """Never transfer leadership to a witness."""
         return peer.node not in self.witnesses and super().may_succeed(server, peer)
 
     def read(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """A witness cannot answer."""
+        """A witness serves no reads."""
         return None if state.id in self.witnesses else super().read(state, command)
 
     def objection(self, state: Server, change: ConfChange) -> Rejection | None:
-        """Return why a leader does not begin a change: also, somebody must have the data."""
+        """Also reject a change that would leave only witnesses as voters."""
         objection = super().objection(state, change)
         if not objection and self.members_of(state).after(change).voters <= {*self.witnesses}:
             return Rejection("only witnesses would be left, which have no data")
@@ -86,21 +86,21 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
 
 @dataclass(frozen=True)
 class FullLeaseServer(FullServer, LeaseTransferServer):
-    """One server, with a lease too."""
+    """One server, with the state of all extensions and of leases."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class FullLeaseRaft(FullRaft, LeaseTransferRaft):
-    """The same Raft, whose leaders read under leases."""
+    """FullRaft with lease-based reads."""
 
     state: ClassVar[type[Server]] = FullLeaseServer
 
     def lease_after_change(self, server: LeaseServer) -> LeaseServer:
-        """New members have granted nothing: two changes later, they may elect another leader."""
+        """Drop the lease: new members have not granted it, and may come to form a quorum."""
         return replace(server, requested=frozenset(), lease=0)
 
     def append(self, server: Server, command: Hashable) -> Step[Server]:
-        """Give up the lease when the members change."""
+        """Drop the lease on a configuration change."""
         if isinstance(command, Configuration):
             server = self.lease_after_change(leased(server))
         return super().append(server, command)

@@ -29,9 +29,9 @@ from paxiom.impl.raft.transfer import PermittedRequestVote, TransferRaft, Transf
 
 @dataclass(frozen=True)
 class LeaseServer(ReadServer):
-    """One server, whose ``grant`` and ``lease`` last for so many more ticks.
+    """One server; ``grant`` and ``lease`` are the ticks that each has left.
 
-    ``requested`` has, for each round, the lease that its confirmations would grant now.
+    ``requested`` holds, for each pending round, the lease that it would yield if confirmed now.
     """
 
     grant: int = 0
@@ -39,7 +39,7 @@ class LeaseServer(ReadServer):
     lease: int = 0
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class LeaseRaft(ReadIndexRaft):
     """Raft with leases of ``lease_ticks`` ticks, which leaders hold for ``margin`` ticks less.
 
@@ -53,15 +53,15 @@ class LeaseRaft(ReadIndexRaft):
     # Rules.
 
     def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        """While a grant lasts, vote for nobody (OD §6.4.1)."""
+        """Grant no vote while a lease grant is in force (OD §6.4.1)."""
         return not leased(server).grant and super().may_grant_vote(server, candidate, request)
 
     def may_time_out(self, server: LeaseServer) -> bool:
-        """While a grant lasts, a server does not vote for itself either (OD §6.4.1)."""
+        """Do not campaign while a lease grant is in force (OD §6.4.1)."""
         return not server.grant
 
     def grant_after_restart(self) -> int:
-        """After a restart, wait until every grant that was forgotten has expired."""
+        """After a restart, wait until any grant made before the crash has expired."""
         return self.lease_ticks
 
     def lease_duration(self) -> int:
@@ -81,7 +81,7 @@ class LeaseRaft(ReadIndexRaft):
         )
 
     def tick(self, state: Server) -> Step[Server]:
-        """Count down."""
+        """Decrement the grant and the leases."""
         server = leased(state)
         requested = frozenset((number, left - 1) for number, left in server.requested if left > 1)
         grant, lease = (max(0, left - 1) for left in (server.grant, server.lease))
@@ -95,7 +95,7 @@ class LeaseRaft(ReadIndexRaft):
         return set(timers) - {Timer.ELECTION}
 
     def read(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Leader: answer at once under a lease; otherwise begin a round, which renews it."""
+        """Leader: serve the read under a lease; otherwise start a round, which renews the lease."""
         now = PendingRead(command, 0, self.read_index(state))
         if self.holds_lease(leased(state)) and self.is_applied(state, now):
             return Step(state, (Reply(command),))
@@ -146,20 +146,20 @@ class LeaseTransferServer(LeaseServer, TransferServer):
     """One server, with the state of both extensions."""
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class LeaseTransferRaft(LeaseRaft, TransferRaft):
     """Raft with leases and leadership transfer."""
 
     state: ClassVar[type[Server]] = LeaseTransferServer
 
     def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        """Vote for a successor in spite of a grant: the leader has permitted it (OD §4.2.3)."""
+        """Vote for a transferee despite a grant: the leader has permitted it (OD §4.2.3)."""
         if isinstance(request, PermittedRequestVote):
             server = replace(leased(server), grant=0)
         return super().may_grant_vote(server, candidate, request)
 
     def holds_lease(self, server: LeaseServer) -> bool:
-        """A leader that is leaving may have a successor (etcd-io/etcd#12704)."""
+        """Use no lease during a transfer: the transferee may already lead (etcd-io/etcd#12704)."""
         assert isinstance(server, LeaseTransferServer)
         return not server.leaving and super().holds_lease(server)
 

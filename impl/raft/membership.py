@@ -4,22 +4,22 @@ Sources: Ongaro and Ousterhout (cited as RAFT, see :mod:`paxiom.impl.raft.core`)
 Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, chapter 4 (OD); the
 same, "Bug in single-server membership changes", raft-dev mailing list, 2015 (OB).
 
-The members are written in the log, and each server goes by the last entry that has them. One server
+The *configuration* is stored in the log, and each server uses the latest one in its own. One server
 can be added or removed at once: any majority of the old voters shares a server with any majority of
 the new ones. For other changes there is *joint consensus*: for a time, elections and entries need a
-majority of the old voters and one of the new. When that entry is committed, the leader writes the
-new members alone.
+majority of the old voters and one of the new. When that entry is committed, the leader appends the
+new configuration on its own.
 
 Why it is safe: quorums before and after a change intersect, for any number of servers (``paxiom
-prove quorum``: single-server change, joint consensus). Those before and after two changes need not.
-So a leader changes members only when it knows that the last change is committed, and that no
-earlier leader can still commit another: it has committed an entry of its own term.
+prove quorum``: single-server change, joint consensus). Quorums two changes apart need not. So a
+leader starts a change only after the previous one is committed, and after it has committed an entry
+of its own term, which rules out a competing change by an earlier leader.
 
-*Learners* receive the log and do not vote. A new server should be one first, until it has the log.
+*Learners* receive the log and do not vote. A new server should be a learner until it has caught up.
 
-Departures. Servers that a change removes receive the log until the next change: so they learn that
-they are out, and stand for no elections. One that was down all that time can still disturb the
-others, as in RAFT §6: pre-vote is against that. One entry type serves both kinds of change.
+Departures. Removed servers keep receiving the log until the next change, so that they learn of
+their removal and stop campaigning. One that was down meanwhile can still disrupt the cluster (RAFT
+§6); pre-vote prevents that. One entry type serves both kinds of change.
 """
 
 from collections.abc import Hashable, Iterable
@@ -48,11 +48,10 @@ from paxiom.impl.requests import DONE, ConfChange, Nodes, Rejection
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """The command of an entry that changes the members.
+    """A cluster configuration, stored as the command of a log entry.
 
-    During joint consensus, ``outgoing`` are the voters before the change. ``removed`` are those who
-    were members before, and have to learn that they are no longer. ``addresses`` says where the
-    members are, except those that the cluster began with.
+    During joint consensus, ``outgoing`` are the old voters. ``removed`` are former members that
+    have yet to learn of their removal. ``addresses`` locates the members that have joined or moved.
     """
 
     voters: Nodes
@@ -63,15 +62,15 @@ class Configuration:
 
     @property
     def present(self) -> Nodes:
-        """Those who take part."""
+        """All members: voters, outgoing voters and learners."""
         return self.voters | self.outgoing | self.learners
 
     def has_voter(self, node: NodeId) -> bool:
-        """Return whether ``node`` has a vote."""
+        """Return whether ``node`` is a voter, in the old or the new configuration."""
         return node in self.voters or node in self.outgoing
 
     def after(self, change: ConfChange) -> "Configuration":
-        """Return the members after a change."""
+        """Return the configuration after ``change``."""
         voters = (self.voters | change.add) - change.remove
         learners = (self.learners | change.learners) - change.remove - voters
         removed = self.present - voters - learners
@@ -83,38 +82,35 @@ class Configuration:
 
 @dataclass(frozen=True)
 class MemberServer(Server):
-    """One server, with the ``members`` as of the last entry it has applied.
-
-    None are those that the cluster began with.
-    """
+    """One server; ``members`` is its last applied configuration, or None for the initial one."""
 
     members: Configuration | None = None
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class Membership(Raft):
-    """Raft whose members may change; it begins with those of ``quorum``, which is a majority."""
+    """Raft with membership changes; the initial voters are the members of ``quorum``."""
 
     state: ClassVar[type[Server]] = MemberServer
 
     @cached_property
     def first(self) -> Configuration:
-        """The members that the cluster began with."""
+        """The initial configuration."""
         return Configuration(frozenset(self.quorum.members))
 
     # Rules: who takes part.
 
     def members_of(self, server: Server) -> Configuration:
-        """Go by the latest members in the log, whether committed or not (RAFT §6)."""
+        """Use the latest configuration in the log, committed or not (RAFT §6)."""
         return latest(server.log, server.applied, server.last_index) or self.settled_members(server)
 
     def settled_members(self, server: Server) -> Configuration:
-        """The members as of the last entry applied."""
+        """Return the last applied configuration."""
         assert isinstance(server, MemberServer)
         return server.members or self.first
 
     def members_for_snapshot(self, server: Server) -> Configuration | None:
-        """A snapshot contains the latest members that it has applied, no others (OD §5.1)."""
+        """A snapshot stores the configuration as of its last entry (OD §5.1)."""
         return self.settled_members(server)
 
     def quorum_of(self, server: Server) -> QuorumSystem:
@@ -122,7 +118,7 @@ class Membership(Raft):
         return quorums(self.members_of(server))
 
     def peers_of(self, server: Server) -> tuple[NodeId, ...]:
-        """Send also to those that were removed, so that they learn of it."""
+        """Also replicate to removed servers, so that they learn of their removal."""
         members = self.members_of(server)
         return tuple(sorted((members.present | members.removed) - {server.id}))
 
@@ -148,35 +144,35 @@ class Membership(Raft):
     def may_leave_joint(self, server: Server) -> bool:
         """Once joint consensus is committed, any leader moves on to the new voters (RAFT §6).
 
-        That is a change like any other, so it waits for an entry of the leader's own term.
+        Like any other change, it waits for an entry of the leader's own term.
         """
         joint = bool(self.members_of(server).outgoing)
         return joint and self.is_settled(server) and self.has_committed(server)
 
     def is_out(self, server: Server) -> bool:
-        """A leader that is no longer a voter steps down when that is committed (RAFT §6)."""
+        """A removed leader steps down once its removal is committed (RAFT §6)."""
         return server.id not in self.members_of(server).voters and self.is_settled(server)
 
     # Events.
 
     def members(self, state: Server) -> requests.Members:
-        """Return who takes part, and where those are who have joined."""
+        """Return the members, with the addresses that the configuration records."""
         members = self.members_of(state)
         known = dict(members.addresses)
         return tuple((node, known.get(node, "")) for node in sorted(members.present))
 
     def timers(self, state: Server) -> Iterable[Hashable]:
-        """Only voters stand for elections."""
+        """Only voters campaign."""
         timers = super().timers(state)
         return timers if self.may_stand(state) else set(timers) - {Timer.ELECTION}
 
     def command(self, entry: Hashable) -> Hashable:
-        """Return the command of an entry for the service, which members are not."""
+        """Return the entry's command for the state machine; None for a configuration."""
         command = super().command(entry)
         return None if isinstance(command, Configuration) else command
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Leader: change the members, unless there is an objection."""
+        """Leader: append a command, or a configuration change unless it is rejected."""
         if isinstance(command, ConfChange):
             if not isinstance(state.role, Leader) or self.objection(state, command):
                 return None
@@ -184,7 +180,7 @@ class Membership(Raft):
         return super().request(state, command)
 
     def objection(self, state: Server, change: ConfChange) -> Rejection | None:
-        """Return why a leader does not begin a change, if so."""
+        """Return the reason to reject a configuration change, or None."""
         now = self.members_of(state)
         then = now.after(change)
         if not then.voters:
@@ -199,7 +195,7 @@ class Membership(Raft):
         return None
 
     def next_members(self, server: Server, change: ConfChange) -> Configuration:
-        """Return the new members, for a time together with the old ones if need be (RAFT §6)."""
+        """Return the next configuration, which is joint if necessary (RAFT §6)."""
         now = self.members_of(server)
         then = now.after(change)
         if self.may_switch_at_once(now.voters, then.voters):
@@ -207,15 +203,15 @@ class Membership(Raft):
         return replace(then, outgoing=now.voters, removed=then.removed - now.voters)
 
     def alone(self, node: NodeId, stable: Stable) -> Stable:
-        """Return what a stopped server must find to restart as the only member, in a later term.
+        """Return the persistent state with which a stopped server restarts as the only member.
 
-        This is for a majority that is lost for good. If it is not, there are two histories.
+        This is for the permanent loss of a majority. If that majority is alive, the logs diverge.
         """
         entry = Entry(stable.term + 1, Configuration(frozenset({node})))
         return replace(stable, term=entry.term, vote=None, log=extended(stable.log, entry))
 
     def append(self, server: Server, command: Hashable) -> Step[Server]:
-        """Send the log to new members too."""
+        """Track the progress of new members."""
         if isinstance(command, Configuration):
             assert isinstance(server.role, Leader), f"{server.id} does not lead"
             known = {server.id, *(peer.node for peer in server.role.peers)}
@@ -224,7 +220,7 @@ class Membership(Raft):
         return super().append(server, command)
 
     def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
-        """Go on with a change when its entry is committed, and remember members applied."""
+        """Leave joint consensus or step down when due, and record applied configurations."""
         server = step.state
         if isinstance(server.role, Leader):
             if self.may_leave_joint(server):
@@ -237,21 +233,21 @@ class Membership(Raft):
         return replace(done, state=self.with_members(done.state, members)) if members else done
 
     def with_members(self, server: Server, members: Hashable) -> Server:
-        """Remember the members as of the last entry applied."""
+        """Record the last applied configuration."""
         assert isinstance(server, MemberServer)
         assert isinstance(members, Configuration | None)
         return replace(server, members=members)
 
 
-@cache  # this is asked for every message
+@cache  # called for every message
 def quorums(members: Configuration) -> QuorumSystem:
-    """Return the sets of servers that can decide."""
+    """Return the quorum system of a configuration."""
     voters = majority(tuple(members.voters))
     return Joint(majority(tuple(members.outgoing)), voters) if members.outgoing else voters
 
 
 def latest(log: Log, after: int, until: int) -> Configuration | None:
-    """Return the last members in the entries ``after`` an index and ``until`` another."""
+    """Return the last configuration with an index above ``after`` and at most ``until``."""
     if after < until:
         for each in reversed(log[after:until]):
             if isinstance(each.command, Configuration):
@@ -260,6 +256,6 @@ def latest(log: Log, after: int, until: int) -> Configuration | None:
 
 
 def after_joint(members: Configuration) -> Configuration:
-    """Return the members without those that were there only before the change."""
+    """Return the configuration that ends joint consensus."""
     removed = members.removed | members.outgoing - members.voters - members.learners
     return replace(members, outgoing=frozenset(), removed=removed)

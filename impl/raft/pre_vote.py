@@ -1,21 +1,21 @@
-"""Elections that leave a working leader alone: pre-vote, stickiness and check-quorum for Raft.
+"""Pre-vote, leader stickiness and check-quorum: Raft without disruptive elections.
 
 Sources: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014,
 sections 4.2.3, 6.2 and 9.6 (cited as OD); Heidi Howard and Ittai Abraham, "Raft does not Guarantee
 Liveness in the face of Network Faults", 2020 (HA).
 
-In plain Raft, a server that is cut off starts one term after the other. When it is back, the others
-adopt its term, and their leader steps down. With one broken link, this may go on for ever.
+In plain Raft, a partitioned server keeps incrementing its term. When it reconnects, the others
+adopt that term and the leader steps down. With one broken link, this can repeat forever.
 
 - *Pre-vote*: a server first asks who would vote for it. It starts a term if a quorum would.
-- *Stickiness*: a server that hears from a leader ignores those who want to depose it.
+- *Stickiness*: a server that hears from a leader ignores vote requests from others.
 - *Check-quorum*: a leader that hears from no quorum steps down, since stickiness would protect it.
 
 None of them matters for safety: elections are those of Raft.
 
-A server has "heard from a leader lately" while it follows one. Its election timeout ends that, so
-there is no further timer. A pre-vote has the sender's current term, which others adopt as usual.
-Otherwise servers in different terms could turn each other down for ever.
+A server counts as having a live leader until its election timeout expires, so no further timer is
+needed. A pre-vote has the sender's current term, which others adopt as usual. Otherwise servers in
+different terms could reject each other forever.
 """
 
 from collections.abc import Hashable, Iterable
@@ -37,12 +37,12 @@ from paxiom.impl.raft.core import (
 
 @dataclass(frozen=True, slots=True)
 class RequestPreVote(RequestVote):
-    """Pre-candidate to all: a question who would vote for it in the next term."""
+    """Pre-candidate to all: would the receiver vote for the sender in the next term?"""
 
 
 @dataclass(frozen=True, slots=True)
 class PreVote:
-    """The answer to RequestPreVote, with the sender's term."""
+    """The response to RequestPreVote, with the sender's term."""
 
     term: Round
     granted: bool
@@ -53,21 +53,21 @@ Message = core.Message | RequestPreVote | PreVote
 
 @dataclass(frozen=True, slots=True)
 class PreCandidate(Follower):
-    """Follows nobody, and collects pre-votes, starting with its own."""
+    """Has no leader, and collects pre-votes, starting with its own."""
 
     votes: frozenset[NodeId] = frozenset()
 
 
 @dataclass(frozen=True)
 class ContactServer(Server):
-    """One server; as a leader, it has ``heard`` from these others since it last checked."""
+    """One server; as a leader, it has ``heard`` from these peers since the last quorum check."""
 
     heard: frozenset[NodeId] = frozenset()
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class PreVoteRaft(Raft):
-    """Raft whose servers do not depose a leader that a quorum hears from."""
+    """Raft in which no server disrupts a leader that is connected to a quorum."""
 
     state: ClassVar[type[Server]] = ContactServer
 
@@ -78,15 +78,15 @@ class PreVoteRaft(Raft):
         return self.leader_hint(server) not in (None, candidate)
 
     def may_grant_pre_vote(self, server: Server, request: RequestPreVote) -> bool:
-        """Be willing to vote for a candidate whose log is up-to-date (OD §9.6)."""
+        """Grant a pre-vote to a candidate whose log is up-to-date (OD §9.6)."""
         return request.term == server.term and self.is_up_to_date(server.log, request)
 
     def needs_pre_votes(self, server: Server) -> bool:
-        """Ask before each election, also after one that failed (OD §9.6)."""
+        """Run a pre-vote before every election, including after a failed one (OD §9.6)."""
         return True
 
     def hears_quorum(self, server: Server) -> bool:
-        """Lead only as long as a quorum answers within an election timeout (OD §6.2)."""
+        """Remain leader only while a quorum responds within an election timeout (OD §6.2)."""
         assert isinstance(server, ContactServer)
         return self.quorum_of(server).is_quorum(server.heard | {server.id})
 
@@ -98,13 +98,13 @@ class PreVoteRaft(Raft):
         return (*super().timers(state), *checks)
 
     def fire(self, state: Server, timer: Hashable) -> Step[Server]:
-        """Check that a quorum hears the leader, or go on as in Raft."""
+        """Run the leader's quorum check, or handle the timer as in core Raft."""
         if timer is Timer.ELECTION and isinstance(state.role, Leader):
             return self.check_quorum(state)
         return super().fire(state, timer)
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
-        """Ignore those who want to depose a leader, with their terms; note who answers a leader."""
+        """Ignore disruptive vote requests and their terms; record which peers reach a leader."""
         if isinstance(message, RequestVote) and self.is_unwelcome(state, source, message):
             return None
         step = super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
@@ -115,7 +115,7 @@ class PreVoteRaft(Raft):
         return Step(replace(after, heard=after.heard | {source}), step.effects if step else ())
 
     def step_down(self, server: Server) -> Server:
-        """Forget who was heard from."""
+        """Clear the set of peers heard from."""
         return replace(super().step_down(server), heard=frozenset())  # type: ignore[call-arg]
 
     def dispatch(self, server: Server, source: NodeId, message: Any) -> Step[Server] | None:
@@ -131,7 +131,7 @@ class PreVoteRaft(Raft):
     # Pre-vote.
 
     def time_out(self, server: Server) -> Step[Server]:
-        """Ask who would vote for this server; the term stays (OD §9.6)."""
+        """Request pre-votes without incrementing the term (OD §9.6)."""
         asking = PreCandidate(votes=frozenset({server.id}))
         if not self.needs_pre_votes(server) or self.quorum_of(server).is_quorum(asking.votes):
             return self.start_election(server)
@@ -140,7 +140,7 @@ class PreVoteRaft(Raft):
     def on_request_pre_vote(
         self, server: Server, source: NodeId, request: RequestPreVote
     ) -> Step[Server] | None:
-        """Say whether this server would vote, or inform the sender of the current term."""
+        """Grant the pre-vote, or inform a stale sender of the current term."""
         granted = self.may_grant_pre_vote(server, request)
         if not granted and request.term >= server.term:
             return None

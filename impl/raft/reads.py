@@ -1,20 +1,20 @@
-"""Reads for Raft that are not written into the log: ReadIndex, also for followers.
+"""ReadIndex: linearizable reads that bypass the log, at the leader or a follower.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section
 6.4 (cited as OD).
 
-A read must see all that was answered before it was asked. A leader may lack some of that: because
-there is a later leader, or because this one does not know yet what is committed. So it notes how
-far its state machine has to be, and has a quorum confirm that it still leads. When both is so, it
-answers. The log and the disk have no part in that.
+A read must observe every write that completed before it began. A leader may lack such a write,
+because it has been deposed or does not yet know what is committed. So it records a *read index*,
+has a quorum confirm its leadership, and serves the read once it has applied the log up to that
+index. Nothing is written to disk.
 
 Why it is linearizable: a server that confirms a round is still in the leader's term. So no later
 leader could have committed anything when the round began. And an entry that an earlier leader has
 committed is in the log of this one, before the first of its own.
 
-Departures. A leader that has committed nothing in its term does not wait for that: it has the read
-wait for the whole log. Rounds are messages of their own, not heartbeats. Each has a number: a late
-confirmation would otherwise count for a later read.
+Departures. A leader that has committed nothing in its term uses its last index as the read index
+instead of waiting. Confirmation rounds have their own messages rather than heartbeats, and are
+numbered so that a late confirmation cannot count for a later read.
 """
 
 from collections.abc import Hashable
@@ -31,7 +31,7 @@ from paxiom.impl.raft.core import Leader, Raft, RequestVote, Server, Timer
 
 @dataclass(frozen=True, slots=True)
 class Confirm:
-    """Leader to all: the question whether there is a later leader, in the round ``number``."""
+    """Leader to all: a request to confirm its leadership in round ``number``."""
 
     term: Round
     number: int
@@ -39,7 +39,7 @@ class Confirm:
 
 @dataclass(frozen=True, slots=True)
 class Confirmed:
-    """The answer to Confirm: a later term says that there may be one."""
+    """The response to Confirm; a higher term deposes the leader."""
 
     term: Round
     number: int
@@ -47,7 +47,7 @@ class Confirmed:
 
 @dataclass(frozen=True, slots=True)
 class ReadIndex:
-    """Follower to leader: the question what its read ``number`` has to see."""
+    """Follower to leader: a request for the read index of its read ``number``."""
 
     term: Round
     number: int
@@ -55,7 +55,7 @@ class ReadIndex:
 
 @dataclass(frozen=True, slots=True)
 class ReadIndexResponse:
-    """The answer to ReadIndex: all up to ``index``."""
+    """The response to ReadIndex, with the read index."""
 
     term: Round
     number: int
@@ -70,9 +70,9 @@ Message = core.Message | Confirm | Confirmed
 
 @dataclass(frozen=True, slots=True)
 class PendingRead:
-    """A read to be answered when round ``number`` is confirmed, and all up to ``index`` applied.
+    """A read that waits until round ``number`` is confirmed and ``index`` is applied.
 
-    A follower does not know the index at first.
+    A follower learns the index from the leader.
     """
 
     command: Hashable
@@ -82,9 +82,9 @@ class PendingRead:
 
 @dataclass(frozen=True)
 class ReadServer(Server):
-    """One server; as a leader, it has begun so many ``rounds`` for the ``reads`` that wait.
+    """One server, with its pending ``reads`` and the number of ``rounds`` it has started.
 
-    ``confirmed`` has the last round that each server has confirmed.
+    ``confirmed`` holds the last round that each peer has confirmed.
     """
 
     rounds: int = 0
@@ -95,26 +95,26 @@ class ReadServer(Server):
 # --- the protocol -----------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class ReadIndexRaft(Raft):
-    """Raft whose leaders answer reads from their own state, when that is known to be the latest."""
+    """Raft whose leader serves reads from its state machine after confirming its leadership."""
 
     state: ClassVar[type[Server]] = ReadServer
 
     # Rules.
 
     def read_index(self, server: Server) -> int:
-        """Read what is committed: before a commit in this term, perhaps the whole log (OD §6.4)."""
+        """Use the commit index, or the last index before any commit in this term (OD §6.4)."""
         committed = self.is_of_current_term(server, server.commit)
         return server.commit if committed else server.last_index
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
-        """A quorum has confirmed this round, or a later one, since the read was asked (OD §6.4)."""
+        """A quorum has confirmed the read's round, or a later one (OD §6.4)."""
         loyal = {node for node, number in server.confirmed if number >= read.number}
         return self.quorum_of(server).is_quorum({server.id, *loyal})
 
     def is_applied(self, server: Server, read: PendingRead) -> bool:
-        """The state machine has applied all that the read must see (OD §6.4)."""
+        """The state machine has applied the log up to the read index (OD §6.4)."""
         return read.index is not None and server.applied >= read.index
 
     # Events.
@@ -126,7 +126,7 @@ class ReadIndexRaft(Raft):
         return self.finish_step(state, self.begin(state, command, self.read_index(state)))
 
     def begin(self, server: Server, command: Hashable, index: int) -> Step[Server]:
-        """Leader: have a round confirmed for a read."""
+        """Leader: start a confirmation round for a read."""
         server = with_read(server, command, index)
         return Step(server, self.ask_to_confirm(server))
 
@@ -152,7 +152,7 @@ class ReadIndexRaft(Raft):
                 return super().dispatch(server, source, message)
 
     def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
-        """Answer the reads that need not wait any longer."""
+        """Serve the reads that are confirmed and applied."""
         step = super().finish_step(before, step)
         server = reading(step.state)
         ready = [
@@ -165,11 +165,11 @@ class ReadIndexRaft(Raft):
         return Step(replace(server, reads=waiting), (*step.effects, *answers))
 
     def answer(self, server: Server, read: PendingRead) -> Effect:
-        """Have the state machine answer."""
+        """Emit the reply to a read."""
         return Reply(read.command)
 
     def step_down(self, server: Server) -> Server:
-        """Give up the reads that wait: clients ask the next leader."""
+        """Drop the pending reads; clients retry at the next leader."""
         return replace(
             reading(super().step_down(server)), rounds=0, confirmed=frozenset(), reads=()
         )
@@ -177,12 +177,12 @@ class ReadIndexRaft(Raft):
     # Rounds.
 
     def ask_to_confirm(self, server: ReadServer) -> tuple[Send, ...]:
-        """Ask all whether this server still leads (OD §6.4)."""
+        """Broadcast a request to confirm this server's leadership (OD §6.4)."""
         question = Confirm(server.term, server.rounds)
         return tuple(Send(node, question) for node in self.peers_of(server))
 
     def on_confirm(self, server: Server, source: NodeId, question: Confirm) -> Step[Server]:
-        """Follow the leader of the current term, as after a heartbeat; tell others of that term."""
+        """Treat the request as a heartbeat, and respond with the current term."""
         if question.term == server.term:
             server = self.follow(server, source)
         return Step(server, (Send(source, Confirmed(server.term, question.number)),))
@@ -190,7 +190,7 @@ class ReadIndexRaft(Raft):
     def on_confirmed(
         self, server: Server, source: NodeId, answer: Confirmed
     ) -> Step[Server] | None:
-        """Leader: note the last round that a server has confirmed."""
+        """Leader: record the last round that a peer has confirmed."""
         if not isinstance(server.role, Leader) or answer.term != server.term:
             return None
         leader = reading(server)
@@ -203,21 +203,22 @@ class ReadIndexRaft(Raft):
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """Stands for a read of another server at the leader, which tells it the index."""
+    """A follower's read, pending at the leader until its read index can be sent."""
 
     source: NodeId
     number: int
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class FollowerReadRaft(ReadIndexRaft):
-    """Raft whose followers answer reads, too, after they have asked the leader for the index.
+    """Raft whose followers also serve reads, with a read index from the leader.
 
-    If a message is lost, the answer to a later question does for both; or the client asks again.
+    If a message is lost, the response to a later request covers the earlier read, or the client
+    retries.
     """
 
     def read(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Follower: ask the leader what a read has to see (OD §6.4)."""
+        """Follower: request a read index from the leader (OD §6.4)."""
         leader = self.leader_hint(state)
         if leader in (None, state.id):
             return super().read(state, command)
@@ -225,11 +226,11 @@ class FollowerReadRaft(ReadIndexRaft):
         return Step(server, (Send(leader, ReadIndex(server.term, server.rounds)),))
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
-        """The leader has confirmed what it tells a follower."""
+        """A follower's read is confirmed once it has a read index."""
         return not isinstance(server.role, Leader) or super().is_confirmed(server, read)
 
     def is_told(self, read: PendingRead, answer: ReadIndexResponse) -> bool:
-        """An answer counts for all reads that were asked before its question."""
+        """A response covers every read that started no later than its request."""
         return read.index is None and read.number <= answer.number
 
     def receive(
@@ -256,7 +257,7 @@ class FollowerReadRaft(ReadIndexRaft):
         return Step(replace(reading(server), reads=reads))
 
     def answer(self, server: Server, read: PendingRead) -> Effect:
-        """Answer the client, or the server that has asked."""
+        """Reply to the client, or send the read index to the follower."""
         if not isinstance(read.command, Question):
             return super().answer(server, read)
         assert read.index is not None
@@ -266,12 +267,12 @@ class FollowerReadRaft(ReadIndexRaft):
     def start_election(
         self, server: Server, request: type[RequestVote] = RequestVote
     ) -> Step[Server]:
-        """Give up the reads of a follower."""
+        """Drop a follower's pending reads."""
         return super().start_election(self.step_down(server), request)
 
 
 def with_read(server: Server, command: Hashable, index: int | None) -> ReadServer:
-    """Return ``server`` with one more read that waits, in a round of its own."""
+    """Return ``server`` with another pending read, in a new round."""
     before = reading(server)
     read = PendingRead(command, before.rounds + 1, index)
     return replace(before, rounds=read.number, reads=(*before.reads, read))

@@ -1,23 +1,24 @@
-"""Snapshots for Raft: servers discard the part of the log that their state machines have applied.
+"""Snapshots for Raft: log compaction.
 
 Sources: Ongaro and Ousterhout (cited as RAFT, see :mod:`paxiom.impl.raft.core`), section 7 and
 Figure 13; Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014,
 chapter 5 (OD).
 
-At any time a server may take a *snapshot*: the state of the machine, with the index and term of the
-last entry that it has applied. It replaces the log up to there. A leader sends its snapshot to a
-follower that lacks entries which are gone. The follower replaces its own state and log by it.
+At any time a server may take a *snapshot*: the state machine's state, with the index and term of
+the last entry that it has applied. It replaces the log up to there. A leader sends its snapshot to
+a follower that needs compacted entries. The follower replaces its own state and log with it.
 
-Why it is safe: applied entries are committed, so all later leaders have them, and wherever another
-log has an entry with such an index, it is the same or will be replaced.
+Why it is safe: applied entries are committed, so every later leader has them, and any conflicting
+entry in another log will be overwritten.
 
 Departures. A snapshot is sent in *chunks*, and the leader does not keep track of them: it offers
-the snapshot with every heartbeat, and the follower says how much of it has arrived. So a transfer
-that breaks off is taken up again. The snapshot is persisted together with the rest of the log. A
-server may keep some of the entries in the snapshot for followers that are only a little behind, and
-a follower that has committed as much as a snapshot contains does not need it.
+the snapshot with every heartbeat, and the follower reports how many chunks it has, so an
+interrupted transfer resumes. The snapshot is persisted together with the rest of the log. A server
+may keep trailing entries for followers that are slightly behind, and a follower ignores a snapshot
+that does not exceed its commit index.
 
-Where members can change (:mod:`paxiom.impl.raft.membership`), a snapshot contains them too.
+With membership changes (:mod:`paxiom.impl.raft.membership`), a snapshot also stores the
+configuration.
 """
 
 from collections.abc import Callable, Hashable, Iterable, Sequence
@@ -58,7 +59,7 @@ class InstallSnapshot:
 
 @dataclass(frozen=True, slots=True)
 class Received:
-    """The answer to InstallSnapshot: so many chunks have arrived."""
+    """The response to InstallSnapshot: the number of ``chunks`` received."""
 
     term: Round
     index: int
@@ -73,9 +74,9 @@ Message = core.Message | InstallSnapshot | Received
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """The state of a machine that has applied the log up to ``index``, an entry of ``term``.
+    """The state machine after the entry at ``index``, whose term is ``term``.
 
-    ``members`` are those of the cluster at that point, if they can change.
+    ``members`` is the configuration at that index, if membership can change.
     """
 
     index: int = 0
@@ -86,10 +87,10 @@ class Snapshot:
 
 @dataclass(frozen=True, slots=True)
 class CompactedLog:
-    """A log without its first entries. It counts as the core's tuple does: from the first of all.
+    """A log whose prefix has been discarded; indexes and length still count that prefix.
 
-    ``term`` is that of the last entry ``gone``. ``log[:n]`` is again such a log; ``log[m:n]`` are
-    entries.
+    ``gone`` is the index of the last discarded entry, and ``term`` its term. ``log[:n]`` is a
+    compacted log, and ``log[m:n]`` a tuple of entries.
     """
 
     gone: int = 0
@@ -118,14 +119,14 @@ class CompactedLog:
 
 @dataclass(frozen=True, slots=True)
 class CompactedStable(Stable):
-    """The state that survives a crash: the snapshot too."""
+    """The persistent state, including the snapshot."""
 
     log: CompactedLog = CompactedLog()  # type: ignore[assignment]  # the core uses it like a tuple
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """What has arrived of the snapshot up to ``index`` from the leader of ``term``."""
+    """The chunks received of the snapshot up to ``index`` from the leader of ``term``."""
 
     term: Round
     index: int
@@ -134,7 +135,7 @@ class Part:
 
 @dataclass(frozen=True, slots=True)
 class SnapshotServer(Server):
-    """One server, which may have received a part of a snapshot."""
+    """One server, which may hold a partial snapshot."""
 
     stable: CompactedStable = CompactedStable()
     part: Part | None = None
@@ -154,7 +155,7 @@ def short(log: Any) -> CompactedLog:
 # --- the protocol -----------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class SnapshotRaft(Raft):
     """Raft with snapshots, which a server may take once it has applied ``snapshot_every`` more entries.
 
@@ -175,11 +176,11 @@ class SnapshotRaft(Raft):
         return server.applied
 
     def has_previous_entry(self, log: Log, append: AppendEntries) -> bool:
-        """What is gone was committed, so that the leader has the same (RAFT §7)."""
+        """Compacted entries are committed, so they match the leader's (RAFT §7)."""
         return append.prev_index < short(log).gone or super().has_previous_entry(log, append)
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
-        """Skip the entries that are gone."""
+        """Skip entries that have been compacted."""
         start = short(log)
         known = start.gone - append.prev_index
         if known > 0:
@@ -190,15 +191,15 @@ class SnapshotRaft(Raft):
     # Rules: transfer.
 
     def needs_snapshot(self, log: Log, peer: Peer) -> bool:
-        """Send the snapshot if the next entry for this peer is gone (RAFT §7)."""
+        """Send the snapshot if the peer's next entry has been compacted (RAFT §7)."""
         return peer.next <= short(log).gone
 
     def is_needed(self, server: Server, install: InstallSnapshot) -> bool:
-        """A snapshot is of no use if the server has committed as much (RAFT §7)."""
+        """Install only a snapshot that exceeds the commit index (RAFT §7)."""
         return install.index > server.commit
 
     def continues(self, part: Part, install: InstallSnapshot) -> bool:
-        """Put chunks together only if one leader sent them: others may cut the state otherwise."""
+        """Combine chunks only from one leader: another may split the state differently."""
         return (part.term, part.index) == (install.term, install.index)
 
     def log_after_install(self, log: Log, snapshot: Snapshot) -> CompactedLog:
@@ -208,7 +209,7 @@ class SnapshotRaft(Raft):
         return CompactedLog(snapshot.index, snapshot.term, rest, snapshot)
 
     def stable_after_install(self, stable: CompactedStable, log: CompactedLog) -> CompactedStable:
-        """The term of a snapshot is that of its last entry: keep the current one, and the vote."""
+        """Keep the current term and vote; a snapshot's term is only that of its last entry."""
         return replace(stable, log=log)
 
     # Rules: stable storage.
@@ -220,7 +221,7 @@ class SnapshotRaft(Raft):
         return replace(server, commit=snapshot.index, applied=snapshot.index)
 
     def machine_after_restart(self, snapshot: Snapshot) -> Restore:
-        """Restart with the machine as it is in the snapshot (RAFT §7)."""
+        """Restore the state machine from the snapshot (RAFT §7)."""
         return Restore(snapshot.index, snapshot.machine)
 
     # Events.
@@ -237,7 +238,7 @@ class SnapshotRaft(Raft):
         return (*super().timers(state), *((SNAPSHOT,) if due else ()))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
-        """Replace the applied part of the log by the state of the machine (RAFT §7)."""
+        """Replace the applied prefix of the log with a snapshot (RAFT §7)."""
         assert isinstance(state, SnapshotServer)
         index, log = self.compactible(state), state.log
         members = self.members_for_snapshot(state)
@@ -263,7 +264,7 @@ class SnapshotRaft(Raft):
     # Transfer.
 
     def replicate_to(self, server: Server, peer: Peer) -> Send:
-        """Offer a snapshot to a follower that lacks what is in it, or send entries (RAFT §7)."""
+        """Send entries, or offer the snapshot if they have been compacted (RAFT §7)."""
         if not self.needs_snapshot(server.log, peer):
             return super().replicate_to(server, peer)
         return Send(peer.node, self.offer(server))
@@ -283,7 +284,7 @@ class SnapshotRaft(Raft):
         return Step(server, (Send(source, chunk),))
 
     def offer(self, server: Server, **chunk: Any) -> InstallSnapshot:
-        """Return a message about the leader's snapshot."""
+        """Return an InstallSnapshot message for the leader's snapshot."""
         snapshot = short(server.log).snapshot
         index, term, members = snapshot.index, snapshot.term, snapshot.members
         return InstallSnapshot(server.term, index, term, members=members, **chunk)
@@ -306,7 +307,7 @@ class SnapshotRaft(Raft):
     def take_chunk(
         self, server: SnapshotServer, source: NodeId, install: InstallSnapshot
     ) -> Step[Server]:
-        """Take the next chunk, and say how many are there; install all when it was the last."""
+        """Store and acknowledge the next chunk; install the snapshot after the last one."""
         part = self.part_of(server, install)
         if install.number == len(part.chunks):
             part = replace(part, chunks=(*part.chunks, install.chunk))
@@ -320,13 +321,13 @@ class SnapshotRaft(Raft):
         return Step(replace(server, part=part), (Send(source, received),))
 
     def part_of(self, server: SnapshotServer, install: InstallSnapshot) -> Part:
-        """Return what is there of the snapshot that a chunk belongs to."""
+        """Return the partial snapshot that a chunk belongs to."""
         if server.part and self.continues(server.part, install):
             return server.part
         return Part(install.term, install.index)
 
     def install(self, server: SnapshotServer, source: NodeId, snapshot: Snapshot) -> Step[Server]:
-        """Replace log and machine, and acknowledge (RAFT Figure 13)."""
+        """Replace the log and the state machine, and acknowledge (RAFT Figure 13)."""
         index = snapshot.index
         stable = self.stable_after_install(
             server.stable, self.log_after_install(server.log, snapshot)

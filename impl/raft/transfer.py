@@ -1,15 +1,15 @@
-"""Leadership transfer for Raft: a leader that is about to stop has another server take over.
+"""Leadership transfer for Raft: a leader hands over to another server.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section
 3.10 (cited as OD).
 
-A leader that is asked to hand over accepts no more requests. The first server that has its whole
-log is told to stand for election at once. Nobody has to time out, and the others vote although
-their leader works: the request for votes says that the leader has permitted it (OD §4.2.3).
+During a transfer, the leader accepts no requests. It sends TimeoutNow to the first server that has
+caught up, the *transferee*, which campaigns immediately. The others vote despite having a live
+leader, because the vote request is marked as permitted (OD §4.2.3).
 
-Departure. In OD, a leader resumes if nobody takes over within an election timeout. The message to
-its successor may be late, though, and depose it at any later time, when others already rely on the
-leader again (tikv/raft-rs#234). So it resumes only if it has sent none; otherwise it steps down.
+Departure. In OD, a leader resumes if the transfer does not complete within an election timeout. But
+a delayed TimeoutNow could depose it at any later time, for example while it holds a lease
+(tikv/raft-rs#234). So it resumes only if it has sent no TimeoutNow; otherwise it steps down.
 """
 
 from collections.abc import Hashable
@@ -25,19 +25,19 @@ from paxiom.impl.raft.pre_vote import ContactServer, PreVoteRaft
 
 @dataclass(frozen=True, slots=True)
 class TransferLeadership:
-    """A request to the leader: have another server take over."""
+    """A request to the leader to transfer its leadership."""
 
 
 @dataclass(frozen=True, slots=True)
 class TimeoutNow:
-    """Leader to its successor: stand for election at once."""
+    """Leader to transferee: start an election immediately."""
 
     term: Round
 
 
 @dataclass(frozen=True, slots=True)
 class PermittedRequestVote(RequestVote):
-    """Successor to all: a request for votes that the leader has permitted."""
+    """Transferee to all: a vote request that the leader has permitted."""
 
 
 Message = pre_vote.Message | PermittedRequestVote | TimeoutNow
@@ -45,47 +45,47 @@ Message = pre_vote.Message | PermittedRequestVote | TimeoutNow
 
 @dataclass(frozen=True)
 class TransferServer(ContactServer):
-    """One server; as a leader, it may be ``leaving``, and have told its ``successor``."""
+    """One server; as a leader, it may be ``leaving``, and may have chosen a transferee."""
 
     leaving: bool = False
     successor: NodeId | None = None
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class TransferRaft(PreVoteRaft):
-    """Raft whose leaders hand over when they are asked to."""
+    """Raft with leadership transfer."""
 
     state: ClassVar[type[Server]] = TransferServer
 
     # Rules.
 
     def accepts_requests(self, server: TransferServer) -> bool:
-        """A leader that is leaving accepts no requests, so that others catch up (OD §3.10)."""
+        """Accept no requests during a transfer, so that the peers catch up (OD §3.10)."""
         return not server.leaving
 
     def may_succeed(self, server: TransferServer, peer: Peer) -> bool:
-        """Hand over to one voter that has the whole log: others are not elected (OD §3.10)."""
+        """Transfer to one voter whose log is complete: no other could win (OD §3.10)."""
         is_voter = peer.node in self.quorum_of(server).members
         is_only_one = server.successor in (None, peer.node)
         return is_voter and is_only_one and peer.match == server.last_index
 
     def take_over(self, server: Server) -> Step[Server]:
-        """Stand at once: there is a leader, so nobody would grant a pre-vote (OD §3.10)."""
+        """Campaign without a pre-vote, which would fail beside a live leader (OD §3.10)."""
         return self.start_election(server, PermittedRequestVote)
 
     def is_unwelcome(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        """Vote for a successor although there is a leader, which has permitted it (OD §4.2.3)."""
+        """Vote for a transferee despite a live leader, which has permitted it (OD §4.2.3)."""
         permitted = isinstance(request, PermittedRequestVote)
         return not permitted and super().is_unwelcome(server, candidate, request)
 
     def may_resume(self, server: TransferServer) -> bool:
-        """A leader that has told its successor does not come back (tikv/raft-rs#234)."""
+        """Do not resume leading after sending TimeoutNow (tikv/raft-rs#234)."""
         return server.successor is None
 
     # Events.
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Leader: prepare to leave, or handle a client's command as long as it stays."""
+        """Leader: start a transfer, or append a command unless one is in progress."""
         server = transferring(state)
         if not isinstance(command, TransferLeadership):
             return super().request(state, command) if self.accepts_requests(server) else None
@@ -107,7 +107,7 @@ class TransferRaft(PreVoteRaft):
     def on_appended(
         self, server: Server, source: NodeId, answer: AppendEntriesResponse
     ) -> Step[Server] | None:
-        """Leader: tell the first server that has the whole log to take over, again if need be."""
+        """Leader: send, or resend, TimeoutNow to the first server that has caught up."""
         step = super().on_appended(server, source, answer)
         after = transferring(step.state if step else server)
         if not after.leaving or answer.term != after.term:
@@ -120,14 +120,14 @@ class TransferRaft(PreVoteRaft):
         return Step(replace(after, successor=source), effects)
 
     def check_quorum(self, server: Server) -> Step[Server]:
-        """Resume if nobody could take over, or else step down."""
+        """Abort the transfer if no transferee was chosen; otherwise step down."""
         leader = transferring(server)
         if not self.may_resume(leader):
             return Step(self.step_down(server))
         return super().check_quorum(replace(leader, leaving=False))
 
     def step_down(self, server: Server) -> Server:
-        """Forget who was to take over."""
+        """Clear the state of the transfer."""
         return replace(transferring(super().step_down(server)), leaving=False, successor=None)
 
 

@@ -3,16 +3,16 @@
 Source: Jehan-François Pâris, "Voting with Witnesses: A Consistency Scheme for Replicated Files",
 ICDCS 1986, where a witness stores a version number instead of a file; here, the terms of entries.
 
-Two data centres with as many servers each cannot both go on when they lose sight of each other, and
-neither can when the other burns down. A witness at a third place decides. It needs little room and
-little bandwidth, as it receives the terms of entries without their commands.
+With servers split evenly between two data centres, neither has a majority during a partition or
+after the loss of the other. A witness at a third site breaks the tie. It needs little storage and
+bandwidth, because it receives the terms of entries without their commands.
 
-Why it is safe: votes and acknowledgements depend only on terms and indexes. The price is progress:
-if an entry is stored by one server with data and by witnesses, and that server is lost, then nobody
-who is left may lead: the witnesses know that there was more. Nothing is lost, but somebody has to
-bring that server back, or to decide to go on without the entry.
+Why it is safe: votes and acknowledgements depend only on terms and indexes. The cost is
+availability: if the only data server that stores a committed entry fails, the witnesses' logs are
+more up-to-date than any candidate's, and no leader is elected. An operator must then restore that
+server, or accept the loss of the entry.
 
-With snapshots, witnesses discard what is committed. Left out: turning a witness into a server with
+With snapshots, witnesses discard committed entries. Left out: turning a witness into a server with
 data (Pâris does so).
 """
 
@@ -25,7 +25,7 @@ from paxiom.impl.raft.core import AppendEntries, Entry, Peer, Raft, Server, Time
 from paxiom.impl.raft.snapshots import InstallSnapshot, Snapshot, SnapshotRaft, SnapshotServer
 
 
-@dataclass(frozen=True, kw_only=True)  # no slots: they make a new class, which super() misses
+@dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class WitnessedRaft(Raft):
     """Raft in which the ``witnesses`` vote but store no commands."""
 
@@ -34,7 +34,7 @@ class WitnessedRaft(Raft):
     # Rules.
 
     def may_stand(self, server: Server) -> bool:
-        """A witness never runs for leader: it has no data (Pâris 1986)."""
+        """A witness never campaigns: it has no data (Pâris 1986)."""
         return server.id not in self.witnesses
 
     def kept_by_witness(self, entry: Entry) -> Entry:
@@ -50,7 +50,7 @@ class WitnessedRaft(Raft):
     # Events.
 
     def timers(self, state: Server) -> Iterable[Hashable]:
-        """A witness waits for no leader."""
+        """A witness has no election timeout."""
         timers = super().timers(state)
         return timers if self.may_stand(state) else set(timers) - {Timer.ELECTION}
 
@@ -65,10 +65,10 @@ class WitnessedRaft(Raft):
 
 @dataclass(frozen=True, kw_only=True)
 class WitnessSnapshotRaft(SnapshotRaft, WitnessedRaft):
-    """Raft with snapshots, and witnesses that receive none: they only note what is committed."""
+    """Raft with snapshots and witnesses; a witness receives only a snapshot's metadata."""
 
     def follower_commit_index(self, server: Server, append: AppendEntries) -> int:
-        """A witness, too, may discard what is committed (RAFT §7)."""
+        """A witness tracks the commit index, so that it can compact its log (RAFT §7)."""
         return super(WitnessedRaft, self).follower_commit_index(server, append)
 
     def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:

@@ -1,11 +1,11 @@
-"""Viewstamped Replication: a primary orders requests; its view is replaced when it is silent.
+"""Viewstamped Replication: a primary orders requests; a view change replaces it if it fails.
 
 Source: Barbara Liskov and James Cowling, "Viewstamped Replication Revisited",
 MIT-CSAIL-TR-2012-021, 2012 (cited as VRR).
 
 Replicas move through *views*; the number of a view determines its primary. The *primary* appends
 requests to its log, and the backups *prepare* them in order. A request in the logs of a quorum is
-*committed*; committed requests are *executed* in order. When the primary is silent, the replicas
+*committed*; committed requests are *executed* in order. When the primary times out, the replicas
 start the next view with the best log of a quorum: the longest of those from the latest view. A
 replica that has missed messages catches up by *state transfer*; one that has crashed *recovers*.
 
@@ -112,7 +112,7 @@ class GetState:
 
 @dataclass(frozen=True, slots=True)
 class NewState:
-    """The answer to GetState: the log after ``op``."""
+    """The response to GetState: the log after ``op``."""
 
     view: Round
     op: int
@@ -137,7 +137,7 @@ class State:
 
 @dataclass(frozen=True, slots=True)
 class RecoveryResponse:
-    """The answer to Recovery: the sender's view, and its state if it is the primary."""
+    """The response to Recovery: the sender's view, and its state if it is the primary."""
 
     view: Round
     nonce: int
@@ -179,7 +179,7 @@ class Stable:
 
 @dataclass(frozen=True, slots=True)
 class Normal:
-    """Takes part in its view; a primary knows how much of its log each backup has prepared."""
+    """Status normal; a primary tracks how much of its log each backup has prepared."""
 
     prepared: frozenset[tuple[NodeId, int]] = frozenset()
 
@@ -194,7 +194,7 @@ class ViewChange:
 
 @dataclass(frozen=True, slots=True)
 class Recovering:
-    """Has lost its log in a crash, and collects answers."""
+    """Has lost its log in a crash, and collects recovery responses."""
 
     answers: frozenset[tuple[NodeId, RecoveryResponse]] = frozenset()
 
@@ -288,7 +288,7 @@ class Replication(Protocol[Replica, Message]):
     # Rules: state transfer.
 
     def may_send_state(self, replica: Replica, view: int) -> bool:
-        """Answer only in the requested view, with status normal (VRR 5.2)."""
+        """Respond only in the requested view, with status normal (VRR 5.2)."""
         return isinstance(replica.status, Normal) and replica.view == view
 
     def known_prefix(self, replica: Replica, view: int) -> int:
@@ -375,7 +375,7 @@ class Replication(Protocol[Replica, Message]):
         assert_never(message)
 
     def finish_step(self, before: Replica, step: Step[Replica]) -> Step[Replica]:
-        """Add to a step the write to disk that it needs; execute what was committed, and reply."""
+        """Add the step's Persist effect; execute newly committed requests, and reply."""
         after = step.state
         durable = self.persist(before.stable, after.stable)
         done: list[Effect] = []

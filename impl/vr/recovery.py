@@ -51,19 +51,19 @@ class ViewstampedReplication(Replication):
         return stable.recoveries + 1
 
     def may_answer_recovery(self, replica: Replica) -> bool:
-        """Answer a recovering replica only with status normal (VRR 4.3, step 2)."""
+        """Respond to a recovering replica only with status normal (VRR 4.3, step 2)."""
         return isinstance(replica.status, Normal)
 
     def is_current_response(self, replica: Replica, response: RecoveryResponse) -> bool:
-        """Count only answers to the current recovery (VRR 4.3, step 3)."""
+        """Count only responses to the current recovery (VRR 4.3, step 3)."""
         return response.nonce == replica.stable.recoveries
 
     def may_rejoin(self, answers: Answers) -> bool:
-        """Wait for f + 1 answers: one replica knows the latest view (VRR 4.3, step 3)."""
+        """Wait for f + 1 responses: one replica knows the latest view (VRR 4.3, step 3)."""
         return self.quorum.is_quorum({node for node, _ in answers})
 
     def response_to_adopt(self, answers: Answers) -> RecoveryResponse | None:
-        """Adopt the state of the primary of the latest view in the answers (VRR 4.3, step 3)."""
+        """Adopt the state of the primary of the latest view reported (VRR 4.3, step 3)."""
         latest = max(each.view for _, each in answers)
         states = (each for _, each in answers if each.view == latest and each.state)
         return max(states, key=extent, default=None)
@@ -87,7 +87,7 @@ class ViewstampedReplication(Replication):
         return Step(replica, (*self.persist(record, stable), *self.request_recovery(replica)))
 
     def timers(self, state: Replica) -> Iterable[Timer]:
-        """A recovering replica retries when answers are late."""
+        """A recovering replica retries when responses are late."""
         recovers = isinstance(state.status, Recovering)
         return (Timer.RECOVER,) if recovers else Replication.timers(self, state)
 
@@ -98,7 +98,7 @@ class ViewstampedReplication(Replication):
         return Replication.fire(self, state, timer)
 
     def dispatch(self, replica: Replica, source: NodeId, message: Message) -> Step[Replica] | None:
-        """A recovering replica ignores everything but answers (VRR 4.3)."""
+        """A recovering replica ignores everything but recovery responses (VRR 4.3)."""
         match replica.status, message:
             case Recovering(), RecoveryResponse():
                 return self.on_recovery_response(replica, source, message)
@@ -118,7 +118,7 @@ class ViewstampedReplication(Replication):
     def on_recovery(
         self, replica: Replica, source: NodeId, recovery: Recovery
     ) -> Step[Replica] | None:
-        """Answer with the view; the primary adds its state (VRR 4.3, step 2)."""
+        """Respond with the view; the primary adds its state (VRR 4.3, step 2)."""
         if not self.may_answer_recovery(replica):
             return None
         leads = self.primary(replica.view) == replica.id
@@ -129,7 +129,7 @@ class ViewstampedReplication(Replication):
     def on_recovery_response(
         self, replica: Replica, source: NodeId, response: RecoveryResponse
     ) -> Step[Replica] | None:
-        """Rejoin with the primary's state after enough answers (VRR 4.3, step 3)."""
+        """Rejoin with the primary's state after enough responses (VRR 4.3, step 3)."""
         status = replica.status
         assert isinstance(status, Recovering), f"{replica.id} does not recover"
         known = {(node, old) for node, old in status.answers if node == source}
@@ -154,5 +154,5 @@ class ViewstampedReplication(Replication):
 
 
 def extent(response: RecoveryResponse) -> tuple[int, int]:
-    """Return the view of an answer, and the length of its log."""
+    """Return the view of a response, and the length of its log."""
     return response.view, len(response.state.log) if response.state else -1

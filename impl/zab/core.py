@@ -25,7 +25,7 @@ the reports of a quorum, without waiting for the rest of Q, the paper's set of f
 goes to those that sent CEPOCH, NEWLEADER to those that sent ACK-E, PROPOSE to those that were sent
 NEWLEADER, and COMMIT to those that sent ACK-LD. Commits are cumulative. COMMIT-LD carries the last
 committed zxid, because a late follower is sent a longer history. A follower that has already
-promised the proposed epoch does not answer, but waits for the history.
+promised the proposed epoch does not respond, but waits for the history.
 
 Left out: fast leader election (the oracle may name any of ``leaders`` at any time); observers;
 reconfiguration; reads; sending only the part of the history that a follower lacks.
@@ -469,7 +469,7 @@ class Zab(Protocol[Server, Message]):
         assert_never(message)
 
     def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
-        """Add to a step the write to disk that it needs, and deliver what it committed."""
+        """Add the step's Persist effect, and deliver newly committed transactions."""
         after = step.state
         durable = self.persist(before.stable, after.stable)
         fresh = range(before.delivered + 1, after.delivered + 1)
