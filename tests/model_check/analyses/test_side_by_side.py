@@ -50,7 +50,7 @@ def test_the_rule_keeps_the_run_from_going_wrong(bug: Bug) -> None:
     ("number", "sentence"),
     [
         ("P03", "n2 ignores Accept(Ballot(1, n1), a) from n1 at step "),
-        ("R11", " ignores Vote(term=1, granted=True) from "),
+        ("R11", " ignores RequestVoteResponse(term=1, granted=True) from "),
         ("R18", " and state.stable.log has Entry(1, a); disk.log has Entry(1, a)."),
         ("R13", ", and the order is Persist, Send, Send, not Send, Send, Persist."),
         ("R21", ", and state.commit is 1, not 0."),
