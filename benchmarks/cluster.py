@@ -52,9 +52,9 @@ def main() -> None:
     shown = Table("model", "states", "one process, CPU s", "2 machines", "4 machines")
     rows: dict[str, list[str]] = {}
     for name, model in MODELS.items():
-        explore(model, whole=True, symmetry=False, workers=1, max_states=1_000)  # compile
+        explore(model, reduce=False, symmetry=False, workers=1, max_states=1_000)  # compile
         alone, seconds, _ = measured(
-            lambda model=model: explore(model, whole=True, symmetry=False, workers=1)
+            lambda model=model: explore(model, reduce=False, symmetry=False, workers=1)
         )
         rows[name] = [f"{alone.states:,}", f"{seconds:.1f}"]
     for machines in (2, 4):
@@ -65,7 +65,7 @@ def main() -> None:
         ray.init(made.address, log_to_driver=False)
         for name, model in MODELS.items():
             result, seconds, elapsed = measured(
-                lambda model=model: on_ray.explore(model, whole=True, symmetry=False, workers=1)
+                lambda model=model: on_ray.explore(model, reduce=False, symmetry=False, workers=1)
             )
             assert f"{result.states:,}" == rows[name][0]
             rows[name].append(f"{seconds:.1f} ({elapsed:.1f} s)")

@@ -73,8 +73,8 @@ def against_the_reference() -> None:
     """Compare with the reference explorer, on a model that it finishes in a minute."""
     shown = table("Against the reference explorer", "explorer", "states", "transitions/s", "ratio")
     slow = reference.explore(model(2, 2))
-    fast = best(5, lambda: explore(model(2, 2), symmetry=False, whole=True, workers=1))
-    large = best(3, lambda: explore(model(3, 1), symmetry=False, whole=True, workers=1))
+    fast = best(5, lambda: explore(model(2, 2), symmetry=False, reduce=False, workers=1))
+    large = best(3, lambda: explore(model(3, 1), symmetry=False, reduce=False, workers=1))
     for name, result in (("reference", slow), ("engine", fast), ("engine", large)):
         ratio = per_second(result) / per_second(slow)
         speed = f"{per_second(result):,.0f}"
@@ -91,7 +91,7 @@ def against_spin(value_count: int, *, peers: dict[str, tuple[Path, Build]], roun
             assert peer.states == states(3, value_count)
             seconds.setdefault(name, []).append(peer.seconds)
         for workers in (1, 2):
-            ours = explore(model(3, value_count), symmetry=False, whole=True, workers=workers)
+            ours = explore(model(3, value_count), symmetry=False, reduce=False, workers=workers)
             assert ours.states == states(3, value_count)
             assert ours.transitions == peer.transitions
             seconds.setdefault(f"paxiom, {workers} core(s)", []).append(ours.seconds)
@@ -110,7 +110,7 @@ def against_rumur(managers: int) -> None:
     commit = import_file(Path(__file__).parents[1] / "examples" / "transaction_commit.py").model
     states, rules, theirs = rumur.run(managers)
     began = time.process_time()
-    ours = explore(commit(managers=managers), symmetry=False, whole=True, workers=1)
+    ours = explore(commit(managers=managers), symmetry=False, reduce=False, workers=1)
     seconds = time.process_time() - began
     assert (ours.states, ours.transitions) == (states, rules)
     title = f"Against Rumur: {states:,} states, {rules:,} transitions, one core"
@@ -144,7 +144,7 @@ def compared(whole: Model, less: Model) -> tuple[str, ...]:
     for _ in range(2):
         for at, (each, all_states) in enumerate(((whole, True), (less, False))):
             began = time.process_time()
-            result = explore(each, whole=all_states, workers=1)
+            result = explore(each, reduce=not all_states, workers=1)
             seconds[at] = min(seconds[at], time.process_time() - began)
             states[at] = result.states
             assert result.verdict is Verdict.HOLDS
@@ -174,7 +174,7 @@ def with_symmetry() -> None:
         seconds, states = [], []
         for symmetry in (False, True):
             began = time.process_time()
-            states.append(f"{explore(each, symmetry=symmetry, whole=True, workers=1).states:,}")
+            states.append(f"{explore(each, symmetry=symmetry, reduce=False, workers=1).states:,}")
             seconds.append(time.process_time() - began)
         without, among = seconds
         shown.add_row(name, *states, f"{without:.2f}", f"{among:.2f}", f"{among / without:.2f}")
@@ -203,7 +203,7 @@ def of_whole_runs() -> None:
         for properties in ((), (somebody_is_done,)):
             began = time.process_time()
             asked = replace(each, properties=properties)
-            result = explore(asked, symmetry=False, whole=True, workers=1)
+            result = explore(asked, symmetry=False, reduce=False, workers=1)
             seconds.append(time.process_time() - began)
         searching, both = seconds
         row = f"{searching:.1f}", f"{both - searching:.1f}", f"{both / searching - 1:.2f}"
@@ -222,7 +222,7 @@ def growing(*, large: bool) -> None:
     )
     sizes = [(2, 2), (3, 1), (3, 2), *([(3, 3)] if large else [])]
     for proposers, value_count in sizes:
-        result = explore(model(proposers, value_count), symmetry=False, whole=True)
+        result = explore(model(proposers, value_count), symmetry=False, reduce=False)
         assert result.states == states(proposers, value_count)
         shown.add_row(
             f"{result.states:,}",

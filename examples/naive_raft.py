@@ -396,7 +396,7 @@ def model(
         name="naive-raft",
         protocol=MISTAKES[mistake](names) if mistake else NaiveRaft(names),
         properties=(*SAFETY, some_commit),
-        network=Network(delivery=Delivery.DUPLICATING, broken=cut),
+        network=Network(delivery=Delivery.DUPLICATING, partitioned=cut),
         faults=Faults(crashes=crashes),
         bounds=(Bound(f"terms <= {terms}", lambda server: server.term <= terms),),
         observe=lambda s: Observed(s.role, s.term, s.log, s.log[: s.commit]),
@@ -404,5 +404,5 @@ def model(
     )
     if not liveness:
         return safety
-    rounds = UnboundedRounds(last=lambda server: server.term, apart=terms + 1)
-    return after_gst(safety, election_ends, patient=("election",), rounds=rounds)
+    rounds = UnboundedRounds(current=lambda server: server.term, max_gap=terms + 1)
+    return after_gst(safety, election_ends, election_timers=("election",), rounds=rounds)

@@ -22,11 +22,11 @@ class Tour:
 
 def tour(model: Model) -> Tour:
     """Go to the nearest state with each property in turn, at last on a calm network if any."""
-    first = _continued(replace(model, calm=None), Trace(initial_world(model), ()))
-    if not model.calm:
+    first = _continued(replace(model, after_gst=None), Trace(initial_world(model), ()))
+    if not model.after_gst:
         return first
     end = first.trace.end
-    then = _continued(model.calm, Trace(calmed(model, end), ()))
+    then = _continued(model.after_gst, Trace(calmed(model, end), ()))
     steps = retaken(model.reconnected, reconnected(model, end), then.trace.steps)
     trace = replace(first.trace, steps=(*first.trace.steps, *steps), calm=len(first.trace))
     return Tour(trace, first.missed | then.missed)

@@ -18,7 +18,7 @@ def nearest(model: Model, prop: Property | None, start: GlobalState) -> Result:
     The engine searches from the initial state, the slower reference explorer from all others.
     """
     model = replace(model, properties=(_violated_when_found(prop),) if prop else ())
-    if start == initial_world(model) and model.patient is None:
+    if start == initial_world(model) and model.synchrony is None:
         return SearchOptions(max_seconds=MAX_SECONDS).explore(model, lambda _: None)
     return reference.explore(model, start=start, max_seconds=MAX_SECONDS)
 

@@ -117,7 +117,7 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     violated = result.violation.name if result.violation else None
     complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.OPEN)
     # Temporal properties are checked once every state is visited, but GST starts another search.
-    last = model.calm or model
+    last = model.after_gst or model
     complete |= any(
         result.runs and each.name in result.runs.obligations for each in last.is_temporal
     )
@@ -176,7 +176,9 @@ def warnings(model: Model, result: Result) -> list[str]:
         found.append("no node ever restarted after a crash")
     if model.network.lossy and not any(kind.startswith("lose ") for kind in kinds):
         found.append("the network may lose messages, but none was ever lost")
-    found += [f"no step was ever taken: {name}" for name in model.steps if name not in kinds]
+    found += [
+        f"no step was ever taken: {name}" for name in model.expected_actions if name not in kinds
+    ]
     found += [
         f"{action.split(', ')[0]} was always interrupted by a fault"
         for action in sorted(result.actions)

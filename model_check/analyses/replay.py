@@ -119,7 +119,7 @@ def outcome_of(step: StepRecord) -> tuple[object, ...]:
 
     What a faulty node sends is not part of it: a trace has only the lies that arrive later.
     """
-    lies = step.after is not None and step.after.status is Status.FAULTY
+    lies = step.after is not None and step.after.status is Status.BYZANTINE
     effects = None if lies else step.effects
     return step.node, step.event, step.fault, step.error, effects, step.after
 

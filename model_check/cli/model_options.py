@@ -14,7 +14,7 @@ from paxiom.model_check.view.text.layout import hang
 
 PARAMETER = re.compile(r"``(.+?)``")  # in the prose of a docstring
 ENVIRONMENT = (
-    "Up to --crashes nodes crash and restart, --stops stop for good, --disk-losses restart without "
+    "Up to --crashes nodes crash and restart, --crash-stops stop for good, --disk-losses restart without "
     "their disk; up to --byzantine nodes lie from the start. A --lossy network loses up to --drops "
     "messages (default: any number). --capacity limits those in flight to a node. With --no- "
     "senders, messages do not carry their sender."

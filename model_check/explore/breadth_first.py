@@ -116,7 +116,7 @@ class Search:
         prop = self.model.properties[rank] if rank >= 0 else None
         return Violation.of(prop, self.run(where, last))
 
-    def result(self, *, dead_end: bool) -> Result:
+    def result(self, *, deadlock: bool) -> Result:
         """Return what the search says."""
         violation, runs = self.violation(), None
         stopped = None if violation else self.stopped or None
@@ -142,7 +142,7 @@ class Search:
             actions=dict(self.actions),
             cuts=dict(self.cuts),
             dead_ends=len(ends),
-            dead_end=self.run(ends[0]) if ends and dead_end else None,
+            dead_end=self.run(ends[0]) if ends and deadlock else None,
             copies=max((global_state.most_copies(each.flight) for each in self.parents), default=0),
             seconds=time.monotonic() - self.began,
         )

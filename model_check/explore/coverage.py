@@ -161,7 +161,7 @@ class _Coverage:
             yield "receive() is never called: no node sends anything"
         off = _switched_off(self.model)
         sent = {kind for handler, kind in self.events if handler == "receive"}
-        for kind in [] if off or self.model.steps else declared(self.kind):
+        for kind in [] if off or self.model.expected_actions else declared(self.kind):
             if kind not in sent:
                 yield f"never sent: {kind}, which {self.kind.__name__} declares as a message"
         bounds = f" ({', '.join(result.cuts)})" if result.cuts else ""

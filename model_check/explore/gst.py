@@ -26,8 +26,8 @@ def continued(
     ``run_to`` returns a trace to one of them. ``max_states`` limits each search, the other limits
     both together.
     """
-    assert model.calm
-    search = Search(model.calm, reached)
+    assert model.after_gst
+    search = Search(model.after_gst, reached)
     search.began -= before.seconds
     search.visit_all(max_states, max_seconds, max_memory)
     if not (search.parents or search.stopped):
@@ -43,7 +43,7 @@ def continued(
         loop = None if run.loop is None else len(way) + run.loop
         return replace(way, steps=(*way.steps, *steps), loop=loop, calm=len(way))
 
-    after = search.result(dead_end=False)
+    after = search.result(deadlock=False)
     violation, runs = after.violation, after.runs
     if violation:
         violation = replace(violation, trace=whole(violation.trace))

@@ -19,7 +19,7 @@ def explore(
     max_states: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
-    dead_end: bool = False,
+    deadlock: bool = False,
 ) -> Result:
     """Visit every reachable state of ``model`` level by level, until a level has a violation.
 
@@ -27,8 +27,8 @@ def explore(
     """
     search = Search(model, [start or initial_world(model)])
     search.visit_all(max_states, max_seconds, max_memory)
-    found = search.result(dead_end=dead_end)
-    if not model.calm or found.violation or found.stopped:
+    found = search.result(deadlock=deadlock)
+    if not model.after_gst or found.violation or found.stopped:
         return found
     reached: dict[GlobalState, GlobalState] = {}
     for each in search.parents:

@@ -92,7 +92,7 @@ def rerun(
     world: GlobalState | None
     world = initial = initial_world(model)
     quiet: GlobalState | None = None  # the same state as ``world``, on the calm network
-    freely = model.calm and unbounded(model.calm, len(schedule))
+    freely = model.after_gst and unbounded(model.after_gst, len(schedule))
     steps: list[Transition] = []
     taken: list[int] = []
     left_out = began = None
@@ -100,9 +100,9 @@ def rerun(
     for number, wanted in enumerate([*schedule, None], start=1):  # GST may follow the last step
         if violation or world is None:
             break
-        if model.calm and calm == number - 1:
+        if model.after_gst and calm == number - 1:
             quiet, began = calmed(model, world), len(steps)
-            if at_gst := violation_at_end(model.calm, quiet, Trace(quiet, ()), name):
+            if at_gst := violation_at_end(model.after_gst, quiet, Trace(quiet, ()), name):
                 violation = replace(at_gst, trace=Trace(initial, tuple(steps), calm=began))
             world = reconnected(model, world)
             model = model.reconnected
@@ -120,7 +120,7 @@ def rerun(
             continue
         steps.append(step)
         taken.append(number)
-        asked = model.calm if quiet and model.calm else model
+        asked = model.after_gst if quiet and model.after_gst else model
         trace = Trace(initial, tuple(steps), calm=began)
         violation = violation_at_end(asked, world, trace, name)
         world = step.world

@@ -119,7 +119,7 @@ class Probes:
 
     def __init__(self, model: Model, rounds: UnboundedRounds) -> None:
         self.model, self.period = model, rounds.period
-        self._opaque = _opaque_type(rounds.period, max(rounds.apart, rounds.period))
+        self._opaque = _opaque_type(rounds.period, max(rounds.max_gap, rounds.period))
         self._done, self._calls = set[Hashable](), Counter[str]()
         self._raised = lru_cache(2**14, typed=True)(self._raise)
 

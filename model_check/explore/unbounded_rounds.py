@@ -68,7 +68,7 @@ class States:
         for local in world.locals:
             if (
                 local.state is not None
-                and self.rounds.last(local.state)
+                and self.rounds.current(local.state)
                 and not self._rounds_in(local)
             ):
                 raise ModelError(
@@ -131,14 +131,16 @@ class States:
     def _lowest(self, world: GlobalState) -> int | None:
         """Return the lowest round above which a node may start its next one."""
         assert self.rounds
-        last = (self.rounds.last(local.state) for local in world.locals if local.state is not None)
+        last = (
+            self.rounds.current(local.state) for local in world.locals if local.state is not None
+        )
         return min((each for each in last if each is not None), default=None)
 
     def _is_beyond(self, world: GlobalState) -> bool:
         assert self.rounds
         lowest = self._lowest(world)
         return lowest is not None and max(self._rounds(world), default=0) - lowest > (
-            self.rounds.apart
+            self.rounds.max_gap
         )
 
     # Renaming.
@@ -209,7 +211,7 @@ class States:
         if before is not None and after is not None and after < before:
             raise ModelError(
                 f"model {self.model.name!r}: with {step.outcome.action!r} at {step.node}, the "
-                f"lowest Rounds.last of the running nodes fell from {before} to {after}, so rounds "
+                f"lowest Rounds.current of the running nodes fell from {before} to {after}, so rounds "
                 "cannot be renamed: never lower a round and persist it across restarts, or remove "
                 f"rounds= and bound them instead\n  {step.outcome.local.state!r}"
             )

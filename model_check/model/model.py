@@ -59,7 +59,7 @@ class Network:
 
     ``capacity`` is a bound: steps are cut off if they leave more messages in flight to one node (on
     a duplicating network: more different messages; with temporal properties, one that is sent again
-    after its delivery counts twice). ``broken`` are pairs of nodes that cannot reach each other:
+    after its delivery counts twice). ``partitioned`` are pairs of nodes that cannot reach each other:
     what one of them sends to the other is lost.
     """
 
@@ -68,7 +68,7 @@ class Network:
     drops: int | None = None
     capacity: int | None = None
     senders: bool = True
-    broken: tuple[tuple[NodeId, NodeId], ...] = ()
+    partitioned: tuple[tuple[NodeId, NodeId], ...] = ()
 
     def __post_init__(self) -> None:
         """Refuse contradictory options."""
@@ -116,7 +116,7 @@ class Status(Enum):
     UP = "up"
     DOWN = "down"
     STOPPED = "stopped"  # down for good
-    FAULTY = "faulty"  # Byzantine: it may send anything that it can sign
+    BYZANTINE = "byzantine"  # Byzantine: it may send anything that it can sign
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,9 +143,9 @@ class Faults:
     """
 
     crashes: int = _kind("crash", "crashes", Status.DOWN, keeps_disk=True)
-    stops: int = _kind("stop", "stops for good", Status.STOPPED)
-    disk_losses: int = _kind("amnesia", "crashes and loses its disk", Status.DOWN)
-    byzantine: int = _kind("Byzantine fault", "is faulty from the start", Status.FAULTY)
+    crash_stops: int = _kind("crash-stop", "crashes permanently", Status.STOPPED)
+    disk_losses: int = _kind("disk loss", "crashes and loses its disk", Status.DOWN)
+    byzantine: int = _kind("Byzantine fault", "is Byzantine from the start", Status.BYZANTINE)
 
     def __post_init__(self) -> None:
         """Refuse negative limits."""
@@ -163,23 +163,23 @@ class Faults:
 
 
 FAULTS = tuple(Fault(each.name, *each.metadata["kind"]) for each in fields(Faults))
-(BYZANTINE,) = (each for each in FAULTS if each.status is Status.FAULTY)
+(BYZANTINE,) = (each for each in FAULTS if each.status is Status.BYZANTINE)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Requests:
-    """Clients may send each of ``nodes`` up to ``each`` requests, with any of ``commands``.
+    """Clients may send each of ``nodes`` up to ``per_node`` requests, with any of ``commands``.
 
-    If ``each`` is None, there is no limit.
+    If ``per_node`` is None, there is no limit.
     """
 
     nodes: tuple[NodeId, ...]
     commands: tuple[Hashable, ...]
-    each: int | None = 1
+    per_node: int | None = 1
 
     def __post_init__(self) -> None:
         """Refuse requests without a node or a command."""
-        require_counts("Requests", 1, each=self.each)
+        require_counts("Requests", 1, per_node=self.per_node)
         for name, given in (("nodes", self.nodes), ("commands", self.commands)):
             if type(given) not in (tuple, list):  # a named tuple is one command
                 raise ModelError(f"Requests: {name}= {not_a_tuple(given)}")
@@ -203,7 +203,7 @@ class UnboundedRounds:
 
     Messages must not pile up either: a message replaces one that differs from it only in rounds,
     and what its receiver ignores is gone. Such runs are those of a network that loses messages.
-    A protocol that needs each message gives ``late(state, message)``: whether a node that ignores a
+    A protocol that needs each message gives ``is_stale(state, message)``: whether a node that ignores a
     message always will. Then only such messages are gone, and none is lost.
 
     ``last`` returns the round above which a node starts its next one; None if it never does. Rounds
@@ -215,21 +215,21 @@ class UnboundedRounds:
     some timer of such a class fire, rather than each.
     """
 
-    last: Callable[[Any], int | None]
-    apart: int = 1
+    current: Callable[[Any], int | None]
+    max_gap: int = 1
     period: int = 1
-    late: Callable[[Any, Any], bool] | None = None
-    growing: bool = False  # timeouts, from round to round: see after_gst()
+    is_stale: Callable[[Any, Any], bool] | None = None
+    backoff: bool = False  # timeouts, from round to round: see after_gst()
     choices: tuple[type, ...] = ()
 
     def __post_init__(self) -> None:
         """Refuse numbers out of range."""
-        require_counts("UnboundedRounds", 1, apart=self.apart, period=self.period)
+        require_counts("UnboundedRounds", 1, max_gap=self.max_gap, period=self.period)
 
     @property
     def bound(self) -> str:
         """The name of the bound set by ``apart``."""
-        return f"rounds at most {self.apart} apart"
+        return f"rounds at most {self.max_gap} apart"
 
 
 # --- happenings: what monitors see --------------------------------------------------------------
@@ -304,6 +304,16 @@ class NoMonitor(Monitor):
         return history
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PartialSynchrony:
+    """The timing assumptions that hold from GST on: see :func:`after_gst`."""
+
+    election_timers: tuple[Hashable, ...]
+    empty_at_gst: bool
+    ignored: Ignored
+    backlog: int | None
+
+
 def show_nothing(state: Any) -> None:
     """Observe nothing of a node, which suffices for properties of the history."""
 
@@ -334,18 +344,17 @@ class Model:
     symmetry: tuple[tuple[Label, ...], ...] = ()
     rounds: UnboundedRounds | None = None  # if they are not bounded
     skew: int | None = None
-    restarts: bool = False  # every node that crashes restarts sooner or later
-    calm: "Model | None" = None  # what it is once the network is calm: see after_gst()
-    patient: tuple[Hashable, ...] | None = None  # the network is calm; timers that heartbeats stop
-    empty_at_gst: bool = False  # no message is in flight at GST: see after_gst()
-    ignored: Ignored = Ignored.DISCARDED
-    backlog: int | None = None  # limits retransmissions that pile up after GST: see after_gst()
-    scope: tuple[str, ...] = ()  # further assumptions, in words
-    steps: tuple[str, ...] = ()  # kinds of step expected; a warning reports those never taken
-    refines: Scope | None = None
-    own: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
-    made_by: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
-    memory: dict[str, dict[Any, Any]] = field(  # caches of the explorers
+    fair_restarts: bool = False  # every node that crashes restarts sooner or later
+    after_gst: "Model | None" = None  # the model that applies from GST on
+    synchrony: PartialSynchrony | None = None  # set in that model only
+    assumptions: tuple[str, ...] = ()  # further assumptions, in words
+    expected_actions: tuple[
+        str, ...
+    ] = ()  # kinds of step expected; a warning reports those never taken
+    _refines: Scope | None = None
+    _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
+    _origin: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
+    _cache: dict[str, dict[Any, Any]] = field(  # caches of the explorers
         init=False, default_factory=lambda: defaultdict(dict), compare=False, repr=False
     )
 
@@ -359,23 +368,44 @@ class Model:
         """The protocol's nodes."""
         return self.protocol.nodes
 
+    @property
+    def empty_at_gst(self) -> bool:
+        """Whether the model assumes that no message is in flight at GST."""
+        synchrony = self.after_gst and self.after_gst.synchrony
+        return bool(synchrony and synchrony.empty_at_gst)
+
+    @property
+    def election_timers(self) -> tuple[Hashable, ...]:
+        """After GST, the timers that heartbeats reset."""
+        return self.synchrony.election_timers if self.synchrony else ()
+
+    @property
+    def ignored(self) -> Ignored:
+        """After GST, what happens to a message that its receiver ignores."""
+        return self.synchrony.ignored if self.synchrony else Ignored.DISCARDED
+
+    @property
+    def backlog(self) -> int | None:
+        """After GST, the limit on retransmissions in flight."""
+        return self.synchrony.backlog if self.synchrony else None
+
     def unrefined(self) -> "Model":
         """Return the model with its own monitor and properties instead of a refinement's."""
-        if self.own is None:
+        if self._unrefined is None:
             return self
-        monitor, properties = self.own
-        return replace(self, monitor=monitor, properties=properties, refines=None, own=None)
+        monitor, properties = self._unrefined
+        return replace(self, monitor=monitor, properties=properties, _refines=None, _unrefined=None)
 
     @property
     def all_properties(self) -> tuple[Property, ...]:
         """All properties, also those that must hold once the network is calm."""
-        return (*self.properties, *(self.calm.properties if self.calm else ()))
+        return (*self.properties, *(self.after_gst.properties if self.after_gst else ()))
 
     @property
     def reconnected(self) -> "Model":
         """The same model with the connections that there are once the network is calm."""
-        broken = self.calm.network.broken if self.calm else self.network.broken
-        network = replace(self.network, broken=broken, capacity=None)
+        broken = self.after_gst.network.partitioned if self.after_gst else self.network.partitioned
+        network = replace(self.network, partitioned=broken, capacity=None)
         return replace(self, network=network, rounds=None)
 
     @property
@@ -386,7 +416,7 @@ class Model:
     @property
     def keeps_newest(self) -> bool:
         """Whether a message replaces one that differs from it only in rounds: see Rounds."""
-        return bool(self.rounds and not self.rounds.late) and self.patient is None
+        return bool(self.rounds and not self.rounds.is_stale) and self.synchrony is None
 
     @property
     def tracks_optional(self) -> bool:
@@ -397,7 +427,8 @@ class Model:
         if self.network.delivery is not Delivery.DUPLICATING:
             return False
         return bool(
-            self.is_temporal or (self.calm and not (self.empty_at_gst or self.calm.keeps_all))
+            self.is_temporal
+            or (self.after_gst and not (self.empty_at_gst or self.after_gst.keeps_all))
         )
 
     @property
@@ -409,7 +440,7 @@ class Model:
     @property
     def keeps_all(self) -> bool:
         """Whether rounds are unbounded, and only stale messages are dropped: see Rounds."""
-        return bool(self.rounds and self.rounds.late)
+        return bool(self.rounds and self.rounds.is_stale)
 
     @property
     def is_temporal(self) -> tuple[Property, ...]:
@@ -431,7 +462,7 @@ def refuse_whole_runs(model: Model, asker: str) -> None:
             f"model {model.name!r}: {prop.name!r} is about whole runs, and {asker} end: "
             "ask paxiom check, or leave the property out here"
         )
-    if model.calm:
+    if model.after_gst:
         raise ModelError(
             f"model {model.name!r}: its network becomes calm, which {asker} do not show: ask "
             "paxiom check, or leave that out here"
@@ -441,7 +472,7 @@ def refuse_whole_runs(model: Model, asker: str) -> None:
 def after_gst(
     model: Model,
     *properties: Property,
-    patient: tuple[Hashable, ...] = (),
+    election_timers: tuple[Hashable, ...] = (),
     empty_at_gst: bool = False,
     **changes: Any,
 ) -> Model:
@@ -454,7 +485,7 @@ def after_gst(
         model: The model before GST.
         properties: Checked on the part of each behaviour that starts at GST. The history that
             they read includes what happened before.
-        patient: Timers that heartbeats reset, such as election timeouts.
+        election_timers: Timers that heartbeats reset, such as election timeouts.
         empty_at_gst: Assume that no message is in flight at GST, which leaves far fewer states.
             On a lossless FIFO network, GST then waits for empty channels. Any other network
             loses what is in flight, and later what a receiver ignores.
@@ -468,7 +499,7 @@ def after_gst(
 
     Example::
 
-        after_gst(model, somebody_leads, patient=(Timer.ELECTION,))
+        after_gst(model, somebody_leads, election_timers=(Timer.ELECTION,))
 
     """
     ignored = Ignored.MERGED if model.network.delivery is Delivery.DUPLICATING else Ignored.KEPT
@@ -485,16 +516,19 @@ def after_gst(
             delivery=Delivery.FIFO if in_order else Delivery.ONCE, senders=model.network.senders
         ),
         "faults": Faults(),
-        "restarts": True,
+        "fair_restarts": True,
         "monitor": model.monitor if reads_history else NoMonitor(),
         "bounds": (),
         "symmetry": (),
-        "steps": (),
-        "patient": patient,
-        "ignored": ignored,
-        "backlog": model.network.capacity,
+        "expected_actions": (),
+        "synchrony": PartialSynchrony(
+            election_timers=election_timers,
+            empty_at_gst=empty_at_gst,
+            ignored=ignored,
+            backlog=changes.pop("backlog", model.network.capacity),
+        ),
     }
-    return replace(model, empty_at_gst=empty_at_gst, calm=replace(model, **calm | changes))
+    return replace(model, after_gst=replace(model, **calm | changes))
 
 
 def extended(model: Model, protocol: Callable[..., Protocol[Any, Any]], **parts: object) -> Model:
@@ -507,8 +541,8 @@ def extended(model: Model, protocol: Callable[..., Protocol[Any, Any]], **parts:
 SEVERAL = {  # fields that hold a tuple: of what, and how it is made
     "properties": (Property, "make one by @always, @step or @reachable"),
     "bounds": (Bound, "write Bound(name, predicate)"),
-    "steps": (str, "write the kind of step, such as 'receive Vote'"),
-    "scope": (str, "write text"),
+    "expected_actions": (str, "write the kind of step, such as 'receive Vote'"),
+    "assumptions": (str, "write text"),
 }
 
 
@@ -537,7 +571,6 @@ def _ill_typed(model: Model) -> list[str]:
         ("faults", Faults),
         ("requests", Requests | None),
         ("rounds", UnboundedRounds | None),
-        ("calm", Model | None),
     )
     for name, single in singles:
         if not isinstance(given := getattr(model, name), single):
@@ -560,14 +593,16 @@ def _complaints(model: Model) -> list[str]:
         found.append(f"it allows crashes, but {kind} does not define recover(node, record)")
     if model.faults.byzantine:
         found += _complaints_about_liars(model)
-    fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.calm or model)}
+    fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.after_gst or model)}
     if len(fifo) > 1 and not model.empty_at_gst:
         found.append("its network is FIFO on one side of GST only: pass empty_at_gst=True")
     if model.skew is not None:
         found += _complaints_about_clocks(model)
-    if strange := {each for pair in model.network.broken for each in pair} - set(protocol.nodes):
+    if strange := {each for pair in model.network.partitioned for each in pair} - set(
+        protocol.nodes
+    ):
         found.append(f"a connection of unknown nodes is broken: {sorted(strange)}")
-    if model.rounds and model.network != Network() and model.patient is None:
+    if model.rounds and model.network != Network() and model.synchrony is None:
         found.append("rounds without a limit need Network(): see the description of Rounds")
     if model.requests and type(protocol).request is Protocol.request:
         found.append(f"it has client requests, but {kind} does not define request(state, command)")
@@ -579,7 +614,7 @@ def _complaints(model: Model) -> list[str]:
 def _complaints_about_properties(model: Model) -> list[str]:
     """List the properties that cannot be evaluated."""
     found = []
-    if model.patient is None:
+    if model.synchrony is None:
         found += [
             f"property {prop.name!r} compares all nodes before and after a step, which is possible "
             "only once the network is calm: see after_gst()"
@@ -598,8 +633,10 @@ def _complaints_about_properties(model: Model) -> list[str]:
             f"{type(model.monitor).__name__} does not record the effect OutOfOrder: subclass "
             "LogMonitor, and pass what you do not handle to super().watches and super().record"
         )
-    if model.calm and model.calm.has_monitor:
-        before, after = ((type(m), m.__getstate__()) for m in (model.monitor, model.calm.monitor))
+    if model.after_gst and model.after_gst.has_monitor:
+        before, after = (
+            (type(m), m.__getstate__()) for m in (model.monitor, model.after_gst.monitor)
+        )
         if before != after:
             found.append(
                 "the history continues at GST, so the monitor cannot change: record everything "
@@ -637,10 +674,10 @@ def _complaints_about_clocks(model: Model) -> list[str]:
 def _complaints_about_liars(model: Model) -> list[str]:
     """List what keeps a model from covering all that Byzantine nodes can do."""
     kind, network, found = type(model.protocol), model.network, []
-    if model.calm or model.patient is not None:
+    if model.after_gst or model.synchrony is not None:
         found.append(
             "after_gst() does not cover what Byzantine nodes do after GST: put the temporal "
-            "properties in properties=, or check silent nodes only, with Faults(stops=...)"
+            "properties in properties=, or check silent nodes only, with Faults(crash_stops=...)"
         )
     if kind.byzantine_messages is Protocol.byzantine_messages:
         found.append(

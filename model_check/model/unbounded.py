@@ -22,5 +22,5 @@ def unbounded(model: Model, steps: int) -> Model:
         bounds=(),
         faults=Faults(**limits),
         network=replace(model.network, drops=None, capacity=None),
-        requests=model.requests and replace(model.requests, each=None),
+        requests=model.requests and replace(model.requests, per_node=None),
     )

@@ -71,7 +71,7 @@ class Bug:
     def broken(self) -> Model:
         """Return the mutant at the smallest bounds that show the bug."""
         model = self.model(protocol=self.protocol, **self.wrong, **self.found_at)
-        return replace(model, made_by={"bug": self.summary()})
+        return replace(model, _origin={"bug": self.summary()})
 
     def summary(self) -> dict[str, str]:
         """Describe the bug and its rule, as a trace file has them."""

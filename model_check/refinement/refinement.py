@@ -317,8 +317,8 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         model,
         monitor=StrictMonitor(monitor),
         properties=refinement.properties(),
-        refines=refinement.scope,
-        own=model.own or (model.monitor, model.properties),
+        _refines=refinement.scope,
+        _unrefined=model._unrefined or (model.monitor, model.properties),
     )
     booted = initial_world(made).history
     assert isinstance(booted, frozenset)

@@ -35,8 +35,8 @@ def spec_model(scope: Scope, name: str = "") -> Model:
             *(run.property_of(each, formula, Kind.REACHABLE) for each, formula in goals.items()),
         ),
         observe=lambda state: state,
-        scope=tuple(described(scope, run.elements)),
-        steps=tuple(f"fire {each}" for each in system.actions),
+        assumptions=tuple(described(scope, run.elements)),
+        expected_actions=tuple(f"fire {each}" for each in system.actions),
     )
 
 

@@ -24,16 +24,16 @@ def assumptions(model: Model) -> dict[str, str]:
 
 def _fairness(model: Model) -> Iterator[str]:
     """Describe :func:`~paxiom.model_check.semantics.fairness.fairness`."""
-    for phase, prefix in ((model, ""), (model.calm, "after GST: ")):
+    for phase, prefix in ((model, ""), (model.after_gst, "after GST: ")):
         if not phase or not any(
             prop.kind.is_liveness or prop.kind is Kind.DEAD_END for prop in phase.properties
         ):
             continue
         weak, unfair = ["each delivery"], list[str]()
         if model.faults.allow_recovery:
-            (weak if phase.restarts else unfair).append("restarts")
+            (weak if phase.fair_restarts else unfair).append("restarts")
         if phase.requests:
-            repeated = phase.patient is not None and not phase.requests.each
+            repeated = phase.synchrony is not None and not phase.requests.per_node
             (weak if repeated else unfair).append("client requests")
         optional = {
             "faults": phase.faults.limits,
@@ -78,7 +78,7 @@ def _exempt(model: Model) -> Iterator[str]:
 
 
 def _at_gst(model: Model) -> Iterator[str]:
-    if not model.calm:
+    if not model.after_gst:
         return
     if model.drains_before_gst:
         yield "only in states without a message in flight"
@@ -94,20 +94,20 @@ def _at_gst(model: Model) -> Iterator[str]:
 
 def _after_gst(model: Model) -> Iterator[str]:
     """Describe :mod:`paxiom.model_check.semantics.partial_synchrony`."""
-    after = model.calm
+    after = model.after_gst
     if not after:
         return
     if not (after.faults.limits or after.network.lossy):
         yield "no faults or losses"
-    if broken := ", ".join(f"{one}-{other}" for one, other in after.network.broken):
+    if broken := ", ".join(f"{one}-{other}" for one, other in after.network.partitioned):
         yield f"the only broken links are {broken}"
-    elif model.network.broken:
+    elif model.network.partitioned:
         yield "all broken links heal"
     yield "timers, requests and restarts wait until no message can be delivered"
     yield from _delivery_after_gst(after)
-    if after.patient:
-        timers = ", ".join(dict.fromkeys(map(kind_name, after.patient)))
-        order = "lowest round first" if after.rounds and after.rounds.growing else "in turns"
+    if after.election_timers:
+        timers = ", ".join(dict.fromkeys(map(kind_name, after.election_timers)))
+        order = "lowest round first" if after.rounds and after.rounds.backoff else "in turns"
         yield f"timeouts ({timers}) fire only without heartbeats, and {order}"
     yield from (f"bound: {name}" for name in after.bound_names)
     if names := ", ".join(repr(prop.name) for prop in after.properties if prop.after):
@@ -124,14 +124,18 @@ def _delivery_after_gst(after: Model) -> Iterator[str]:
                 "a step that leaves its node unchanged does not resend an undeliverable message "
                 f"with {after.backlog} or more copies in flight"
             )
-    elif after.network.delivery is Delivery.FIFO and after.backlog is not None and after.restarts:
+    elif (
+        after.network.delivery is Delivery.FIFO
+        and after.backlog is not None
+        and after.fair_restarts
+    ):
         yield f"timers and requests wait for a crashed node whose queue exceeds {after.backlog}"
 
 
 def _rounds(model: Model) -> Iterator[str]:
-    if rounds := model.rounds or (model.calm and model.calm.rounds):
+    if rounds := model.rounds or (model.after_gst and model.after_gst.rounds):
         yield "unbounded" if model.rounds else "unbounded after GST"
         period = f" and on their remainder modulo {rounds.period}" if rounds.period > 1 else ""
         yield f"assumes that the model depends only on their order{period} (tested, not proved)"
-        if rounds.late:
+        if rounds.is_stale:
             yield "assumes that a message for which late() is true is ignored forever"

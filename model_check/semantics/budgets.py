@@ -104,7 +104,7 @@ def initial_budgets(model: Model) -> Budgets:
     left = dict[Cost, int](model.faults.limits.items())
     if model.network.drops:
         left[Loss()] = model.network.drops
-    if model.requests and model.requests.each:
-        left |= dict.fromkeys(model.requests.nodes, model.requests.each)
+    if model.requests and model.requests.per_node:
+        left |= dict.fromkeys(model.requests.nodes, model.requests.per_node)
     clocks = model.skew and Clocks(model.skew, frozenset((node, 0) for node in model.nodes))
     return Budgets(frozenset(left.items()), clocks or None)

@@ -191,7 +191,7 @@ def memoized(
     """Remember, with the model, all that a function yields for the same arguments."""
 
     def find(model: Model, *question: *Question) -> tuple[Anything, ...]:
-        known = model.memory[search.__qualname__]
+        known = model._cache[search.__qualname__]
         if question not in known:
             known[question] = tuple(search(model, *question))
         found: tuple[Anything, ...] = known[question]
@@ -235,13 +235,13 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
         where, pure, where, model.protocol.timers, local.state
     )
     for timer in timers:
-        intern(model.memory["timer"], lambda: f"{where()}: the timer", timer)
+        intern(model._cache["timer"], lambda: f"{where()}: the timer", timer)
     return timers if ordered and isinstance(timers, tuple) else in_order(model, timers)
 
 
 def in_order(model: Model, values: Iterable[Anything]) -> list[Anything]:
     """Sort values of any kind in an order that does not depend on the hash seed."""
-    known = model.memory["order"]
+    known = model._cache["order"]
 
     def key(value: Anything) -> tuple[Any, ...]:
         if value not in known:
@@ -289,7 +289,7 @@ def outcomes(
                 yield Outcome(name, _failed(fault, local.disk), costs=(fault,), fault=fault)
             elif has_not_moved(model, node, local):
                 yield _lie(model, node)
-        case Deliver(envelope) if local.status is Status.FAULTY:
+        case Deliver(envelope) if local.status is Status.BYZANTINE:
             yield from _collect(model, node, local.state, envelope)
         case Fire(Clock.TICK) if local.status is not Status.UP:
             yield Outcome(f"fire {kind_name(Clock.TICK)}", local, costs=(Tick(node),))
@@ -318,7 +318,7 @@ def known_outcomes(
 def duplicate_left(model: Model, event: Event, outcome: Outcome) -> OptionalEnvelope | None:
     """Return the duplicate that replaces a message in flight when ``event`` delivers it, if any."""
     if isinstance(event, Deliver) and model.tracks_optional:
-        return None if outcome.local.status is Status.FAULTY else _optional(event.envelope)
+        return None if outcome.local.status is Status.BYZANTINE else _optional(event.envelope)
     return None
 
 
@@ -331,7 +331,7 @@ def the_same(model: Model, value: Anything) -> Anything:
 
     To compare it with itself takes no time, and explorers compare global states all the time.
     """
-    first: Anything = model.memory["same"].setdefault(value, value)
+    first: Anything = model._cache["same"].setdefault(value, value)
     return first
 
 
@@ -348,7 +348,7 @@ def call_for(model: Model, node: NodeId, local: LocalState, event: Event) -> Cal
         case Ask(command) if requests and node in requests.nodes:
             cause: MonitorEvent = Requested(node, command)
             handler = protocol.request
-            costs = () if requests.each is None else (node,)
+            costs = () if requests.per_node is None else (node,)
             return Call("request", handler, (state, command), cause, costs, may_ignore=True)
         case Deliver(Envelope(source, _, message)) if local.status is Status.UP:
             action, cause = f"receive {kind_name(message)}", Received(node, source, message)
@@ -394,7 +394,7 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
     if local.status is not Status.UP:
         return None
     # By the identity of the state, which is kept alive beside the answer.
-    known: dict[int, tuple[Any, str | None]] = model.memory["cut"]
+    known: dict[int, tuple[Any, str | None]] = model._cache["cut"]
     if id(local.state) not in known:
         exceeded = (
             bound.name
@@ -539,7 +539,7 @@ def _carry_out(
     ordered: bool = True,
 ) -> tuple[Hashable, tuple[Envelope, ...], Seen]:
     """Return the disk, the messages sent and the happenings watched, after ``effects``."""
-    source, broken = node if model.network.senders else None, model.network.broken
+    source, broken = node if model.network.senders else None, model.network.partitioned
     sent = tuple(
         Envelope(source if isinstance(each, Send) else each.source, each.to, each.message)
         for each in effects
@@ -572,7 +572,7 @@ def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder
 
 def is_watched(model: Model, happening: MonitorEvent) -> bool:
     """Whether the monitor records ``happening``."""
-    known = model.memory["watched"]
+    known = model._cache["watched"]
     if happening not in known:
         known[happening] = evaluate(
             lambda: "the monitor's watches", model.monitor.watches, happening
@@ -594,7 +594,7 @@ def has_not_moved(model: Model, node: NodeId, local: LocalState) -> bool:
 
 
 def _first_boot(model: Model, node: NodeId) -> Outcome:
-    known: dict[NodeId, Outcome] = model.memory["boot"]
+    known: dict[NodeId, Outcome] = model._cache["boot"]
     if node not in known:
         known[node] = boot_node(model, node)
     return known[node]
@@ -636,7 +636,9 @@ def _collect(
 ) -> Iterator[Outcome]:
     """Replay a message, also to its signer, and send the certificates that it completes."""
     source, message = envelope.source, envelope.message
-    all_have_it = isinstance(message, model.protocol.broadcast_types) and not model.network.broken
+    all_have_it = (
+        isinstance(message, model.protocol.broadcast_types) and not model.network.partitioned
+    )
     receivers = (to for to in model.protocol.others(node) if to == source or not all_have_it)
     copies = tuple(Forward(source, to, message) for to in receivers)
 
@@ -681,7 +683,7 @@ def _dishonest(model: Model, node: NodeId, name: str, call: Invocation) -> Outco
     )
     sends = (each for each in step.effects if isinstance(each, Send | Forward))
     effects = tuple(in_order(model, sends))
-    _, sent, _ = _carry_out(model, node, LocalState(Status.FAULTY, None), effects, None)
+    _, sent, _ = _carry_out(model, node, LocalState(Status.BYZANTINE, None), effects, None)
     if model.tracks_optional:
         sent = tuple(map(_optional, sent))
-    return Outcome("", LocalState(Status.FAULTY, step.state), sent, done=effects)
+    return Outcome("", LocalState(Status.BYZANTINE, step.state), sent, done=effects)

@@ -36,7 +36,7 @@ class Fairness(Enum):
 
 def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
     """Return how fair runs treat an event with this outcome; None if it need never happen."""
-    if outcome.fault or (outcome.local.status is Status.FAULTY and event != Fire(Clock.TICK)):
+    if outcome.fault or (outcome.local.status is Status.BYZANTINE and event != Fire(Clock.TICK)):
         return None
     match event:
         case Deliver(envelope):
@@ -44,9 +44,11 @@ def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
             return None if withheld or isinstance(envelope, OptionalEnvelope) else Fairness.WEAK
         case Fire():
             return Fairness.STRONG
-        case Recover() if model.restarts:
+        case Recover() if model.fair_restarts:
             return Fairness.WEAK
-        case Ask() if model.patient is not None and model.requests and not model.requests.each:
+        case Ask() if (
+            model.synchrony is not None and model.requests and not model.requests.per_node
+        ):
             return Fairness.WEAK
     return None
 

@@ -81,7 +81,7 @@ class Transition:
 def initial_world(model: Model) -> GlobalState:
     """Start all nodes and carry out their first effects."""
     for command in model.requests.commands if model.requests else ():
-        intern(model.memory["command"], lambda: "the command", command)
+        intern(model._cache["command"], lambda: "the command", command)
     boots = [boot_node(model, node) for node in model.nodes]
     flight: Flight = frozenset()
     history = initial_history(model)
@@ -114,7 +114,7 @@ def steps_at(model: Model, world: GlobalState, position: int) -> Iterator[Transi
 def events_at(model: Model, world: GlobalState, position: int) -> Iterator[Event]:
     """Yield what may happen at a node; on a calm network, nothing comes before arrivals."""
     node, local = model.nodes[position], world.locals[position]
-    if model.patient is None:
+    if model.synchrony is None:
         yield from local_events(model, local)
         yield from network_events(model, world.flight, node)
         return
@@ -130,7 +130,11 @@ def events_at(model: Model, world: GlobalState, position: int) -> Iterator[Event
 
 def _is_restart_due(model: Model, world: GlobalState) -> bool:
     """Whether a FIFO queue to a crashed node is longer than ``model.backlog``."""
-    if model.network.delivery is not Delivery.FIFO or model.backlog is None or not model.restarts:
+    if (
+        model.network.delivery is not Delivery.FIFO
+        or model.backlog is None
+        or not model.fair_restarts
+    ):
         return False
     return any(
         len(queue) > model.backlog and world.locals[model.nodes.index(to)].status is Status.DOWN
@@ -166,9 +170,9 @@ def _state_after(
     outcome: Outcome,
     budgets: Budgets,
 ) -> GlobalState:
-    is_calm = model.patient is not None and model.network.delivery is Delivery.ONCE
+    is_calm = model.synchrony is not None and model.network.delivery is Delivery.ONCE
     sent: tuple[Envelope | Next, ...] = outcome.sent
-    if model.patient is not None:
+    if model.synchrony is not None:
         kept = _sent_after_gst(model, world, position, outcome)
         sent = tuple(the_same(model, Next(each)) if is_calm else each for each in kept)
     after = GlobalState(
@@ -177,7 +181,7 @@ def _state_after(
         extend_history(model, world.history, outcome.seen),
         budgets,
     )
-    if model.rounds and (model.rounds.late or model.patient is None):
+    if model.rounds and (model.rounds.is_stale or model.synchrony is None):
         after = replace(after, flight=_without_ignored(model, after))
     return _with_arrivals(model, after) if is_calm else after
 
@@ -243,7 +247,7 @@ def _without_ignored(model: Model, world: GlobalState) -> Flight:
 def is_gone(model: Model, local: LocalState, envelope: Envelope) -> bool:
     """Whether a message is lost because its receiver ignores it, if there are rounds."""
     assert model.rounds
-    late = model.rounds.late
+    late = model.rounds.is_stale
     if local.status is not Status.UP or (late and not late(local.state, envelope.message)):
         return False
     return not known_outcomes(model, envelope.to, local, Deliver(envelope))
@@ -349,7 +353,7 @@ def remove_message(model: Model, flight: Flight, envelope: Envelope) -> Flight:
 def initial_history(model: Model) -> Hashable:
     """Return the history before the first step."""
     history = call_user_code(lambda: "the monitor's initial()", model.monitor.initial)
-    return intern(model.memory["history"], lambda: "the monitor's history", history)
+    return intern(model._cache["history"], lambda: "the monitor's history", history)
 
 
 def extend_history(model: Model, history: Hashable, happenings: Seen) -> Hashable:
@@ -366,7 +370,7 @@ def extend_history(model: Model, history: Hashable, happenings: Seen) -> Hashabl
         history = call_user_code(where, call_pure, where, record, before, happening)
         if history is None and before is not None:
             raise ModelError(f"{where()} is None; is there a return?")
-        history = intern(model.memory["history"], lambda: "the monitor's history", history)
+        history = intern(model._cache["history"], lambda: "the monitor's history", history)
     return history
 
 
@@ -387,16 +391,16 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
 
 
 def calmed(model: Model, world: GlobalState) -> GlobalState:
-    """Return the initial state of ``model.calm`` if GST occurs in ``world``."""
-    assert model.calm
-    known = {cost for cost, _ in initial_budgets(model.calm).left}
+    """Return the initial state of ``model.after_gst`` if GST occurs in ``world``."""
+    assert model.after_gst
+    known = {cost for cost, _ in initial_budgets(model.after_gst).left}
     left = frozenset(each for each in world.budgets.left if each[0] in known)
-    history = world.history if model.calm.has_monitor else None
+    history = world.history if model.after_gst.has_monitor else None
     due = (each for each in world.flight if not isinstance(each[0], OptionalEnvelope))
     flight = frozenset(() if model.empty_at_gst else due)
     calm = GlobalState(world.locals, flight, history, replace(world.budgets, left=left))
-    if model.calm.keeps_all:
-        return replace(calm, flight=_without_ignored(model.calm, calm))
+    if model.after_gst.keeps_all:
+        return replace(calm, flight=_without_ignored(model.after_gst, calm))
     return calm
 
 
@@ -417,16 +421,16 @@ def observation(model: Model, local: LocalState) -> Hashable:
     if local.status is not Status.UP:
         return DOWN
     # By the identity of the state, which is kept alive beside its observation.
-    known: dict[int, tuple[Any, Hashable]] = model.memory["shown"]
+    known: dict[int, tuple[Any, Hashable]] = model._cache["shown"]
     if id(local.state) not in known:
         # Symmetry may have renamed the state.
-        intern(model.memory["state"], lambda: "the state", local.state)
+        intern(model._cache["state"], lambda: "the state", local.state)
 
         def where() -> str:
             return f"observe({local.state!r})"
 
         seen = call_user_code(where, call_pure, where, model.observe, local.state)
-        seen = intern(model.memory["observation"], lambda: "the result of observe=", seen)
+        seen = intern(model._cache["observation"], lambda: "the result of observe=", seen)
         known[id(local.state)] = local.state, seen
     return known[id(local.state)][1]
 

@@ -45,8 +45,8 @@ def _parts(model: Model) -> Iterator[object]:
     )
     for prop in model.properties:
         yield from (prop.predicate, prop.after)
-    if model.calm:
-        yield from _parts(model.calm)
+    if model.after_gst:
+        yield from _parts(model.after_gst)
 
 
 @contextmanager

@@ -47,8 +47,8 @@ def _is_due_before(
     model: Model, nodes: Nodes, other: NodeId, node: NodeId, budgets: Budgets
 ) -> bool:
     """Whether the patient timers of ``other`` fire before those of ``node``."""
-    if model.rounds and model.rounds.growing:
-        last = model.rounds.last
+    if model.rounds and model.rounds.backoff:
+        last = model.rounds.current
         return (last(nodes[other].state) or 0) < (last(nodes[node].state) or 0)
     if (Turn(node), 1) not in budgets.left or (Turn(other), 1) in budgets.left:
         return False
@@ -57,7 +57,7 @@ def _is_due_before(
 
 def after_turn(model: Model, budgets: Budgets, node: NodeId) -> Budgets:
     """Return the budgets after a patient timer of ``node``: if all are equally long, take turns."""
-    if model.rounds and model.rounds.growing:
+    if model.rounds and model.rounds.backoff:
         return budgets
     mine, left = (Turn(node), 1), budgets.left
     if mine in left:
@@ -67,7 +67,7 @@ def after_turn(model: Model, budgets: Budgets, node: NodeId) -> Budgets:
 
 def is_patient(model: Model, event: Event) -> bool:
     """Whether an event is a timer that waits for others."""
-    return isinstance(event, Fire) and event.timer in (model.patient or ())
+    return isinstance(event, Fire) and event.timer in model.election_timers
 
 
 def _has_patient_timer(model: Model, local: LocalState) -> bool:

@@ -215,9 +215,9 @@ def checked_step(model: Model, where: Callable[[], str], step: object) -> Step[A
             raise ModelError(
                 f"{where()}: sends {effect.message!r} to {effect.to!r}, which is none of {known}"
             )
-    state = intern(model.memory["state"], lambda: f"{where()}: the new state", step.state)
+    state = intern(model._cache["state"], lambda: f"{where()}: the new state", step.state)
     effects = (
-        intern(model.memory["effect"], lambda: f"{where()}: the effect", each)
+        intern(model._cache["effect"], lambda: f"{where()}: the effect", each)
         for each in step.effects
     )
     return Step(state, tuple(effects))

@@ -44,10 +44,12 @@ def last_part(model: Model, trace: Trace) -> tuple[Model, Trace]:
     """
     if trace.calm is None:
         return model, trace
-    assert model.calm
+    assert model.after_gst
     start = calmed(model, Trace(trace.initial, trace.steps[: trace.calm]).end)
-    steps = retaken(model.calm, start, trace.steps[trace.calm :])
-    return model.calm, Trace(start, steps, None if trace.loop is None else trace.loop - trace.calm)
+    steps = retaken(model.after_gst, start, trace.steps[trace.calm :])
+    return model.after_gst, Trace(
+        start, steps, None if trace.loop is None else trace.loop - trace.calm
+    )
 
 
 class ReplayError(Exception):

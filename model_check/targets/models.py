@@ -66,7 +66,7 @@ class Target:
         if not isinstance(made, Model):
             raise UserError(f"{self.name} returned {kind_of(made)}, not a Model")
         origin = {"target": recorded_name(self.name), "options": option_values(given)}
-        return replace(made, made_by={**(made.made_by or {}), **origin})
+        return replace(made, _origin={**(made._origin or {}), **origin})
 
 
 def built_in() -> dict[str, Callable[..., Model]]:

@@ -94,13 +94,13 @@ class SearchOptions(Limits):
             watch(Progress("reference"))
             if given.get("checkpoint") or given.get("resume"):
                 raise UserError(f"{model.name} needs the reference explorer, which saves no search")
-            known = ("max_states", "max_seconds", "max_memory", "dead_end")
+            known = ("max_states", "max_seconds", "max_memory", "deadlock")
             return explore_by_reference(model, **{n: given[n] for n in known if n in given})
         if (address := given.pop("cluster", None)) is not None:
-            return _explore_on_cluster(model, address, watch=watch, **given)
+            return _explore_on_cluster(model, address, on_progress=watch, **given)
         from paxiom.model_check.explore import engine  # noqa: PLC0415 - Numba takes a second to import
 
-        return engine.explore(model, watch=watch, **given)
+        return engine.explore(model, on_progress=watch, **given)
 
 
 def _explore_on_cluster(model: Model, address: str, **how: Any) -> Result:
@@ -118,7 +118,7 @@ def _explore_on_cluster(model: Model, address: str, **how: Any) -> Result:
 class CheckOptions(SearchOptions):
     """Options of a search that can be saved and resumed."""
 
-    dead_end: Annotated[bool, Parameter(name="--deadlock")] = False
+    deadlock: Annotated[bool, Parameter(name="--deadlock")] = False
     """Show a shortest run to a state without a next step."""
     checkpoint: Directory | None = None
     """Save the search in this directory every minute."""
@@ -155,7 +155,7 @@ class SimulationOptions(Limits):
         """Walk through ``model`` at random."""
         from paxiom.model_check.explore.walks import simulate as simulator  # noqa: PLC0415 - as above
 
-        return simulator.simulate(model, watch=watch, **self._given())
+        return simulator.simulate(model, on_progress=watch, **self._given())
 
 
 def find(target: str) -> load.Target:

@@ -99,7 +99,7 @@ def _document(
         version=VERSION,
         paxiom=own_version(),
         model=summary_of(model),
-        made_by=msgspec.convert(model.made_by, Origin) if model.made_by else None,
+        made_by=msgspec.convert(model._origin, Origin) if model._origin else None,
         verdict=verdict,
         shortest=shortest and trace.loop is None,
         property=_property(end_model, end, shown, prop) if shown else None,
@@ -133,22 +133,22 @@ def summary_of(model: Model) -> ModelSummary:
     """Describe what is checked and within which bounds."""
     requests = model.requests
     network = msgspec.convert(model.network, NetworkSummary, from_attributes=True)
-    broken = to_json(model.network.broken)
+    broken = to_json(model.network.partitioned)
     return ModelSummary(
         name=model.name,
         protocol=type(model.protocol).__name__,
         nodes=to_json(model.nodes),
-        network=msgspec.structs.replace(network, newest=model.keeps_newest, broken=broken),
+        network=msgspec.structs.replace(network, newest=model.keeps_newest, partitioned=broken),
         faults=asdict(model.faults),
         skew=model.skew,
         requests=RequestsSummary(
             nodes=to_json(requests.nodes),
             commands=to_json(requests.commands),
-            each=requests.each,
+            each=requests.per_node,
         )
         if requests
         else None,
-        scope=list(model.scope),
+        scope=list(model.assumptions),
         bounds=list(model.bound_names),
         symmetry=to_json(model.symmetry),
         empty_at_gst=model.empty_at_gst,
@@ -185,9 +185,9 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
     for number, (step, (source, flight)) in enumerate(
         zip(trace.steps, routes, strict=True), start=1
     ):
-        if number - 1 == trace.calm and model.calm:
-            missing += [prop for prop in model.calm.properties if prop.kind is Kind.REACHABLE]
-            phases.append(model.calm)
+        if number - 1 == trace.calm and model.after_gst:
+            missing += [prop for prop in model.after_gst.properties if prop.kind is Kind.REACHABLE]
+            phases.append(model.after_gst)
         outcome, after = step.outcome, step.world
         local = world.locals[model.nodes.index(step.node)]
         both_up = local.state is not None and outcome.local.state is not None
@@ -210,7 +210,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 violates=_violated(phases, before, step),
                 witnesses=_first_satisfied(model, world, missing),
                 untrusted=source in model.nodes
-                and before.locals[model.nodes.index(source)].status is Status.FAULTY,
+                and before.locals[model.nodes.index(source)].status is Status.BYZANTINE,
             )
         )
     return initial, steps
@@ -219,7 +219,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
 def _without_idle_lies(trace: Trace) -> Trace:
     """Leave out what faulty nodes send to no effect: all that does not arrive."""
     outcomes = [step.outcome for step in trace.steps]
-    lying = [each for each in outcomes if each.local.status is Status.FAULTY]
+    lying = [each for each in outcomes if each.local.status is Status.BYZANTINE]
     if not lying:
         return trace
     honest = {envelope for envelope, _ in trace.initial.flight}

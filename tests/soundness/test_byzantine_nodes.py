@@ -79,7 +79,7 @@ def test_it_may_relay_a_broadcast_around_a_partition() -> None:
         (to("a", n2="m", n3="m"), to("relay"), to("far")), {}, {("far", "m"): to("bad")}
     )
 
-    assert verdict(byzantine(protocol, broken=((N1, N3),))) == "VIOLATED"
+    assert verdict(byzantine(protocol, partitioned=((N1, N3),))) == "VIOLATED"
 
 
 def test_byzantine_nodes_after_gst_are_rejected() -> None:

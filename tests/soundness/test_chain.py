@@ -160,7 +160,7 @@ def test_an_order_axiom_must_follow_from_the_order(axiom: Formula, *, expected: 
     ],
 )
 def test_built_in_axioms_are_instances(name: str, bounds: dict[str, Any]) -> None:
-    model = built_in()[name](refinement=True, **bounds).refines
+    model = built_in()[name](refinement=True, **bounds)._refines
     assert model
     for title, axiom in model.system.axioms.items():
         if (reason := model.system.theorems[title]) == ORDER:

@@ -86,7 +86,7 @@ def test_eventually_counts_from_gst() -> None:
 
 @pytest.mark.parametrize("at", range(3))
 def test_an_asymmetric_property_after_gst(at: int) -> None:
-    model = model_of(Automata((to("a"),) * 3), faults=Faults(stops=1), symmetry=(NODES,))
+    model = model_of(Automata((to("a"),) * 3), faults=Faults(crash_stops=1), symmetry=(NODES,))
     is_up = temporal(Kind.ALWAYS_EVENTUALLY, lambda nodes: nodes[at] is not None, Subject.NODES)
 
     assert verdict(after_gst(model, is_up)) == "VIOLATED"
@@ -141,7 +141,7 @@ def test_capacity_loses_no_message_after_gst(sending: dict[str, Step[str]]) -> N
 
 @pytest.mark.parametrize("delivery", Delivery)
 @pytest.mark.parametrize(
-    ("faults", "expected"), [(Faults(stops=1), "VIOLATED"), (Faults(crashes=1), "HOLDS")]
+    ("faults", "expected"), [(Faults(crash_stops=1), "VIOLATED"), (Faults(crashes=1), "HOLDS")]
 )
 def test_retransmissions_to_a_node_that_is_down(
     delivery: Delivery, faults: Faults, expected: str
@@ -161,7 +161,7 @@ def test_retransmissions_to_a_node_that_is_down(
     [
         (Network(capacity=2), "with 2 or more copies"),
         (Network(delivery=Delivery.FIFO, capacity=2), "queue exceeds 2"),
-        (Network(broken=((N1, N2),)), "broken links heal"),
+        (Network(partitioned=((N1, N2),)), "broken links heal"),
         (Network(), "only before GST requires nothing"),
     ],
 )
@@ -172,7 +172,7 @@ def test_assumptions_after_gst_are_printed(network: Network, phrase: str) -> Non
 
 
 def test_a_link_may_stay_broken() -> None:
-    network = Network(broken=((N1, N2),), capacity=1)
+    network = Network(partitioned=((N1, N2),), capacity=1)
     protocol = Automata(ECHO.initial, {"asked": ECHO.initial[0]}, ECHO.on_message)
     model = model_of(protocol, network=network)
 

@@ -58,7 +58,7 @@ def models(draw: st.DrawFn) -> Model:
         replace(protocol, tireless=draw(st.booleans()), steps=draw(st.integers(1, 2))),
         *_properties(draw(st.integers(0, PHASES - 1))),
         observe=lambda node: node.phase,
-        restarts=draw(st.booleans()),
+        fair_restarts=draw(st.booleans()),
     )
 
 
@@ -72,7 +72,7 @@ def violated(model: Model) -> set[str]:
     }
 
 
-@given(models(), st.sampled_from(["crashes", "stops", "disk_losses", "byzantine"]))
+@given(models(), st.sampled_from(["crashes", "crash_stops", "disk_losses", "byzantine"]))
 def test_a_larger_fault_budget_keeps_every_violation(model: Model, fault: str) -> None:
     model = replace(model, network=DUPLICATING) if fault == "byzantine" else model
     none, one, two = (violated(replace(model, faults=Faults(**{fault: n}))) for n in range(3))
@@ -93,8 +93,8 @@ def test_a_weaker_network_keeps_every_violation(model: Model) -> None:
 
 @given(models())
 def test_byzantine_and_crashed_nodes_can_do_whatever_stopped_ones_can(model: Model) -> None:
-    model = replace(model, network=DUPLICATING, restarts=False)
-    stopped = violated(replace(model, faults=Faults(stops=1)))
+    model = replace(model, network=DUPLICATING, fair_restarts=False)
+    stopped = violated(replace(model, faults=Faults(crash_stops=1)))
 
     assert stopped <= violated(replace(model, faults=Faults(byzantine=1)))
     assert stopped <= violated(replace(model, faults=Faults(crashes=1)))
@@ -149,7 +149,7 @@ def _order_types(model: Model) -> set[Hashable]:
 def test_unbounded_rounds_cover_bounded_ones(model: Model) -> None:
     """The bounded search has the same network, but renumbers nothing."""
     assert model.rounds
-    model = replace(model, rounds=replace(model.rounds, apart=1))
+    model = replace(model, rounds=replace(model.rounds, max_gap=1))
     unbounded = _order_types(model)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(States, "lowered", lambda _, world: world)

@@ -58,7 +58,7 @@ def weaker_environments(model: Model) -> list[Model]:
     faults, network = model.faults, model.network
     more_faults = [
         replace(faults, **{kind: getattr(faults, kind) + 1})
-        for kind in ("crashes", "stops", "disk_losses")
+        for kind in ("crashes", "crash_stops", "disk_losses")
     ]
     delivery = Delivery.ONCE if network.delivery is Delivery.FIFO else Delivery.DUPLICATING
     networks = [replace(network, delivery=delivery), replace(network, lossy=True, drops=None)]

@@ -100,7 +100,7 @@ def two_to_one(_: object) -> list[Send]:
     "model",
     [
         emitting(two_to_one, network=Network(delivery=Delivery.FIFO)),
-        emitting(two_to_one, faults=Faults(stops=1)),
+        emitting(two_to_one, faults=Faults(crash_stops=1)),
         emitting(two_to_one, monitor=FirstSend()),
         emitting(lambda _: map(Persist, frozenset("xy"))),
         model_of(Scripted(lambda offers, _: [*offers][-1], frozendict(x=1, y=2))),
@@ -132,4 +132,4 @@ def test_an_unobservable_iteration_order_is_accepted(explore: Explore) -> None:
     ids=["reply then broadcast", "reply between broadcasts", "two for each node"],
 )
 def test_interrupted_broadcasts_are_symmetric(effects: Callable[[Any], Any]) -> None:
-    assert engine.explore(emitting(effects, faults=Faults(stops=1), symmetry=(NODES,)))
+    assert engine.explore(emitting(effects, faults=Faults(crash_stops=1), symmetry=(NODES,)))

@@ -66,7 +66,7 @@ MODELS = {
         Snoozing(), invariant(lambda nodes: nodes != (9, 3), Subject.NODES)
     ),
     "initial messages": model_of(Echoing()),
-    "budgets": replace(SAFE, faults=Faults(stops=1)),
+    "budgets": replace(SAFE, faults=Faults(crash_stops=1)),
     "history": replace(SAFE, monitor=ConsensusMonitor()),
     "reduction abandoned": model_of(
         Snoozing(),
@@ -84,7 +84,7 @@ def test_resuming_across_restarts(model: Model, rounds: int, tmp_path: Path) -> 
     result, stages = explore_in_stages(model, tmp_path, rounds)
 
     assert stages > 1
-    assert telling(result) == telling(explore(model, whole=True))
+    assert telling(result) == telling(explore(model, reduce=False))
 
 
 @pytest.mark.thorough

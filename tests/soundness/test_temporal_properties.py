@@ -70,23 +70,23 @@ def test_evidence_names_the_node_that_never_satisfied_the_predicate() -> None:
 )
 @pytest.mark.parametrize("restarts", [True, False])
 def test_only_a_node_that_stays_down_is_exempt(prop: Property, *, restarts: bool) -> None:
-    model = model_of(Automata((to("a"),), {"a": to("done")}), prop, restarts=restarts)
+    model = model_of(Automata((to("a"),), {"a": to("done")}), prop, fair_restarts=restarts)
     resuming = Automata((to("a"),), {"a": to("done"), "restarted": to("done")})
 
     assert verdict(replace(model, faults=Faults(disk_losses=1))) == "VIOLATED"
     assert verdict(replace(model, faults=Faults(disk_losses=1), protocol=resuming)) == "HOLDS"
-    assert verdict(replace(model, faults=Faults(stops=1))) == "HOLDS"
+    assert verdict(replace(model, faults=Faults(crash_stops=1))) == "HOLDS"
 
 
 @pytest.mark.parametrize("kind", [Kind.DEAD_END, Kind.STAYS_REACHABLE])
 def test_stopping_is_no_way_out(kind: Kind) -> None:
-    assert verdict(model_of(WAITING, temporal(kind), faults=Faults(stops=1))) == "VIOLATED"
+    assert verdict(model_of(WAITING, temporal(kind), faults=Faults(crash_stops=1))) == "VIOLATED"
 
 
 @pytest.mark.parametrize("kind", [Kind.DEAD_END, Kind.STAYS_REACHABLE])
 def test_a_deadlock_that_only_a_crash_resolves(kind: Kind) -> None:
     protocol = replace(WAITING, on_timer={"restarted": to("done")})
-    model = model_of(protocol, temporal(kind), faults=Faults(crashes=1), restarts=True)
+    model = model_of(protocol, temporal(kind), faults=Faults(crashes=1), fair_restarts=True)
 
     assert verdict(model) == "VIOLATED"
 
@@ -127,7 +127,9 @@ def test_pairs_are_ordered(states: str, expected: str) -> None:
 )
 def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -> None:
     prop = temporal(Kind.EVENTUALLY)
-    model = model_of(Automata((to("done"),)), prop, faults=Faults(crashes=1), restarts=restarts)
+    model = model_of(
+        Automata((to("done"),)), prop, faults=Faults(crashes=1), fair_restarts=restarts
+    )
     record = record_of(model, reference.explore(model))
     headline, *lines = (line.plain for line in result_lines(record, 300))
 

@@ -25,7 +25,7 @@ from paxiom.spec.property import Kind, Property
 from support.automata import Automata, temporal, to, verdict
 from support.scripted import N1, N2, Scripted, invariant, model_of
 
-ROUNDS = UnboundedRounds(last=lambda state: state.term)
+ROUNDS = UnboundedRounds(current=lambda state: state.term)
 
 
 class Server(NamedTuple):
@@ -121,7 +121,7 @@ def test_a_property_that_depends_on_the_number_is_rejected(prop: Property) -> No
 
 def test_an_undeclared_round_is_rejected() -> None:
     with pytest.raises(ModelError, match="no field of type Round"):
-        reference.explore(model_of(Automata((to("a"),)), rounds=UnboundedRounds(last=len)))
+        reference.explore(model_of(Automata((to("a"),)), rounds=UnboundedRounds(current=len)))
 
 
 @pytest.mark.parametrize(

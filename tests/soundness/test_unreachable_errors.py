@@ -36,7 +36,9 @@ def below_two(*counts: int) -> bool:
 
 def queue(part: str, limit: str, jobs: int) -> Model:
     parts: dict[str, Any] = {
-        "requests": Requests(nodes=(N1,), commands=("job",), each=jobs if limit == "budget" else 9),
+        "requests": Requests(
+            nodes=(N1,), commands=("job",), per_node=jobs if limit == "budget" else 9
+        ),
         "network": Network(capacity=jobs if limit == "capacity" else None),
     }
     if part == "property":

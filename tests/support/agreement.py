@@ -41,12 +41,12 @@ def both_hold(model: Model, max_states: int | None = None) -> None:
     oracle = reference.explore(model, max_states=max_states)
 
     assert stands(oracle)
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(oracle)
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
 
 
 def holds(model: Model) -> int:
     """Check that it holds and has steps; return the number of states."""
-    result = explore(model, whole=True)
+    result = explore(model, reduce=False)
 
     assert stands(result)
     assert all(result.witnesses.values())

@@ -123,7 +123,7 @@ def twice(prop: Any, *commands: str) -> Model:
         protocol=protocol,
         properties=(prop,),
         network=Network(delivery=Delivery.FIFO),
-        requests=Requests(nodes=protocol.nodes[:1], commands=commands, each=2),
+        requests=Requests(nodes=protocol.nodes[:1], commands=commands, per_node=2),
         observe=lambda state: state,
     )
 

@@ -12,6 +12,6 @@ Explore = Callable[..., Result]  # a model, and limits
 
 EXPLORERS = (
     pytest.param(reference.explore, id="reference"),
-    pytest.param(partial(engine.explore, symmetry=False, whole=True), id="engine"),
+    pytest.param(partial(engine.explore, symmetry=False, reduce=False), id="engine"),
 )
 both_explorers = pytest.mark.parametrize("explore", EXPLORERS)

@@ -24,9 +24,9 @@ def each(
     return [pytest.param(bug, marks=marks(bug.number), id=bug.number) for bug in bugs]
 
 
-def explore(model: Model, *, whole: bool = False) -> Result:
+def explore(model: Model, *, reduce: bool = True) -> Result:
     """Search as ``paxiom check`` does: the engine is not asked about whole runs."""
-    return SearchOptions(whole=whole).explore(model, lambda _: None)
+    return SearchOptions(reduce=reduce).explore(model, lambda _: None)
 
 
 def assert_caught(bug: Bug) -> None:

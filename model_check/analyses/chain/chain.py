@@ -76,8 +76,8 @@ def missing_properties(model: Model, system: System) -> list[str]:
 
 def refinement_link(model: Model, result: Result) -> Link:
     """Return the link for the ``result`` of searching a ``model`` that refines a spec."""
-    assert model.refines is not None
-    code, system = type(model.protocol).__name__, model.refines.system
+    assert model._refines is not None
+    code, system = type(model.protocol).__name__, model._refines.system
     link = properties_link(model, result)
     broken = link.broken
     unseen = [each for each in system.relations if not result.witnesses.get(some(each))]

@@ -99,9 +99,9 @@ def _chain(
         scope, own = error.scope, None
         links = [no_instance_link(name, scope.system, str(error))]
     else:
-        if model.refines is None:
+        if model._refines is None:
             raise UserError(_not_refining(name))
-        scope, system = model.refines, model.refines.system
+        scope, system = model._refines, model._refines.system
         own = make(found, [word for word in words if word != OPTION]).unrefined()
         if missing := missing_properties(model, system):
             raise UserError(f"{name} refines {system.name}, but lacks the property {missing[0]}")

@@ -90,10 +90,12 @@ class Part:
         if len(set(self.peers.share(ENGINE))) > 1:
             raise UserError("the machines have different versions of paxiom")
 
-        def watch(progress: Progress) -> None:
+        def on_progress(progress: Progress) -> None:
             self.latest = progress
 
-        return explore_part(cloudpickle.loads(model), peers=self.peers, watch=watch, **how)
+        return explore_part(
+            cloudpickle.loads(model), peers=self.peers, on_progress=on_progress, **how
+        )
 
     def progress(self) -> Progress:
         """Return the latest progress."""
@@ -126,7 +128,9 @@ class _Parts:
             actors.append(part.remote(rank, count, exchange))
         return cls(actors, exchange)
 
-    def explore(self, model: bytes, hows: list[dict[str, Any]], watch: Watch | None) -> Result:
+    def explore(
+        self, model: bytes, hows: list[dict[str, Any]], on_progress: Watch | None
+    ) -> Result:
         """Wait for the result."""
         waiting = [
             actor.explore.remote(model, how) for actor, how in zip(self.actors, hows, strict=True)
@@ -140,8 +144,8 @@ class _Parts:
                 if self.interrupted and not told:
                     told = True
                     ray.get([actor.interrupt.remote() for actor in self.actors])
-                if watch and waiting:
-                    watch(ray.get(self.actors[0].progress.remote()))
+                if on_progress and waiting:
+                    on_progress(ray.get(self.actors[0].progress.remote()))
         warnings = [set(each.warnings) for each in results]
         common = (each for each in results[0].warnings if all(each in own for own in warnings))
         return replace(results[0], warnings=tuple(common))
@@ -156,7 +160,7 @@ def explore(
     model: Model,
     address: str | None = None,
     *,
-    watch: Watch | None = None,
+    on_progress: Watch | None = None,
     checkpoint: Path | None = None,
     resume: Path | None = None,
     workers: int | None = None,
@@ -167,7 +171,7 @@ def explore(
     The result is that of :func:`paxiom.model_check.explore.engine.explore`, which has the other
     parameters. Without an address, a cluster of this machine alone is started.
     """
-    if model.is_temporal or model.calm:
+    if model.is_temporal or model.after_gst:
         what = model.is_temporal[0].name if model.is_temporal else "a network that becomes calm"
         raise UserError(f"{what!r} needs all states on one machine: leave out --ray")
     began, seconds, saved = time.monotonic(), how.pop("max_seconds", None), resume or checkpoint
@@ -188,10 +192,10 @@ def explore(
             ]
             parts = _Parts.on(_machines(), count)
             try:
-                return parts.explore(content, hows, watch)
+                return parts.explore(content, hows, on_progress)
             except RayActorError:
-                if watch:
-                    watch(Progress("a machine is lost: going back"))
+                if on_progress:
+                    on_progress(Progress("a machine is lost: going back"))
             except RayTaskError as error:
                 raise error.cause from None
             finally:

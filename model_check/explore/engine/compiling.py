@@ -57,7 +57,7 @@ def entry(
     def register(function: Callable[..., Any]) -> Any:
         compiled = numba.njit(**_OPTIONS | options)(function)
         name = f"{function.__module__.rpartition('.')[2]}.{function.__name__}"
-        compiled._cache = ENTRIES[name] = Entry(name, compiled, arguments, only_for)  # noqa: SLF001
+        compiled._cache = ENTRIES[name] = Entry(name, compiled, arguments, only_for)
         return compiled
 
     return register
@@ -68,7 +68,7 @@ def direct(function: Any) -> Callable[..., Any]:
 
     To look up the types of all tables takes Numba longer than a short search does.
     """
-    return function.compile(function._cache.arguments)  # type: ignore[no-any-return]  # noqa: SLF001
+    return function.compile(function._cache.arguments)  # type: ignore[no-any-return]
 
 
 class Entry(NullCache):  # type: ignore[misc]  # Numba is not typed
@@ -189,7 +189,7 @@ def work(place: str, *names: str) -> None:
     for name in names:
         import_module(f"{__package__}.kernel.{name.partition('.')[0]}")
     for each in ENTRIES.values():
-        each.function._cache = NullCache()  # noqa: SLF001
+        each.function._cache = NullCache()
     for name in names:
         with suppress(FileExistsError), Path(place, name).open("xb") as file:
             file.write(ENTRIES[name].compile())

@@ -45,17 +45,17 @@ def explore(
     max_states: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
-    watch: Callable[[Progress], None] | None = None,
+    on_progress: Callable[[Progress], None] | None = None,
     checkpoint: Path | None = None,
     checkpoint_seconds: float = 60.0,
     resume: Path | None = None,
-    dead_end: bool = False,
-    whole: bool = False,
+    deadlock: bool = False,
+    reduce: bool = True,
     peers: Peers | None = None,
 ) -> Result:
     """Visit every reachable state of ``model``, or enough of them to tell what holds in all.
 
-    Unless ``whole``, steps that only their own node can tell are merged with the next one, and
+    With ``reduce``, steps that only their own node can tell are merged with the next one, and
     messages without a future are dropped: the verdict, the properties and the shortest runs are the
     same, in far fewer states. Where that is not so, the engine visits all states, and the result
     says why.
@@ -63,8 +63,8 @@ def explore(
     ``workers`` is the number of threads (default: all cores); it does not affect the result. The
     search ends early, as INCOMPLETE, at a limit on distinct states, seconds or bytes of resident
     memory (by default nine tenths of the machine's), and on Ctrl-C (``stopped`` is then
-    "interrupted"). ``watch`` receives the progress a few times per second. A resumed search keeps
-    saving to the same directory, unless ``checkpoint`` names another. ``dead_end`` requests a
+    "interrupted"). ``on_progress`` receives the progress a few times per second. A resumed search keeps
+    saving to the same directory, unless ``checkpoint`` names another. ``deadlock`` requests a
     shortest run to a state without a next step. Each part of a search on several machines is
     called with its ``peers``, and returns the same result.
 
@@ -77,20 +77,24 @@ def explore(
         )
     places = _directories(resume, checkpoint, checkpoint_seconds)
     with rarely_collecting(), places as (old, saved):
-        group = Symmetry.of(model) if symmetry and not (model.is_temporal or model.calm) else None
+        group = (
+            Symmetry.of(model) if symmetry and not (model.is_temporal or model.after_gst) else None
+        )
         many = bool(group and group.order > FEW_ELEMENTS)
         began = time.monotonic()
         special = [LARGE_GROUPS] * many + [WHOLE_RUNS] * bool(model.is_temporal)
-        prepare(lambda: watch(Progress("compiling")) if watch else None, special=special)
+        prepare(
+            lambda: on_progress(Progress("compiling")) if on_progress else None, special=special
+        )
         compiled = time.monotonic() - began
-        reason = "" if whole else _reason_for_all(model, dead_end=dead_end)
-        reduced = not (whole or reason)
+        reason = _reason_for_all(model, deadlock=deadlock) if reduce else ""
+        reduced = reduce and not reason
         used = group if group and group.order > 1 else None
         search = new_search(model, used, workers, reduced=reduced, peers=peers)
         search.tables.unreduced_reason = reason
         memory = max_memory or int(psutil.virtual_memory().total * MOST_MEMORY)
         limits = Limits(states=max_states, seconds=max_seconds, memory=memory)
-        watcher = Watch(search, limits, watch)
+        watcher = Watch(search, limits, on_progress)
         if search.peers.count == 1:  # partitions must all stop at the end of the same superstep
             search.memory_limit = watcher.over_memory
         with closing(search):
@@ -111,11 +115,11 @@ def explore(
                     search.stopped = _save(search, saved) or search.stopped
                 count, nearest = (0, None) if violation else search.dead_ends()
             run = None
-            if dead_end and nearest is not None:
+            if deadlock and nearest is not None:
                 run = trace_of(search, Finding(0, nearest))
             result = _result(search, watcher, compiled, runs, violation)
             result = replace(result, dead_ends=count, dead_end=run)
-            if not model.calm or result.violation or result.stopped:
+            if not model.after_gst or result.violation or result.stopped:
                 return result
             return _once_calm(search, result, limits)
 
@@ -192,13 +196,13 @@ def _run(search: Search, must_stop: Callable[[], str | None], old: Checkpoint | 
         search.start_again()
 
 
-def _reason_for_all(model: Model, *, dead_end: bool) -> str:
+def _reason_for_all(model: Model, *, deadlock: bool) -> str:
     """Say why a reduced search would not do, if so."""
     if model.is_temporal:
         return f"{model.is_temporal[0].name!r} is about whole runs"
-    if dead_end:
+    if deadlock:
         return "a dead end is wanted"
-    if model.calm:
+    if model.after_gst:
         return "each of them may be the one in which the network becomes calm"
     if not model.network.has_room_to_wait:
         return f"the bound {model.network.bound!r} counts messages that could be left waiting"

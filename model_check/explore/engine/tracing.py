@@ -72,7 +72,7 @@ def _violates(search: Search, rank: int) -> Callable[[GlobalState, Transition], 
 
 def states_once_calm(search: Search) -> Iterator[tuple[GlobalState, int]]:
     """Yield each initial state of the search after GST, with the nearest state before it."""
-    tables, store, calm = search.tables, search.store, search.model.calm
+    tables, store, calm = search.tables, search.store, search.model.after_gst
     slots = [*range(tables.history_slot), tables.budget_slot]
     assert calm
     slots += [tables.history_slot] if calm.has_monitor else []

@@ -71,7 +71,7 @@ def simulate(
     rarity: int = 20,
     workers: int | None = None,
     max_seconds: float | None = None,
-    watch: Callable[[Progress], None] | None = None,
+    on_progress: Callable[[Progress], None] | None = None,
 ) -> Simulation:
     """Walk through ``model`` at random, ``walks`` times, up to ``depth`` steps each time.
 
@@ -79,7 +79,7 @@ def simulate(
     count them. Steps in which a fault strikes, a message is lost or nothing changes are ``rarity``
     times rarer than others, so 1 means uniformly. The simulation ends after the first batch of
     walks with a violation; the trace is that of the shortest such walk, without the steps that it
-    does not need. ``watch`` receives the progress a few times per second.
+    does not need. ``on_progress`` receives the progress a few times per second.
 
     Without a violation the verdict is PASSED, never HOLDS, so the result is always falsy. It is
     INCOMPLETE if ``max_seconds`` or Ctrl-C ends the walks early, or if none of them satisfies some
@@ -90,10 +90,10 @@ def simulate(
     refuse_whole_runs(model, "random walks")
     limits = Limits(walks=walks, depth=depth, seed=seed, rarity=rarity, seconds=max_seconds)
     began = time.monotonic()
-    prepare(lambda: watch(Progress("compiling")) if watch else None)
+    prepare(lambda: on_progress(Progress("compiling")) if on_progress else None)
     compiled = time.monotonic() - began
     with requiring_purity(model):
-        simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, watch)
+        simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)
         with interruptible(simulator), simulator.pool:
             simulator.run()
     return simulator.result(compiled)
@@ -107,9 +107,14 @@ class Simulator:
         model: Model,
         limits: Limits,
         workers: int,
-        watch: Callable[[Progress], None] | None,
+        on_progress: Callable[[Progress], None] | None,
     ) -> None:
-        self.model, self.limits, self.workers, self.watch = model, limits, workers, watch
+        self.model, self.limits, self.workers, self.on_progress = (
+            model,
+            limits,
+            workers,
+            on_progress,
+        )
         self.began, self._reported = time.monotonic(), 0.0
         self.interrupted = False
         self.pool = ThreadPoolExecutor(workers)
@@ -161,9 +166,9 @@ class Simulator:
     def _report(self, batch: Batch) -> None:
         """Report progress now and then."""
         seconds = self.seconds
-        if self.watch and seconds - self._reported > WATCH_SECONDS:
+        if self.on_progress and seconds - self._reported > WATCH_SECONDS:
             self._reported = seconds
-            self.watch(
+            self.on_progress(
                 Progress(
                     "walking",
                     walks=self.ended + batch.ended,
@@ -175,8 +180,8 @@ class Simulator:
 
     def _violation(self, found: Found) -> Violation:
         """Turn a walk into a trace that is as short as possible."""
-        if self.watch:
-            self.watch(Progress("tracing"))
+        if self.on_progress:
+            self.on_progress(Progress("tracing"))
         model, worlds = self.model, worlds_of(self.ground, found.key, found.length)
         for local in worlds[-1].locals:  # the walk may have ended because observe= raises
             observation(model, local)

@@ -96,7 +96,7 @@ def explore_stop(
 
     If nodes may be Byzantine, search for a violation of its own properties.
     """
-    nodes, stops = len(model.nodes), model.faults.stops or model.faults.byzantine
+    nodes, stops = len(model.nodes), model.faults.crash_stops or model.faults.byzantine
     if not entry.lies:
         model = _asking_for_decisions(entry, model)
     result = search(model, how, watch)

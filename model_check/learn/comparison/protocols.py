@@ -100,7 +100,7 @@ class Entry:
 
     def faults(self, count: int) -> Faults:
         """Return the faults of ``count`` nodes."""
-        return Faults(byzantine=count) if self.lies else Faults(stops=count)
+        return Faults(byzantine=count) if self.lies else Faults(crash_stops=count)
 
 
 def _flexible(nodes: Nodes) -> MultiPaxos:

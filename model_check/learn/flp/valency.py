@@ -184,7 +184,7 @@ def until_decided(protocol: type[BenOr], *, apart: int) -> Model:
     return replace(
         ben_or(protocol=protocol),
         symmetry=(),
-        rounds=UnboundedRounds(last=lambda node: node.round, apart=apart, late=is_late),
+        rounds=UnboundedRounds(current=lambda node: node.round, max_gap=apart, is_stale=is_late),
         bounds=(Bound("no decision yet", lambda node: node.decided is None),),
     )
 

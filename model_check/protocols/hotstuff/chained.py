@@ -193,7 +193,7 @@ def hotstuff_chained(
         protocol=Views(protocol=replicas, views=views),
         properties=(state_machine_safety, applied_in_order, some_commit),
         monitor=ExecutionMonitor(),
-        scope=(f"{replicas.tolerates} of {nodes} replicas are faulty, and lead every view",),
+        assumptions=(f"{replicas.tolerates} of {nodes} replicas are faulty, and lead every view",),
     )
 
 

@@ -208,8 +208,8 @@ def hotstuff_liveness(
         protocol=CalmViews(protocol=replicas, wild=views_before_gst),
         properties=(a_block_is_decided,),
         observe=has_decided,
-        rounds=UnboundedRounds(last=lambda each: each.view, choices=(View,)),
-        scope=(
+        rounds=UnboundedRounds(current=lambda each: each.view, choices=(View,)),
+        assumptions=(
             f"{replicas.tolerates} of {nodes} replicas are faulty; the others lead in turn",
             f"views before the network is calm: {views_before_gst}; then only faulty replicas vote late",
             "all honest replicas enter a view together, over any number of views",

@@ -66,7 +66,7 @@ def multi_paxos_lease(
         requests=Requests(
             nodes=plain.requests.nodes,
             commands=(*map(Write, values(value_count)), Read()),
-            each=requests,
+            per_node=requests,
         ),
         skew=skew,
     )

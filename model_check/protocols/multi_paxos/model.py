@@ -101,7 +101,7 @@ def multi_paxos(
         properties=(*spec.SAFETY, some_leader, some_commit),
         network=network,
         faults=faults,
-        requests=Requests(nodes=candidates, commands=values(value_count), each=requests),
+        requests=Requests(nodes=candidates, commands=values(value_count), per_node=requests),
         monitor=LogMonitor(),
         observe=replica,
         bounds=(
@@ -114,8 +114,8 @@ def multi_paxos(
         model = after_gst(
             model,
             spec.a_leader_applies_its_proposals,
-            patient=(Timer.ELECTION,),
-            rounds=UnboundedRounds(last=last_round, apart=ballots + 1),
+            election_timers=(Timer.ELECTION,),
+            rounds=UnboundedRounds(current=last_round, max_gap=ballots + 1),
             empty_at_gst=True,
         )
     if not refinement:

@@ -54,5 +54,5 @@ def paxos_dueling(
         observe=seen,
         bounds=(Bound("no vote yet", lambda server: not has_voted(server)),),
         symmetry=(),
-        rounds=UnboundedRounds(last=last_round, apart=max_round_gap),
+        rounds=UnboundedRounds(current=last_round, max_gap=max_round_gap),
     )

@@ -97,7 +97,7 @@ def paxos(
         properties=(agreement, validity, integrity, irrevocability, some_decision),
         network=network,
         faults=faults,
-        requests=Requests(nodes=proposing, commands=values(value_count), each=requests),
+        requests=Requests(nodes=proposing, commands=values(value_count), per_node=requests),
         monitor=ConsensusMonitor(),
         bounds=(Bound(f"ballots <= {ballots}", ballot_in_bounds),),
         symmetry=(values(value_count),),
@@ -107,7 +107,7 @@ def paxos(
             model,
             termination,
             observe=progress,
-            rounds=UnboundedRounds(last=last_round, apart=ballots + 1),
+            rounds=UnboundedRounds(current=last_round, max_gap=ballots + 1),
             empty_at_gst=True,
         )
     if not refinement:

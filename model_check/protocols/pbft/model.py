@@ -119,7 +119,7 @@ def pbft(
         properties=PROPERTIES,
         network=network,
         faults=faults,
-        requests=Requests(nodes=names, commands=commands, each=slots),
+        requests=Requests(nodes=names, commands=commands, per_node=slots),
         monitor=LogMonitor(asked=commands),
         observe=lambda replica: replica.state,
         bounds=(
@@ -127,21 +127,21 @@ def pbft(
             Bound(f"slots <= {slots}", lambda replica: last_slot(replica) <= slots),
         ),
         symmetry=(clients,),
-        scope=scope,
-        steps=tuple(f"receive {each.__name__}" for each in expected),
+        assumptions=scope,
+        expected_actions=tuple(f"receive {each.__name__}" for each in expected),
     )
     if liveness:
         model = after_gst(
             model,
             some_result_is_accepted,
-            patient=(Timer.SUSPECT,),
-            requests=Requests(nodes=names, commands=commands, each=None),
+            election_timers=(Timer.SUSPECT,),
+            requests=Requests(nodes=names, commands=commands, per_node=None),
             rounds=UnboundedRounds(
-                last=lambda replica: replica.view,
-                apart=views + 1,
+                current=lambda replica: replica.view,
+                max_gap=views + 1,
                 period=nodes,
-                late=is_late,
-                growing=True,
+                is_stale=is_late,
+                backoff=True,
             ),
         )
     if not refinement:

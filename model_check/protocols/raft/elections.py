@@ -21,5 +21,5 @@ def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_round_gap
         monitor=NoMonitor(),
         bounds=(Bound("no leader yet", lambda server: not isinstance(server.role, Leader)),),
         symmetry=(),
-        rounds=UnboundedRounds(last=lambda server: server.term, apart=max_round_gap),
+        rounds=UnboundedRounds(current=lambda server: server.term, max_gap=max_round_gap),
     )

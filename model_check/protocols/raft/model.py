@@ -94,19 +94,19 @@ def raft(
         properties=(*spec.SAFETY, some_leader, some_commit),
         network=network,
         faults=faults,
-        requests=Requests(nodes=names, commands=commands, each=requests) if requests else None,
+        requests=Requests(nodes=names, commands=commands, per_node=requests) if requests else None,
         monitor=LogMonitor(shown),
         observe=replica,
         bounds=bounds,
         symmetry=(names, commands) if requests else (names,),
     )
     if liveness:
-        unlimited = UnboundedRounds(last=lambda server: server.term, apart=terms + 1)
+        unlimited = UnboundedRounds(current=lambda server: server.term, max_gap=terms + 1)
         model = after_gst(
             model,
             a_leader_commits_its_log,
             nobody_deposes_a_leader,
-            patient=(Timer.ELECTION,),
+            election_timers=(Timer.ELECTION,),
             rounds=unlimited,
             empty_at_gst=True,
         )

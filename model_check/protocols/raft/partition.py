@@ -70,7 +70,7 @@ def raft_partition(
             two_leaders,
             one_side_goes_on,
         ),
-        network=Network(delivery=Delivery.DUPLICATING, broken=broken),
+        network=Network(delivery=Delivery.DUPLICATING, partitioned=broken),
         observe=partial(replica_with_data, frozenset(last)),
         symmetry=(*(each for each in (ours[1:], data, last) if len(each) > 1), *plain.symmetry[1:]),
     )
@@ -80,7 +80,7 @@ def raft_partition(
         model,
         commits_agree,
         one_history,
-        patient=(Timer.ELECTION,),
+        election_timers=(Timer.ELECTION,),
         bounds=plain.bounds,
         empty_at_gst=True,
     )

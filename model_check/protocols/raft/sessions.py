@@ -121,7 +121,7 @@ def raft_sessions(
             expiry,
             spec.some_request_again,
         ),
-        requests=Requests(nodes=plain.nodes, commands=commands, each=requests),
+        requests=Requests(nodes=plain.nodes, commands=commands, per_node=requests),
         monitor=LoggedCallMonitor(RequestMonitor()),
         observe=copy_of,
         bounds=tuple(map(of_server, plain.bounds)),

@@ -21,14 +21,14 @@ def register(
     write_quorum: int | None = None,
     grid_rows: int | None = None,
     network: Network = Network(),
-    stops: int = 0,
+    crash_stops: int = 0,
 ) -> Model:
     """A register among ``nodes``, linearizable for all clients.
 
     The first ``clients`` nodes (default: all) receive up to ``requests`` requests each, to read or
     to write one of ``value_count`` values; only the first ``writers`` nodes may write. ``query``
     and ``store`` are the quorum sizes of the two phases of a call (default: majorities). With
-    ``rows``, the nodes form a grid: calls query a row and store on a column. At most ``stops``
+    ``rows``, the nodes form a grid: calls query a row and store on a column. At most ``crash_stops``
     nodes stop.
     """
     require_counts("register", 1, MOST_LABELS, nodes=nodes, values=value_count)
@@ -44,8 +44,8 @@ def register(
         ),
         properties=(spec.linearizable(spec.Register()), spec.some_value_is_read),
         network=network,
-        faults=Faults(stops=stops),
-        requests=Requests(nodes=names[:clients], commands=commands, each=requests),
+        faults=Faults(crash_stops=crash_stops),
+        requests=Requests(nodes=names[:clients], commands=commands, per_node=requests),
         monitor=CallMonitor(),
         symmetry=(values(value_count), *([names[clients:]] if clients and not grid_rows else [])),
     )

@@ -80,7 +80,7 @@ def vr(
         properties=(*spec.SAFETY, *(spec.WITNESSES if views > 1 else (some_commit,))),
         network=network,
         faults=faults,
-        requests=Requests(nodes=names, commands=commands, each=requests),
+        requests=Requests(nodes=names, commands=commands, per_node=requests),
         monitor=LogMonitor(),
         observe=shown,
         bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),
@@ -90,9 +90,9 @@ def vr(
         model = after_gst(
             model,
             a_leader_commits_its_log,
-            patient=(Timer.VIEW_CHANGE,),
+            election_timers=(Timer.VIEW_CHANGE,),
             rounds=UnboundedRounds(
-                last=lambda replica: replica.view, apart=views + 1, period=nodes
+                current=lambda replica: replica.view, max_gap=views + 1, period=nodes
             ),
             empty_at_gst=True,
         )

@@ -86,7 +86,7 @@ def zab(
         ),
         network=network,
         faults=faults,
-        requests=Requests(nodes=named, commands=commands, each=requests),
+        requests=Requests(nodes=named, commands=commands, per_node=requests),
         monitor=LogMonitor(shown),
         observe=replica,
         bounds=(
@@ -100,9 +100,9 @@ def zab(
             model,
             spec.an_epoch_begins,
             protocol=replace(server, leaders=names[:1]),
-            patient=(Trust(names[0]),),
+            election_timers=(Trust(names[0]),),
             rounds=UnboundedRounds(
-                last=lambda server: server.stable.promised, apart=epochs + nodes
+                current=lambda server: server.stable.promised, max_gap=epochs + nodes
             ),
             empty_at_gst=True,
         )

@@ -155,7 +155,7 @@ def zyzzyva(
         ),
         network=network,
         faults=faults,
-        requests=Requests(nodes=names, commands=commands, each=views),
+        requests=Requests(nodes=names, commands=commands, per_node=views),
         monitor=Clients(nodes, nodes - faulty, faults.byzantine),
         observe=is_honest,
         bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),

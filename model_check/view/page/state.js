@@ -80,7 +80,7 @@ export function notOnDisk({ node, state, disk }) {
     .filter(({ value, disk: saved }) => saved !== undefined || !isEmpty(value));
 }
 
-const NOT_UP = { down: "down", stopped: "stopped for good", faulty: "faulty" };
+const NOT_UP = { down: "down", stopped: "crashed permanently", byzantine: "Byzantine" };
 
 /** A card for each node after `step`. */
 export function cards(run, step) {

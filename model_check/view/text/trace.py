@@ -228,7 +228,7 @@ def headline(step: StepRecord, sent: int | None = None) -> Text:
     if step.event.get("$") == "Fail" and step.fault is not None:
         line = Text.assemble((plain(step.node), WHO), " ", (plain(step.fault), BAD))
     if step.untrusted:
-        line.append(" (faulty)", BAD)
+        line.append(" (Byzantine)", BAD)
     if sent is not None:
         line.append(f" (step {sent})", DIM)
     if step.error is not None:

@@ -18,7 +18,7 @@ def test_options_reach_the_model(paxiom: Run) -> None:
     ran = paxiom("check", *SMALL, *options, "--proposers", "1", "--max-states", "9", "--json")
     model = json.loads(ran.out)["model"]
 
-    assert model["faults"] == {"crashes": 1, "stops": 0, "disk_losses": 0, "byzantine": 0}
+    assert model["faults"] == {"crashes": 1, "crash_stops": 0, "disk_losses": 0, "byzantine": 0}
     assert model["network"] == {
         "delivery": "fifo",
         "lossy": True,

@@ -85,17 +85,17 @@ print(result.states, result.transitions)
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("symmetry", [True, False])
-@pytest.mark.parametrize("whole", [True, False])
+@pytest.mark.parametrize("reduce", [False, True])
 @pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
 def test_a_resumed_search_has_the_result_of_an_uninterrupted_one(
     tmp_path: Path,
     nodes: int,
     symmetry: bool,  # noqa: FBT001
-    whole: bool,  # noqa: FBT001
+    reduce: bool,  # noqa: FBT001
 ) -> None:
     """Same counts, same trace, whatever the level the first part stopped in."""
     model = paxos(protocol=IgnoresReportedVotes, nodes=nodes, ballots=2)
-    search = partial(explore, model, symmetry=symmetry, whole=whole)
+    search = partial(explore, model, symmetry=symmetry, reduce=reduce)
     uninterrupted = search()
     for part in sorted({1, uninterrupted.states // 50, uninterrupted.states // 2}):
         first = search(max_states=part, checkpoint=tmp_path / str(part))
@@ -156,11 +156,11 @@ def test_a_search_survives_a_hundred_kills(tmp_path: Path) -> None:
 def test_a_search_can_be_interrupted_repeatedly(tmp_path: Path) -> None:
     """Each part goes on where the last one stopped, saving to the same place."""
     model = paxos(ballots=2)
-    explore(model, max_states=100, whole=True, checkpoint=tmp_path)
+    explore(model, max_states=100, reduce=False, checkpoint=tmp_path)
     for states in (1_000, 10_000, 40_000):
         assert explore(model, max_states=states, resume=tmp_path).verdict is Verdict.INCOMPLETE
 
-    assert essence(explore(model, resume=tmp_path)) == essence(explore(model, whole=True))
+    assert essence(explore(model, resume=tmp_path)) == essence(explore(model, reduce=False))
 
 
 @pytest.mark.thorough
@@ -203,7 +203,7 @@ def test_resuming_another_model_is_refused(tmp_path: Path) -> None:
 @pytest.mark.thorough
 def test_resuming_a_changed_protocol_is_refused(tmp_path: Path) -> None:
     """The handlers are called again and must return the same results."""
-    explore(paxos(ballots=2), max_states=50_000, whole=True, checkpoint=tmp_path)
+    explore(paxos(ballots=2), max_states=50_000, reduce=False, checkpoint=tmp_path)
     right = IgnoresReportedVotes.__repr__
     IgnoresReportedVotes.__repr__ = lambda self: right(self).replace(  # type: ignore[method-assign]
         "IgnoresReportedVotes", "Paxos"

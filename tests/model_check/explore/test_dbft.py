@@ -58,7 +58,7 @@ def test_dbft_as_tlc_counts_it(explore: Explore, model: Model, counts: Counts) -
 @pytest.mark.slow
 @pytest.mark.parametrize(("model", "counts"), LARGE)
 def test_more_dbft_as_tlc_counts_it(model: Model, counts: Counts) -> None:
-    result = engine.explore(model, symmetry=False, whole=True)
+    result = engine.explore(model, symmetry=False, reduce=False)
 
     assert stands(result)
     assert as_tlc_counts(result) == counts

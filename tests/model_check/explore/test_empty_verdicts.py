@@ -267,7 +267,7 @@ def test_a_rule_that_is_never_called(explore: Explore) -> None:
 @both_explorers
 def test_dead_ends_are_counted_and_one_is_shown(explore: Explore) -> None:
     """Greeted, nobody has anything left to do."""
-    result = explore(modelled(Greeter()), dead_end=True)
+    result = explore(modelled(Greeter()), deadlock=True)
 
     assert result.dead_ends == 1
     assert result.dead_end is not None

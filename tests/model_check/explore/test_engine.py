@@ -43,7 +43,7 @@ def test_paxos_in_every_environment(network: Network, faults: Faults) -> None:
     oracle = reference.explore(model, max_states=50_000)
 
     assert exhausted(oracle)
-    assert essence(explore(model, whole=True)) == essence(oracle)
+    assert essence(explore(model, reduce=False)) == essence(oracle)
 
 
 @pytest.mark.parametrize("protocol", [Paxos, IgnoresReportedVotes])
@@ -51,7 +51,9 @@ def test_paxos_with_two_ballots(protocol: type[Paxos]) -> None:
     """Two acceptors, two ballots, two values, symmetry off."""
     model = paxos(protocol=protocol, nodes=2, ballots=2)
 
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(reference.explore(model))
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+        reference.explore(model)
+    )
 
 
 @pytest.mark.parametrize("managers", [1, 2, 3])
@@ -59,7 +61,9 @@ def test_two_phase_commit(managers: int) -> None:
     """Lamport's TwoPhase, symmetry off."""
     model = two_phase(managers)
 
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(reference.explore(model))
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+        reference.explore(model)
+    )
 
 
 @pytest.mark.thorough
@@ -72,7 +76,7 @@ def test_the_number_of_states_of_paxos_is_a_power(ballots: int) -> None:
     """
     one = reference.explore(paxos(ballots=1)).states
 
-    assert explore(paxos(ballots=ballots), symmetry=False, whole=True).states == one**ballots
+    assert explore(paxos(ballots=ballots), symmetry=False, reduce=False).states == one**ballots
 
 
 @pytest.mark.slow
@@ -80,7 +84,7 @@ def test_three_ballots_of_one_value() -> None:
     """Five million states: the power law again, at a size where a lost state would show."""
     one = reference.explore(paxos(ballots=1, value_count=1)).states
 
-    assert explore(paxos(ballots=3, value_count=1), whole=True).states == one**3
+    assert explore(paxos(ballots=3, value_count=1), reduce=False).states == one**3
 
 
 @pytest.mark.thorough
@@ -89,7 +93,7 @@ def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # n
     """One or two threads: the same result to the last number, the same trace."""
     model = paxos(protocol=IgnoresReportedVotes, ballots=2)
     one, two = (
-        explore(model, workers=workers, symmetry=symmetry, whole=True) for workers in (1, 2)
+        explore(model, workers=workers, symmetry=symmetry, reduce=False) for workers in (1, 2)
     )
 
     assert essence(one) == essence(two)
@@ -99,7 +103,7 @@ def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # n
 @pytest.mark.thorough
 def test_a_limit_makes_the_search_incomplete() -> None:
     """A search cut short claims nothing."""
-    result = explore(paxos(ballots=2), max_states=1_000, whole=True)
+    result = explore(paxos(ballots=2), max_states=1_000, reduce=False)
 
     assert result.verdict is Verdict.INCOMPLETE
     assert result.stopped == "reached 1,000 states"
@@ -112,7 +116,7 @@ def test_a_limit_makes_the_search_incomplete() -> None:
 )
 def test_time_and_memory_are_limits_too(limit: dict[str, float], reason: str) -> None:
     """Either is noticed between two rounds of the search."""
-    result = explore(paxos(ballots=3, value_count=1), **limit, whole=True)  # type: ignore[arg-type]
+    result = explore(paxos(ballots=3, value_count=1), **limit, reduce=False)  # type: ignore[arg-type]
 
     assert result.verdict is Verdict.INCOMPLETE
     assert reason in str(result.stopped)
@@ -123,8 +127,8 @@ def test_time_and_memory_are_limits_too(limit: dict[str, float], reason: str) ->
 def test_a_violation_takes_precedence_over_a_limit_on_the_same_level() -> None:
     """What was found was found, however the search ended."""
     model = paxos(protocol=IgnoresReportedVotes, nodes=2, ballots=2)
-    whole = explore(model, whole=True)
-    cut = explore(model, max_states=whole.states, whole=True)
+    whole = explore(model, reduce=False)
+    cut = explore(model, max_states=whole.states, reduce=False)
 
     assert cut.verdict is Verdict.VIOLATED
     assert len(cut.violation.trace) == len(whole.violation.trace)  # type: ignore[union-attr]
@@ -134,7 +138,7 @@ def test_progress_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     """The watcher sees the search grow."""
     monkeypatch.setattr("paxiom.model_check.explore.engine.limits.WATCH_SECONDS", 0)
     told: list[Progress] = []
-    explore(paxos(ballots=2, value_count=1), watch=told.append, whole=True)
+    explore(paxos(ballots=2, value_count=1), on_progress=told.append, reduce=False)
 
     states = [each.states for each in told if each.phase == "exploring"]
     assert states == sorted(states)
@@ -159,6 +163,6 @@ def test_overlapping_searches_leave_garbage_collection_as_it_was() -> None:
 @pytest.mark.thorough
 def test_handlers_are_called_once_per_local_state_and_event() -> None:
     """Millions of transitions cost thousands of handler calls."""
-    result = explore(paxos(ballots=3, value_count=1), whole=True)
+    result = explore(paxos(ballots=3, value_count=1), reduce=False)
 
     assert result.handler_calls < result.transitions / 1_000

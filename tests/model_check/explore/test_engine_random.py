@@ -23,7 +23,7 @@ def test_engine_and_reference_agree(model: Model) -> None:
     oracle = reference.explore(model, max_states=MOST_STATES)
     assume(exhausted(oracle))
 
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(oracle)
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
 
 
 @pytest.mark.thorough
@@ -35,9 +35,9 @@ def test_symmetry_visits_one_state_of_each_orbit(model: Model) -> None:
     """
     oracle = reference.explore(model, max_states=MOST_STATES)
     assume(exhausted(oracle))
-    result = explore(model, whole=True)
+    result = explore(model, reduce=False)
     with patch.object(interning, "FEW_ELEMENTS", 0):
-        by_colours = explore(model, whole=True)
+        by_colours = explore(model, reduce=False)
 
     assert essence(by_colours) == essence(result)
     assert result.verdict is oracle.verdict

@@ -87,7 +87,7 @@ def test_steps_and_depth_are_the_published_ones(explore: Explore) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("size", LARGE)
 def test_the_engine_finds_all_the_states_that_tlc_finds(size: Size) -> None:
-    found = engine.explore(model(size), whole=True)
+    found = engine.explore(model(size), reduce=False)
 
     assert found.states == LARGE[size]
     assert found.depth == deepest(size)

@@ -21,7 +21,7 @@ class NoTermCheck(Logless):
 
 @pytest.mark.thorough
 def test_three_servers_as_tlc_counts_them() -> None:
-    result = explore(logless(3, terms=2, versions=2), whole=True)
+    result = explore(logless(3, terms=2, versions=2), reduce=False)
 
     assert stands(result)
     assert as_tlc_counts(result) == Counts(1_708, 14_509, 10)
@@ -33,13 +33,15 @@ def test_three_servers_as_tlc_counts_them() -> None:
     [(3, 2, Counts(6_304, 50_197, 12)), (2, 3, Counts(5_977, 46_357, 12))],
 )
 def test_more_of_it_as_tlc_counts_it(terms: int, versions: int, counts: Counts) -> None:
-    assert as_tlc_counts(explore(logless(3, terms, versions), whole=True)) == counts
+    assert as_tlc_counts(explore(logless(3, terms, versions), reduce=False)) == counts
 
 
 @pytest.mark.slow
 def test_without_the_term_check_two_lead_in_one_term() -> None:
     """TLC's counterexample has 8 states. J01 is this mistake in Raft."""
-    violation = explore(logless(3, terms=3, versions=3, protocol=NoTermCheck), whole=True).violation
+    violation = explore(
+        logless(3, terms=3, versions=3, protocol=NoTermCheck), reduce=False
+    ).violation
 
     assert violation is not None
     assert (violation.name, len(violation.trace)) == ("one primary per term", 7)

@@ -76,11 +76,11 @@ def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
             ]
             parts[-1].kill()
 
-    how = {"whole": True, "checkpoint": tmp_path / "saved", "checkpoint_seconds": 0}
-    result = cluster.explore(model, watch=watch, **how)
+    how = {"reduce": False, "checkpoint": tmp_path / "saved", "checkpoint_seconds": 0}
+    result = cluster.explore(model, on_progress=watch, **how)
 
     assert any("lost" in phase for phase in phases)
-    alone = comparable(explore(model, whole=True))
+    alone = comparable(explore(model, reduce=False))
     assert replace(comparable(result), handler_calls=alone.handler_calls) == alone
 
 

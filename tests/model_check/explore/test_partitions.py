@@ -29,10 +29,10 @@ class Forgetful(Paxos):
     ("model", "how"),
     [
         (paxos(nodes=2, ballots=2), {}),
-        (paxos(nodes=2, ballots=2), {"whole": True, "symmetry": False, "dead_end": True}),
+        (paxos(nodes=2, ballots=2), {"reduce": False, "symmetry": False, "deadlock": True}),
         (paxos(protocol=Forgetful, nodes=2, ballots=2), {}),
         pytest.param(raft(), {}, marks=pytest.mark.slow),
-        (paxos(ballots=2), {"whole": True}),
+        (paxos(ballots=2), {"reduce": False}),
     ],
     ids=["reduced", "whole", "violated", "raft", "large"],
 )
@@ -51,7 +51,7 @@ def test_parts_go_on_from_a_checkpoint_that_all_have(
 ) -> None:
     """One part is killed after all have written a new manifest, and before it adopts its own."""
     model, folders = paxos(nodes=2, ballots=2), [tmp_path / "0", tmp_path / "1"]
-    how: dict[str, Any] = {"whole": True, "symmetry": False}
+    how: dict[str, Any] = {"reduce": False, "symmetry": False}
     explore_in_parts(model, 2, checkpoint=folders, max_states=100, **how)
     adopt = checkpoint.Checkpoint._adopt_new_manifest  # noqa: SLF001
 
@@ -84,6 +84,8 @@ def test_all_parts_stop_if_one_has_no_room(monkeypatch: pytest.MonkeyPatch) -> N
         return in_file(*arguments)
 
     monkeypatch.setattr(store, "in_file", refuse)
-    for result in explore_in_parts(paxos(ballots=2, value_count=1), 2, whole=True, symmetry=False):
+    for result in explore_in_parts(
+        paxos(ballots=2, value_count=1), 2, reduce=False, symmetry=False
+    ):
         assert result.verdict is Verdict.INCOMPLETE
         assert "No space left on device" in str(result.stopped)

@@ -63,7 +63,7 @@ def test_the_hand_count_of_two_phase_commit_is_the_published_one() -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("resource_managers", [6, 7])
 def test_two_phase_commit_with_more_resource_managers(resource_managers: int) -> None:
-    result = engine.explore(two_phase(resource_managers), symmetry=False, whole=True)
+    result = engine.explore(two_phase(resource_managers), symmetry=False, reduce=False)
 
     assert result.states == states_by_hand(resource_managers)
     assert result.transitions == transitions_by_hand(resource_managers)
@@ -72,7 +72,7 @@ def test_two_phase_commit_with_more_resource_managers(resource_managers: int) ->
 @pytest.mark.slow
 def test_two_phase_commit_with_nine_resource_managers() -> None:
     """Stateright, message of commit 1b59f59: 2pc check 9."""
-    assert engine.explore(two_phase(9), symmetry=False, whole=True).states == 10_340_352
+    assert engine.explore(two_phase(9), symmetry=False, reduce=False).states == 10_340_352
 
 
 @pytest.mark.parametrize(("resource_managers", "orbits"), [(1, 12), (2, 34), (3, 80), (4, 166)])
@@ -82,7 +82,7 @@ def test_two_phase_commit_with_symmetric_resource_managers(
     """Orbits proper: Stateright's 665 for 5 are not, its representatives being no normal form."""
     assert orbits == orbits_by_hand(resource_managers)
 
-    result = engine.explore(two_phase(resource_managers), symmetry=True, whole=True)
+    result = engine.explore(two_phase(resource_managers), symmetry=True, reduce=False)
 
     assert result.states == orbits
     assert stands(result)
@@ -140,7 +140,7 @@ def test_a_register_of_stateright_with_more_clients(
     model: Model, states: int, generated: int
 ) -> None:
     """Stateright, message of commit 21b1ea9, its benchmarks."""
-    result = engine.explore(model, whole=True)
+    result = engine.explore(model, reduce=False)
 
     assert stands(result)
     assert result.states == states

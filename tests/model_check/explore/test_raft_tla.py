@@ -119,7 +119,7 @@ def test_two_servers_as_tlc_counts_them(explore: Explore) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize(("bounds", "counts"), QUICK)
 def test_raft_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
-    result = engine.explore(raft_tla(bounds), symmetry=False, whole=True)
+    result = engine.explore(raft_tla(bounds), symmetry=False, reduce=False)
 
     assert stands(result)
     assert as_tlc_counts(result) == counts
@@ -129,7 +129,7 @@ def test_raft_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(("bounds", "counts"), SLOW.items(), ids=map(str, SLOW))
 def test_more_raft_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
-    result = engine.explore(raft_tla(bounds), symmetry=False, whole=True)
+    result = engine.explore(raft_tla(bounds), symmetry=False, reduce=False)
 
     assert stands(result)
     assert as_tlc_counts(result) == counts
@@ -159,7 +159,7 @@ def test_raft_with_symmetric_servers_as_tlc_counts_it(bounds: Bounds, counts: Co
     3 servers, one term to elect in and one message in flight, 10,921 with one worker, 10,842 with
     four, and 10,362 orbits.
     """
-    result = engine.explore(raft_tla(bounds), symmetry=True, whole=True)
+    result = engine.explore(raft_tla(bounds), symmetry=True, reduce=False)
 
     assert stands(result)
     assert as_tlc_counts(result) == counts
@@ -192,7 +192,7 @@ def test_each_combination_of_faults_matches_the_reference(
         history=history,
     )
 
-    result = engine.explore(raft_tla(bounds), symmetry=False, whole=True)
+    result = engine.explore(raft_tla(bounds), symmetry=False, reduce=False)
 
     assert stands(result)
     assert as_tlc_counts(result) == oracle.count(bounds)

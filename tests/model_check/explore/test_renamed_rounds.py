@@ -96,7 +96,7 @@ class LooksAtTheHighest(Trusting):
     """Closes gaps in which a node that lags behind may still start a round."""
 
     def _lowest(self, world: GlobalState) -> int | None:
-        last = [self.model.rounds.last(each.state) for each in world.locals if self.model.rounds]
+        last = [self.model.rounds.current(each.state) for each in world.locals if self.model.rounds]
         return max(each or 0 for each in last)
 
 

@@ -82,7 +82,7 @@ def essence(result: Simulation) -> Simulation:
 
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize(
-    "faults", [Faults(), CRASH, Faults(stops=1), Faults(disk_losses=1)], ids=str
+    "faults", [Faults(), CRASH, Faults(crash_stops=1), Faults(disk_losses=1)], ids=str
 )
 @pytest.mark.parametrize("network", NETWORKS, ids=str)
 def test_walks_take_steps_of_the_reference(network: Network, faults: Faults) -> None:
@@ -152,7 +152,7 @@ def test_steps_that_change_nothing_are_rarer_too(delivery: Delivery, moves: int)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("faults", [Faults(), CRASH, Faults(stops=1)], ids=str)
+@pytest.mark.parametrize("faults", [Faults(), CRASH, Faults(crash_stops=1)], ids=str)
 @pytest.mark.parametrize("network", COVERED, ids=str)
 def test_many_walks_cover_everything_that_the_explorer_covers(
     network: Network, faults: Faults

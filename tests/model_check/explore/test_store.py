@@ -80,7 +80,7 @@ def test_a_table_grows_and_is_made_anew(monkeypatch: pytest.MonkeyPatch) -> None
     """Shards that count as large at once: their states are in files, with as few bits as needed."""
     monkeypatch.setattr(store, "MANY", 16)
     monkeypatch.setattr(store, "FIRST_STATES", 16)
-    whole = explore(paxos(ballots=2, value_count=1), symmetry=False, whole=True)
+    whole = explore(paxos(ballots=2, value_count=1), symmetry=False, reduce=False)
 
     assert whole.states == STATES
     assert whole.disk == 8 * whole.states
@@ -105,7 +105,7 @@ def test_a_full_disk_ends_a_search_and_its_checkpoint_resumes(
 ) -> None:
     model = paxos(ballots=2, value_count=1)
     saved = tmp_path / "saved"
-    explore(model, symmetry=False, whole=True, checkpoint=saved, max_states=5_000)
+    explore(model, symmetry=False, reduce=False, checkpoint=saved, max_states=5_000)
 
     def refuse(*_: object) -> None:
         raise OSError(ENOSPC, "No space left on device")
@@ -113,11 +113,11 @@ def test_a_full_disk_ends_a_search_and_its_checkpoint_resumes(
     with monkeypatch.context() as full:
         full.setattr(store, "MANY", 16)
         full.setattr(store, "in_file", refuse)
-        stopped = explore(model, symmetry=False, whole=True, resume=saved)
+        stopped = explore(model, symmetry=False, reduce=False, resume=saved)
     assert stopped.verdict is Verdict.INCOMPLETE
     assert "No space left on device" in str(stopped.stopped)
 
-    resumed = explore(model, symmetry=False, whole=True, resume=saved)
+    resumed = explore(model, symmetry=False, reduce=False, resume=saved)
     assert (resumed.verdict, resumed.states) == (Verdict.HOLDS, STATES)
 
 
@@ -129,10 +129,10 @@ def test_states_are_saved_anew_when_they_are_packed_otherwise(
     monkeypatch.setattr(store, "MANY", 16)
     monkeypatch.setattr(store, "bits_for", lambda counts: [10] * len(counts))
     model = paxos(ballots=2, value_count=1)
-    explore(model, symmetry=False, whole=True, max_states=900, checkpoint=tmp_path)
-    explore(model, symmetry=False, whole=True, max_states=2_000, resume=tmp_path)
+    explore(model, symmetry=False, reduce=False, max_states=900, checkpoint=tmp_path)
+    explore(model, symmetry=False, reduce=False, max_states=2_000, resume=tmp_path)
 
-    assert explore(model, symmetry=False, whole=True, resume=tmp_path).states == STATES
+    assert explore(model, symmetry=False, reduce=False, resume=tmp_path).states == STATES
 
 
 def test_states_have_numbers_beyond_32_bits(tmp_path: Path) -> None:

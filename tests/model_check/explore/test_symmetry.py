@@ -97,7 +97,7 @@ networks = st.builds(
     st.booleans(),
 )
 some_faults = st.builds(
-    Faults, crashes=st.integers(0, 1), stops=st.integers(0, 1), disk_losses=st.integers(0, 1)
+    Faults, crashes=st.integers(0, 1), crash_stops=st.integers(0, 1), disk_losses=st.integers(0, 1)
 )
 
 
@@ -216,7 +216,7 @@ class Watches(Rumours):
     ],
 )
 def test_the_engine_visits_one_state_of_each_orbit(model: Model, actions: set[str]) -> None:
-    worlds, result = reachable_worlds(model), explore(model, whole=True)
+    worlds, result = reachable_worlds(model), explore(model, reduce=False)
 
     assert stands(result)
     assert actions <= set(result.actions)
@@ -232,7 +232,7 @@ def few_abort(phases: tuple[str | None, ...]) -> bool:
 
 @pytest.mark.thorough
 def test_a_trace_is_found_among_ten_interchangeable_nodes() -> None:
-    result = explore(replace(two_phase(10), properties=(few_abort,)), whole=True)
+    result = explore(replace(two_phase(10), properties=(few_abort,)), reduce=False)
 
     assert result.violation is not None
     assert len(result.violation.trace) == 3

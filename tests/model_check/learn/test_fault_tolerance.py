@@ -71,7 +71,7 @@ def test_three_nodes_survive_one_stop_with_two_ballots_terms_or_views(name: str)
 @pytest.mark.parametrize("name", ["Paxos", "Multi-Paxos"])
 def test_the_reference_agrees(name: str) -> None:
     for nodes, stops in ((3, 1), (3, 2), (2, 1)):
-        engine = explored(ENTRIES[name], nodes, stops, how=SearchOptions(whole=True))
+        engine = explored(ENTRIES[name], nodes, stops, how=SearchOptions(reduce=False))
         reference = explored(ENTRIES[name], nodes, stops, how=SearchOptions(reference=True))
 
         assert replace_fields(engine, symmetry=1) == replace_fields(reference, symmetry=1)

@@ -163,7 +163,7 @@ def test_a_message_is_gone_only_if_nobody_waits_for_it() -> None:
     assert model.rounds
 
     assert [first_difference(model, seed) for seed in range(5)] == [None] * 5
-    forgetful = replace(model, rounds=replace(model.rounds, late=lambda *_: True))
+    forgetful = replace(model, rounds=replace(model.rounds, is_stale=lambda *_: True))
     assert any(first_difference(forgetful, seed) is not None for seed in range(5))
 
 

@@ -30,7 +30,7 @@ COUNTS: dict[str, tuple[dict[str, Any], int, int]] = {
 def test_a_model_has_as_many_states_as_recorded(name: str) -> None:
     bounds, states, transitions = COUNTS[name]
     model = load.built_in()[name](nodes=2, **bounds)
-    result = explore(model, symmetry=False, whole=True)
+    result = explore(model, symmetry=False, reduce=False)
 
     assert result.verdict is Verdict.HOLDS
     assert (result.states, result.transitions) == (states, transitions)

@@ -23,7 +23,9 @@ from support.agreement import essence, stands
 def test_engine_and_oracle_agree() -> None:
     model = register(nodes=2)
 
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(reference.explore(model))
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+        reference.explore(model)
+    )
 
 
 @pytest.mark.thorough
@@ -33,7 +35,7 @@ def test_engine_and_oracle_agree() -> None:
         {"clients": 2},
         {"clients": 2, "read_quorum": 3, "write_quorum": 1},
         {"nodes": 2, "read_quorum": 2, "write_quorum": 1, "value_count": 2},
-        {"nodes": 2, "stops": 1},
+        {"nodes": 2, "crash_stops": 1},
         pytest.param({"clients": 2, "read_quorum": 1, "write_quorum": 3}, marks=pytest.mark.slow),
         pytest.param(
             {"nodes": 2, "read_quorum": 2, "write_quorum": 1, "value_count": 2, "requests": 2},
@@ -81,7 +83,7 @@ def test_sizes_that_can_be_explored_exhaustively(
 ) -> None:
     """Of four nodes both ways; of five, to store at one."""
     result = explore(
-        register(nodes=nodes, read_quorum=query, write_quorum=store, **TWO_CLIENTS), whole=True
+        register(nodes=nodes, read_quorum=query, write_quorum=store, **TWO_CLIENTS), reduce=False
     )
 
     assert (result.verdict, result.states) == (Verdict.HOLDS, orbits)

@@ -30,7 +30,7 @@ ENVIRONMENTS: dict[str, dict[str, Any]] = {
     "no fault": {},
     "a crash": {"faults": Faults(crashes=1)},
     "two crashes": {"faults": Faults(crashes=2), "ballots": 1},
-    "a stop": {"faults": Faults(stops=1)},
+    "a stop": {"faults": Faults(crash_stops=1)},
     "a disk lost": {"faults": Faults(disk_losses=1)},
     "duplicates": {"network": Network(delivery=Delivery.DUPLICATING)},
     "in order": {"network": Network(delivery=Delivery.FIFO, lossy=True, drops=1)},
@@ -61,7 +61,7 @@ def test_paxos_refines_its_spec(environment: str) -> None:
 def test_both_explorers_agree() -> None:
     """Refinement is a property like any other."""
     model = paxos(nodes=2, ballots=1, faults=Faults(crashes=1), refinement=True)
-    one, other = explore(model, symmetry=False, whole=True), explore_by_reference(model)
+    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert one.verdict is other.verdict
     assert stands(one)

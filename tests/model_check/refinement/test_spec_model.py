@@ -46,7 +46,7 @@ def test_both_explorers_confirm_the_proofs(name: str) -> None:
     model = spec_model(instance(SPECS[name]().system, **SIZES[name]))
     found = reference.explore(model)
 
-    assert told(engine.explore(model, whole=True)) == told(found)
+    assert told(engine.explore(model, reduce=False)) == told(found)
     assert (found.violation, found.stopped) == (None, None)
     assert {f"fire {each}" for each in SPECS[name]().system.actions} == set(found.actions)
 
@@ -85,7 +85,7 @@ def test_a_violation_is_shown_by_a_shortest_run(eager: Model) -> None:
     """A node alone: it proposes in two rounds before it votes in the lower, which it has left."""
     found = reference.explore(eager)
 
-    assert told(engine.explore(eager, whole=True)) == told(found)
+    assert told(engine.explore(eager, reduce=False)) == told(found)
     assert found.violation
     assert found.violation.name == "proposal is safe"
     assert len(found.violation.trace) == 7
@@ -104,7 +104,7 @@ def test_a_step_is_an_action_with_named_elements(eager: Model) -> None:
 def test_the_scope_is_part_of_the_claim() -> None:
     model = spec_model(instance(SPECS["pbft"]().system, node=4, view=2, quorum=4, honest=3))
 
-    assert model.scope == (
+    assert model.assumptions == (
         "Node: node0, node1, node2, node3",
         "View: view0 < view1",
         "Slot: slot0, slot1",
@@ -117,9 +117,12 @@ def test_the_scope_is_part_of_the_claim() -> None:
 def test_by_default_functions_cycle_and_quorums_are_majorities() -> None:
     model = spec_model(instance(SPECS["view-change"]().system, view=4))
 
-    assert "primary: view0 -> node0, view1 -> node1, view2 -> node2, view3 -> node0" in model.scope
-    assert "first: view0" in model.scope
-    assert "Quorum: {node0, node1}, {node0, node2}, {node1, node2}" in model.scope
+    assert (
+        "primary: view0 -> node0, view1 -> node1, view2 -> node2, view3 -> node0"
+        in model.assumptions
+    )
+    assert "first: view0" in model.assumptions
+    assert "Quorum: {node0, node1}, {node0, node2}, {node1, node2}" in model.assumptions
 
 
 def test_an_action_that_is_never_taken_gives_a_warning() -> None:
@@ -177,7 +180,7 @@ def test_a_custom_scope_can_be_explored() -> None:
 
     assert stands(found)
     assert found.states == 4  # nothing seen, either heap, both: the first thing alone is near
-    assert model.scope[1:] == (
+    assert model.assumptions[1:] == (
         "Heap: {thing0}, {thing0, thing1}",
         "near: (thing0, thing1), (thing1, thing0)",
         "best: thing0 -> thing1, thing1 -> thing1",
@@ -185,7 +188,7 @@ def test_a_custom_scope_can_be_explored() -> None:
 
 
 def test_sets_with_the_same_members_keep_different_names() -> None:
-    assert "Heap: heap0, heap1" in heaps(frozenset({(0, 0), (0, 1)})).scope
+    assert "Heap: heap0, heap1" in heaps(frozenset({(0, 0), (0, 1)})).assumptions
 
 
 @pytest.mark.parametrize(

@@ -280,7 +280,7 @@ def test_a_node_that_is_down_appears_as_none(explore: Explore) -> None:
         """A step is a stop."""
         return (before, after) == ("idle", None)
 
-    parts: dict[str, Any] = {"observe": lambda state: state, "faults": Faults(stops=1)}
+    parts: dict[str, Any] = {"observe": lambda state: state, "faults": Faults(crash_stops=1)}
     for subject in (Subject.NODES, Subject.ALL):
         assert explore(asking(subject, shows, **parts)).verdict is Verdict.HOLDS
     steps = (step(Subject.NODE)(only_falls),)

@@ -87,7 +87,7 @@ def told_at_once(model: Model) -> set[Seen]:
         _seen(world, model.nodes[place], place)
         for world in seen
         for place, local in enumerate(world.locals)
-        if local.status is Status.FAULTY
+        if local.status is Status.BYZANTINE
     }
 
 
@@ -98,7 +98,7 @@ def test_sending_everything_at_once_covers_every_choice(model: Model) -> None:
     assert isinstance(model.protocol, TableProtocol)
     model = replace(
         model,
-        protocol=replace(model.protocol.quietly_started(), steps=2),
+        protocol=replace(model.protocol.quietly_started(), expected_actions=2),
         network=ANY_TIME,
         faults=Faults(byzantine=1),
         requests=None,
@@ -217,7 +217,7 @@ def test_a_trace_has_only_lies_that_arrive() -> None:
     assert violation
     first, *others = trace_document(model, violation).steps
 
-    assert first.fault == "is faulty from the start"
+    assert first.fault == "is Byzantine from the start"
     assert len(first.effects) == 3  # one of the four said a, which it had said before
     assert [each.untrusted for each in others] == [True] * 4
 
@@ -267,7 +267,7 @@ def test_an_honest_handler_that_raises_on_a_lie_is_a_violation() -> None:
 @pytest.mark.thorough
 def test_random_tests_have_liars() -> None:
     """They find what only a liar can cause, and hold where nobody can."""
-    with pytest.raises(AssertionError, match="is faulty from the start"):
+    with pytest.raises(AssertionError, match="is Byzantine from the start"):
         run_at_random(broadcasting(3, 2), runs=200, seed=1)
     assert run_at_random(broadcasting(4, 3), runs=50, seed=1).actions["Byzantine fault"]
 

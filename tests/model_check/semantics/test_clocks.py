@@ -110,11 +110,11 @@ def test_a_clock_may_gain_twice_the_skew_between_two_moments(explore: Explore, s
 
 
 @pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("faults", [Faults(), Faults(crashes=1), Faults(stops=1)], ids=str)
+@pytest.mark.parametrize("faults", [Faults(), Faults(crashes=1), Faults(crash_stops=1)], ids=str)
 def test_engine_and_reference_agree(faults: Faults) -> None:
     model = stopwatches(1, (gains(2),), nodes=3, faults=faults)
 
-    assert essence(explore(model, whole=True)) == essence(reference.explore(model))
+    assert essence(explore(model, reduce=False)) == essence(reference.explore(model))
 
 
 @both_explorers
@@ -135,7 +135,7 @@ def test_the_states_of_clocks_alone_are_counted_by_hand(
 @both_explorers
 def test_the_clock_of_a_node_that_is_down_keeps_ticking(explore: Explore) -> None:
     """Else one that never recovers would hold back all others."""
-    model = stopwatches(1, (gains_no_more_than(2), gains(2)), faults=Faults(stops=1), nodes=3)
+    model = stopwatches(1, (gains_no_more_than(2), gains(2)), faults=Faults(crash_stops=1), nodes=3)
 
     result = explore(model)
 

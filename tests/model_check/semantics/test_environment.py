@@ -85,7 +85,7 @@ def test_a_duplicate_timer_or_command_is_one_step() -> None:
 
 
 def test_nothing_arrives_on_a_broken_connection() -> None:
-    model = rumours(2, network=Network(broken=((N2, N1),)))
+    model = rumours(2, network=Network(partitioned=((N2, N1),)))
 
     assert explore(rumours(2)).actions["receive Rumour"]
     assert "receive Rumour" not in explore(model).actions
@@ -94,4 +94,4 @@ def test_nothing_arrives_on_a_broken_connection() -> None:
 
 def test_a_broken_connection_of_unknown_nodes_is_refused() -> None:
     with pytest.raises(ModelError, match="unknown nodes is broken: \\[n3\\]"):
-        rumours(2, network=Network(broken=((N1, N3),)))
+        rumours(2, network=Network(partitioned=((N1, N3),)))

@@ -344,7 +344,11 @@ class Homeless(Protocol[Any, Any]):
         ),
         pytest.param({"bounds": len}, "bounds= takes a tuple, not a builtin", id="a bound alone"),
         pytest.param({"bounds": (len,)}, "len is not a bound: write Bound", id="no bound"),
-        pytest.param({"steps": "fire a"}, "steps= takes a tuple, not a str", id="steps in a text"),
+        pytest.param(
+            {"expected_actions": "fire a"},
+            "expected_actions= takes a tuple, not a str",
+            id="steps in a text",
+        ),
         pytest.param({"network": "fifo"}, "network= takes Network", id="no network"),
         pytest.param(
             {"protocol": Ticking(Step, nodes=iter((ONE,)))},  # type: ignore[arg-type]
@@ -403,7 +407,7 @@ def test_a_property_of_no_kind_or_subject() -> None:
         (lambda: Requests(nodes=iter((ONE,)), commands=("a",)), "nodes= takes a tuple"),  # type: ignore[arg-type]
         (lambda: Requests(nodes=(ONE,), commands=Write(1)), "commands= takes a tuple, not a Write"),
         (lambda: Network(delivery="fifo"), "such as Delivery.FIFO, not fifo"),  # type: ignore[arg-type]
-        (lambda: Faults(stops=1.5), "stops must be 0 to 1,000,000, not 1.5"),  # type: ignore[arg-type]
+        (lambda: Faults(crash_stops=1.5), "crash_stops must be 0 to 1,000,000, not 1.5"),  # type: ignore[arg-type]
     ],
 )
 def test_an_environment_of_the_wrong_type(make: Callable[[], object], complaint: str) -> None:

@@ -220,11 +220,11 @@ def test_a_trace_that_cannot_be_saved_is_shown(pytester: pytest.Pytester) -> Non
 def test_counts_are_in_the_junit_file(pytester: pytest.Pytester) -> None:
     text = """
 def test_it(model_check):
-    model_check(SMALL, whole=True)
+    model_check(SMALL, reduce=False)
     model_check(SMALL, reference=True)
 """
     (pytester.path / "counter.py").write_text(COUNTER)
-    found = explore(run_path("counter.py")["model"](), whole=True)
+    found = explore(run_path("counter.py")["model"](), reduce=False)
     run(pytester, text, "--junitxml", "report.xml")
     known = properties((pytester.path / "report.xml").read_bytes())
 

@@ -70,7 +70,7 @@ def test_paxos_holds_and_most_runs_decide(storms: Tally) -> None:
 def test_faults_of_every_kind_really_happen(storms: Tally) -> None:
     """Also between the effects of one step; and no fault that the model does not allow."""
     assert all(storms.moves[move] >= 5 for move in {*Move, "crash"})
-    assert storms.moves["stop"] == storms.moves["amnesia"] == 0
+    assert storms.moves["crash-stop"] == storms.moves["disk loss"] == 0
     assert any(name.startswith("receive ") and name.endswith("crash") for name in storms.actions)
     assert storms.moves["crash"] == sum(
         count for name, count in storms.actions.items() if name.endswith("crash")
@@ -109,13 +109,13 @@ def test_bounded_runs_keep_to_the_budgets() -> None:
 
 def test_what_the_model_forbids_stays_forbidden() -> None:
     """How many disks may be lost is part of the claim, and so is that nothing gets lost."""
-    free = unbounded(paxos(faults=Faults(disk_losses=1, stops=2)), 50)
+    free = unbounded(paxos(faults=Faults(disk_losses=1, crash_stops=2)), 50)
 
-    assert free.faults == Faults(disk_losses=1, stops=2)
+    assert free.faults == Faults(disk_losses=1, crash_stops=2)
     assert not free.network.lossy
     assert free.bounds == ()
     assert free.requests is not None
-    assert free.requests.each is None
+    assert free.requests.per_node is None
 
 
 # --- mutants -----------------------------------------------------------------------------------
@@ -206,7 +206,7 @@ def test_a_handler_that_raises_is_reported_with_its_run() -> None:
         name="countdown",
         protocol=Countdown(),
         properties=(),
-        requests=Requests(nodes=node_ids(2), commands=("up",), each=9),
+        requests=Requests(nodes=node_ids(2), commands=("up",), per_node=9),
     )
     with pytest.raises(Violated) as caught:
         run(model, runs=50, seed=1)

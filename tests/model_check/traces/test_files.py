@@ -165,7 +165,7 @@ def test_a_violation_in_the_initial_state_has_no_steps() -> None:
     [
         ("Lose", None, "the network loses 'hello x' from n1 to n2"),
         ("Fail", "crashes", "n2 crashes"),
-        ("Fail", "stops for good", "n2 stops for good"),
+        ("Fail", "crashes permanently", "n2 crashes permanently"),
         ("Fail", "crashes and loses its disk", "n2 crashes and loses its disk"),
         ("Recover", None, "n2 restarts"),
         ("Sing", None, "n2 receive hello x"),  # of a later version: its action is all we have

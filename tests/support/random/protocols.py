@@ -311,9 +311,9 @@ def faults() -> st.SearchStrategy[Faults]:
             Faults(),
             Faults(),
             Faults(crashes=1),
-            Faults(stops=1),
+            Faults(crash_stops=1),
             Faults(disk_losses=1),
-            Faults(crashes=1, stops=1),
+            Faults(crashes=1, crash_stops=1),
             Faults(byzantine=1),
         ]
     )
@@ -339,7 +339,7 @@ def models_with_loops(draw: st.DrawFn) -> Model:
         model,
         properties=(),
         network=replace(model.network, capacity=capacity),
-        restarts=draw(st.booleans()),
+        fair_restarts=draw(st.booleans()),
     )
     try:
         return replace(enlarged(model, protocol, FEW_STATES), properties=asked)

@@ -105,7 +105,7 @@ def counting_models() -> st.SearchStrategy[Model]:
             protocol=Counting(table=table),
             properties=(both_are_marked,),
             observe=lambda node: node.mark,
-            rounds=UnboundedRounds(last=lambda node: node.round, apart=apart),
+            rounds=UnboundedRounds(current=lambda node: node.round, max_gap=apart),
         ),
         tables,
         st.integers(1, 3),

@@ -139,7 +139,7 @@ class Answers(Outcomes):
         """Return the renamed effects, or None if the monitor treats them differently."""
         images, key = self._effect_images[generator], (before, *map(id, effects))
         if key not in images:  # effects are kept alive, so their identities are safe
-            known = self.model.memory["effect"]
+            known = self.model._cache["effect"]
             renamed = [
                 intern(known, lambda: "a renamed effect", each)
                 for each in self.generators[generator](effects)

@@ -135,7 +135,7 @@ class WaitsForApplication(Membership):
         "terms": 1,
         "max_log": 2,
         "liveness": True,
-        "faults": Faults(stops=1),
+        "faults": Faults(crash_stops=1),
         "network": Network(capacity=2),
     },
     missed_at={"faults": Faults()},

@@ -99,7 +99,7 @@ def raft_full(
         observe=partial(copy_of, server),
         properties=(*plain.properties, machine_has_applied, spec.goes_by_its_log),
         bounds=tuple(map(of_server, plain.bounds)),
-        steps=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive TimeoutNow"),
+        expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive TimeoutNow"),
     )
     if not refinement:
         return model

@@ -51,7 +51,7 @@ def raft_leases(
     return replace(
         model,
         name="raft-leases",
-        requests=Requests(nodes=first, commands=commands, each=requests),
+        requests=Requests(nodes=first, commands=commands, per_node=requests),
         bounds=(*model.bounds, only_time_out(first[:1] if leaves else first)),
         symmetry=() if leaves else (first,),
         skew=skew,

@@ -107,15 +107,18 @@ def raft_membership(
         "name": "raft-membership",
         "protocol": changing,
         "observe": partial(member, frozenset(old)),
-        "requests": Requests(nodes=plain.nodes, commands=commands, each=requests)
+        "requests": Requests(nodes=plain.nodes, commands=commands, per_node=requests)
         if requests
         else None,
     }
-    if plain.calm:
+    if plain.after_gst:
         rounds = UnboundedRounds(
-            last=lambda server: server.term if changing.may_stand(server) else None, apart=terms + 1
+            current=lambda server: server.term if changing.may_stand(server) else None,
+            max_gap=terms + 1,
         )
-        members["calm"] = replace(plain.calm, properties=spec.CALM, rounds=rounds, **members)
+        members["after_gst"] = replace(
+            plain.after_gst, properties=spec.CALM, rounds=rounds, **members
+        )
     model = replace(
         plain,
         properties=(*spec.SAFETY, some_leader, some_commit),

@@ -56,7 +56,9 @@ def raft_pre_vote(
     model = replace(model, properties=(*model.properties, spec.terms_stay_together))
     if not liveness:
         return model
-    return replace(model, calm=then(model, spec.nobody_deposes_a_leader, spec.one_leader_stays))
+    return replace(
+        model, after_gst=then(model, spec.nobody_deposes_a_leader, spec.one_leader_stays)
+    )
 
 
 def back_from_isolation(model: Model) -> Model:
@@ -65,10 +67,10 @@ def back_from_isolation(model: Model) -> Model:
     alone = tuple((first, each) for each in (second, *others))
     return replace(
         model,
-        network=replace(model.network, broken=alone),
+        network=replace(model.network, partitioned=alone),
         bounds=(*model.bounds, only_stand(first, second)),
         symmetry=(),
-        calm=then(model, spec.a_leader_keeps_its_term, spec.one_leader_stays),
+        after_gst=then(model, spec.a_leader_keeps_its_term, spec.one_leader_stays),
     )
 
 
@@ -84,21 +86,21 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
     apart = tuple((each, other) for each in rest for other in model.nodes if other != each)
     return replace(
         model,
-        network=replace(model.network, broken=apart),
-        scope=(
-            *model.scope,
+        network=replace(model.network, partitioned=apart),
+        assumptions=(
+            *model.assumptions,
             f"from then on, {first} reaches only {', '.join(others[:reachable_peers])}",
         ),
         bounds=(*model.bounds, only_stand(first)),
         symmetry=(),
-        calm=replace(calm, network=replace(calm.network, broken=broken)),
+        after_gst=replace(calm, network=replace(calm.network, partitioned=broken)),
     )
 
 
 def then(model: Model, *properties: Property) -> Model:
     """Return the model of the calm network, with other properties besides that of progress."""
-    assert model.calm
-    return replace(model.calm, properties=(spec.a_leader_commits_its_log, *properties))
+    assert model.after_gst
+    return replace(model.after_gst, properties=(spec.a_leader_commits_its_log, *properties))
 
 
 def only_stand(*nodes: NodeId) -> Bound:

@@ -95,10 +95,10 @@ def raft_reads(
         "protocol": Replicated(log=plain.protocol, service=Named()),
         "observe": waiting,
     }
-    if plain.calm:
-        rounds = UnboundedRounds(last=lambda copy: copy.server.term, apart=terms + 1)
-        then = replace(plain.calm, properties=(no_read_waits,), rounds=rounds, **copies)
-        plain = replace(plain, calm=then)
+    if plain.after_gst:
+        rounds = UnboundedRounds(current=lambda copy: copy.server.term, max_gap=terms + 1)
+        then = replace(plain.after_gst, properties=(no_read_waits,), rounds=rounds, **copies)
+        plain = replace(plain, after_gst=then)
     return replace(
         plain,
         properties=(
@@ -106,7 +106,7 @@ def raft_reads(
             applied_in_order,
             linearizability.some_value_is_returned,
         ),
-        requests=Requests(nodes=plain.nodes, commands=commands, each=requests),
+        requests=Requests(nodes=plain.nodes, commands=commands, per_node=requests),
         monitor=LoggedCallMonitor(RequestMonitor()),
         bounds=tuple(map(of_server, plain.bounds)),
         **copies,

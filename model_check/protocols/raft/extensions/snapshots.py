@@ -158,15 +158,17 @@ def raft_snapshots(
         "protocol": with_rules(Recorded(log=server, service=Queue()), protocol),
         "observe": copy_of,
     }
-    if plain.calm:
-        rounds = UnboundedRounds(last=lambda copy: copy.server.term, apart=terms + 1)
-        all_catch_up = (*plain.calm.properties, spec.a_leader_sees_all_catch_up)
-        copies["calm"] = replace(plain.calm, rounds=rounds, properties=all_catch_up, **copies)
+    if plain.after_gst:
+        rounds = UnboundedRounds(current=lambda copy: copy.server.term, max_gap=terms + 1)
+        all_catch_up = (*plain.after_gst.properties, spec.a_leader_sees_all_catch_up)
+        copies["after_gst"] = replace(
+            plain.after_gst, rounds=rounds, properties=all_catch_up, **copies
+        )
     model = replace(
         plain,
         properties=(*plain.properties, spec.machine_has_applied),
         bounds=tuple(map(of_server, plain.bounds)),
-        steps=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive Received"),
+        expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive Received"),
         **copies,
     )
     if not refinement:

@@ -49,7 +49,7 @@ def raft_transfer(
         refinement=refinement,
     )
     commands = (*(plain.requests.commands if plain.requests else ()), TransferLeadership())
-    asked = Requests(nodes=plain.nodes, commands=commands, each=requests)
+    asked = Requests(nodes=plain.nodes, commands=commands, per_node=requests)
     model = replace(plain, name="raft-transfer", requests=asked)
     if refinement:
         return model
@@ -61,7 +61,7 @@ def raft_transfer(
     return after_gst(
         replace(model, bounds=(*model.bounds, only_stand(model.nodes[0]), stays), symmetry=()),
         spec.leaves_for_a_successor,
-        patient=(Timer.ELECTION,),
+        election_timers=(Timer.ELECTION,),
         bounds=model.bounds,
         empty_at_gst=True,
     )

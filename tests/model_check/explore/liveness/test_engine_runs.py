@@ -116,7 +116,7 @@ def test_ctrl_c_while_runs_are_judged(monkeypatch: pytest.MonkeyPatch) -> None:
         if progress.phase == "judging":
             signal.raise_signal(signal.SIGINT)
 
-    whole, cut = explore(DECIDING), explore(DECIDING, watch=watch)
+    whole, cut = explore(DECIDING), explore(DECIDING, on_progress=watch)
 
     assert whole.verdict is Verdict.VIOLATED
     assert (cut.verdict, cut.stopped) == (Verdict.INCOMPLETE, INTERRUPTED)

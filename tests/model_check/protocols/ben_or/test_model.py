@@ -13,13 +13,15 @@ from support.mutants import assert_holds
 
 @pytest.mark.thorough
 def test_it_holds_though_a_node_stops() -> None:
-    assert_holds(ben_or(faults=Faults(stops=1)))
+    assert_holds(ben_or(faults=Faults(crash_stops=1)))
 
 
 def test_engine_and_oracle_agree() -> None:
     model = ben_or(nodes=2)
 
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(reference.explore(model))
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+        reference.explore(model)
+    )
 
 
 class ProposesMinorities(BenOr):

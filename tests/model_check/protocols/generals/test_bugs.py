@@ -16,4 +16,6 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
 def test_engine_and_oracle_agree() -> None:
     model = generals(nodes=3)
 
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(reference.explore(model))
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+        reference.explore(model)
+    )

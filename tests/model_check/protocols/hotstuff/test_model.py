@@ -26,7 +26,7 @@ from support.mutants import assert_holds
 )
 def test_engine_and_oracle_agree(model: Model, states: int) -> None:
     """Without faults; with a faulty node, though fewer than four tolerate none; view by view."""
-    result = explore(model, symmetry=False, whole=True)
+    result = explore(model, symmetry=False, reduce=False)
 
     assert result.verdict is Verdict.HOLDS
     assert result.states == states

@@ -29,7 +29,9 @@ def test_engine_and_oracle_agree(delivery: Delivery, faults: Faults) -> None:
 def test_engine_and_oracle_agree_on_two_leaders() -> None:
     model = multi_paxos_lease(nodes=2)
 
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(reference.explore(model))
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+        reference.explore(model)
+    )
 
 
 @pytest.mark.slow

@@ -28,7 +28,7 @@ def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
     oracle = reference.explore(model, max_states=50_000)
 
     assert exhausted(oracle)
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(oracle)
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
 
 
 @pytest.mark.thorough
@@ -91,7 +91,7 @@ def test_sizes_that_intersect_are_safe(quorums: dict[str, int]) -> None:
     "quorums", [{"phase1": 1}, {"phase2": 1}, {"phase1": 1, "phase2": 1}], ids=str
 )
 def test_sizes_that_do_not_intersect_are_unsafe(quorums: dict[str, int]) -> None:
-    result = explore(multi_paxos(slots=1, value_count=2, **quorums), whole=True)  # type: ignore[arg-type]
+    result = explore(multi_paxos(slots=1, value_count=2, **quorums), reduce=False)  # type: ignore[arg-type]
 
     assert result.violation is not None
     assert result.violation.name in {"leader has what is applied", "state machine safety"}
@@ -106,7 +106,7 @@ def test_a_row_and_a_column_are_safe() -> None:
 def test_two_rows_are_unsafe() -> None:
     """A column of two nodes replaced by any two: those of the other row."""
     result = explore(
-        multi_paxos(nodes=4, slots=1, value_count=2, grid_rows=2, phase2=2), whole=True
+        multi_paxos(nodes=4, slots=1, value_count=2, grid_rows=2, phase2=2), reduce=False
     )
 
     assert result.violation is not None

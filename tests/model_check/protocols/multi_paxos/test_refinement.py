@@ -40,7 +40,7 @@ def test_multi_paxos_refines_its_spec(bounds: dict[str, Any]) -> None:
 @pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = multi_paxos(nodes=2, ballots=1, slots=1, refinement=True)
-    one, other = explore(model, symmetry=False, whole=True), explore_by_reference(model)
+    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert one.verdict is other.verdict
     assert stands(one)

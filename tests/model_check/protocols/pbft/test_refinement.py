@@ -53,7 +53,7 @@ def test_pbft_refines_its_spec_in_two_views(bounds: dict[str, Any]) -> None:
 @pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = pbft(views=1, requests=1, refinement=True)
-    one, other = explore(model, symmetry=False, whole=True), explore_by_reference(model)
+    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert stands(one)
     assert one.verdict is other.verdict

@@ -22,7 +22,7 @@ MOST_ORBITS = 20_000  # that the reference explorer visits at most
 @pytest.mark.parametrize("bug", each(RAFT_BUGS))
 def test_the_reference_explorer_finds_no_shorter_run(bug: Bug) -> None:
     """Lengths are measured by two explorers that share no search."""
-    orbits = explore(bug.broken(), whole=True).states
+    orbits = explore(bug.broken(), reduce=False).states
     if orbits > MOST_ORBITS:
         pytest.skip(
             f"{orbits:,} orbits, each of up to six states: hours for the reference explorer"

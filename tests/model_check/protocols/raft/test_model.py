@@ -37,7 +37,7 @@ def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
     oracle = reference.explore(model, max_states=50_000)
 
     assert exhausted(oracle)
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(oracle)
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
 
 
 @pytest.mark.thorough
@@ -54,14 +54,16 @@ def test_engine_and_oracle_agree_on_more(bounds: dict[str, object]) -> None:
     """Three servers; client requests; two commands."""
     model = raft(**bounds)  # type: ignore[arg-type]
 
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(reference.explore(model))
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+        reference.explore(model)
+    )
 
 
 @pytest.mark.thorough
 def test_symmetry_sees_one_state_of_each_orbit() -> None:
     """Three servers are renamed in six ways; few states are their own image."""
     model = raft(terms=2, max_log=1, network=Network(delivery=ANY, lossy=True, capacity=1))
-    orbits, states = explore(model, whole=True), explore(model, symmetry=False, whole=True)
+    orbits, states = explore(model, reduce=False), explore(model, symmetry=False, reduce=False)
 
     assert 5 * orbits.states < states.states <= 6 * orbits.states
 

@@ -29,7 +29,7 @@ def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
     oracle = reference.explore(model, max_states=50_000)
 
     assert exhausted(oracle)
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(oracle)
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
 
 
 @pytest.mark.thorough

@@ -27,7 +27,7 @@ ZOO = {bug.number: bug for bug in bugs.listed}
         pytest.param({}, id="three nodes"),
         pytest.param({"nodes": 2, "views": 3}, id="three views"),
         pytest.param({"nodes": 2, "operations": 2, "requests": 2}, id="two requests"),
-        pytest.param({"faults": Faults(stops=1)}, id="a stop", marks=pytest.mark.slow),
+        pytest.param({"faults": Faults(crash_stops=1)}, id="a stop", marks=pytest.mark.slow),
         pytest.param({"faults": Faults(disk_losses=1)}, id="a lost disk", marks=pytest.mark.slow),
     ],
 )
@@ -43,7 +43,7 @@ def test_viewstamped_replication_refines_its_spec(bounds: dict[str, Any]) -> Non
 @pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = vr(nodes=2, refinement=True)
-    one, other = explore(model, symmetry=False, whole=True), explore_by_reference(model)
+    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert one.verdict is other.verdict
     assert stands(one)

@@ -25,7 +25,7 @@ def test_engine_and_oracle_agree(nodes: int, faults: Faults) -> None:
     oracle = reference.explore(model, max_states=50_000)
 
     assert exhausted(oracle)
-    assert essence(explore(model, symmetry=False, whole=True)) == essence(oracle)
+    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
 
 
 @pytest.mark.thorough
@@ -64,7 +64,7 @@ def test_two_epochs_under_one_leader() -> None:
     "faults",
     [
         pytest.param(Faults(crashes=1), marks=pytest.mark.slow),
-        Faults(stops=1),
+        Faults(crash_stops=1),
         Faults(disk_losses=1),
     ],
     ids=str,

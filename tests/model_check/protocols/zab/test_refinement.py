@@ -43,7 +43,7 @@ def test_zab_refines_its_spec(bounds: dict[str, Any]) -> None:
 @pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = zab(nodes=2, leaders=1, epochs=1, elections=1, faults=CRASH, refinement=True)
-    one, other = explore(model, symmetry=False, whole=True), explore_by_reference(model)
+    one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert one.verdict is other.verdict
     assert stands(one)

@@ -8,7 +8,7 @@ from support.agreement import essence, stands
 
 def test_one_view_with_any_of_three_nodes_faulty() -> None:
     model = zyzzyva(nodes=3, views=1)
-    result = explore(model, symmetry=False, whole=True)
+    result = explore(model, symmetry=False, reduce=False)
 
     assert stands(result)
     assert (result.states, result.transitions) == (870, 3_769)

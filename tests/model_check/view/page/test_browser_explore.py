@@ -193,9 +193,9 @@ def test_a_search_finds_a_violation(tab: "Page") -> None:
 
 @pytest.mark.parametrize("server", [pbft(views=1)], indirect=True, ids=["pbft"])
 def test_a_byzantine_node_is_marked(tab: "Page") -> None:
-    take(tab, "n1 is faulty from the start")
+    take(tab, "n1 is Byzantine from the start")
     now(tab, 1)
-    take(tab, "n2 receives PrePrepare(0, 1, c1#1) from n1 (faulty)")
+    take(tab, "n2 receives PrePrepare(0, 1, c1#1) from n1 (Byzantine)")
     now(tab, 2)
 
-    assert tab.locator(".card .bad").all_inner_texts() == ["faulty"]
+    assert tab.locator(".card .bad").all_inner_texts() == ["Byzantine"]

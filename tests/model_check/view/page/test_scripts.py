@@ -69,7 +69,7 @@ def walk(model: Model, seed: int, steps: int = 60) -> TraceDocument:
 
 
 def runs(numbers: list[str]) -> list[Shown]:
-    faults = Faults(crashes=2, stops=1)
+    faults = Faults(crashes=2, crash_stops=1)
     models = [
         model(nodes=3, network=Network(delivery=delivery, lossy=True), faults=faults)
         for model in (paxos, raft)
