@@ -139,7 +139,11 @@ class Shrinking:
         if result.violation and result.violation.name == self.violation.name:
             self.violation = result.violation
             return Tried(value, Verdict.VIOLATED)
-        why = "a run leaves the bounds" if result.verdict is Verdict.OPEN else "a handler raises"
+        why = (
+            "a run leaves the bounds"
+            if result.verdict is Verdict.INCONCLUSIVE
+            else "a handler raises"
+        )
         return Tried(value, Verdict.INCOMPLETE, result.stopped or why)
 
     def _model(self, values: Values) -> Model:

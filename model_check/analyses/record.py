@@ -106,7 +106,8 @@ def _trace(model: Model, result: Result) -> TraceDocument | None:
         owed = next(
             prop
             for prop in model.all_properties
-            if (asked := result.runs.obligations.get(prop.name)) and asked.verdict is Verdict.OPEN
+            if (asked := result.runs.obligations.get(prop.name))
+            and asked.verdict is Verdict.INCONCLUSIVE
         )
         return open_document(model, Violation.of(owed, result.runs.exit))
     return None
@@ -115,7 +116,7 @@ def _trace(model: Model, result: Result) -> TraceDocument | None:
 def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     """Return the verdict on each property that this search allows, and no better one."""
     violated = result.violation.name if result.violation else None
-    complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.OPEN)
+    complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE)
     # Temporal properties are checked once every state is visited, but GST starts another search.
     last = model.after_gst or model
     complete |= any(

@@ -77,7 +77,7 @@ def _for_ever(model: Model, recorded: TraceDocument, again: Rerun, prop: Propert
     trace = replace(again.trace, loop=first)
     part = last_part(model, trace)
     if loop is None:
-        return replace(again, is_open=verdict_on(*part, prop) is Verdict.OPEN)
+        return replace(again, is_open=verdict_on(*part, prop) is Verdict.INCONCLUSIVE)
     if not closes(*part):
         last = len(recorded.steps)
         steps = f"steps {loop.first} to {last} do" if loop.first < last else f"step {last} does"

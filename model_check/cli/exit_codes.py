@@ -4,7 +4,7 @@ SUCCESS, VIOLATED, USAGE, INCOMPLETE, FAULT, INTERRUPTED, BROKEN_PIPE = 0, 1, 2,
 
 VERDICTS = {
     **dict.fromkeys(("holds", "passed", "proved", "linearizable"), SUCCESS),
-    **dict.fromkeys(("incomplete", "open", "unknown"), INCOMPLETE),
+    **dict.fromkeys(("incomplete", "inconclusive", "unknown"), INCOMPLETE),
     "interrupted": INTERRUPTED,
 }
 

@@ -9,7 +9,13 @@ from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.global_state import GlobalState, reconnected
 from paxiom.model_check.semantics.trace import Trace, retaken
 
-WORST_FIRST = (Verdict.VIOLATED, Verdict.INCOMPLETE, Verdict.OPEN, Verdict.UNREACHED, Verdict.HOLDS)
+WORST_FIRST = (
+    Verdict.VIOLATED,
+    Verdict.INCOMPLETE,
+    Verdict.INCONCLUSIVE,
+    Verdict.UNREACHED,
+    Verdict.HOLDS,
+)
 
 
 def continued(

@@ -17,7 +17,9 @@ class Verdict(Enum):
 
     HOLDS = "HOLDS"
     PASSED = "PASSED"  # random runs found no violation, which proves nothing
-    OPEN = "OPEN"  # a run leaves the bounds before it does what every fair run must do
+    INCONCLUSIVE = (
+        "INCONCLUSIVE"  # a run leaves the bounds before it does what every fair run must do
+    )
     UNREACHED = "UNREACHED"  # as HOLDS, but no state satisfies some reachable property
     VIOLATED = "VIOLATED"
     INCOMPLETE = "INCOMPLETE"
@@ -67,8 +69,8 @@ def verdict_of(
         return Verdict.VIOLATED
     if stopped:
         return Verdict.INCOMPLETE
-    if runs and any(each.verdict is Verdict.OPEN for each in runs.obligations.values()):
-        return Verdict.OPEN
+    if runs and any(each.verdict is Verdict.INCONCLUSIVE for each in runs.obligations.values()):
+        return Verdict.INCONCLUSIVE
     return Verdict.HOLDS if all(witnesses.values()) else Verdict.UNREACHED
 
 

@@ -119,7 +119,7 @@ def test_a_pile_of_messages_after_gst_is_reported_and_can_be_bounded() -> None:
     assert "pile up after GST" in str(
         engine.explore(after_gst(model, DONE), max_states=50).warnings
     )
-    assert verdict(after_gst(model, DONE, network=Network(capacity=2))) == "OPEN"
+    assert verdict(after_gst(model, DONE, network=Network(capacity=2))) == "INCONCLUSIVE"
 
 
 @pytest.mark.parametrize(

@@ -47,7 +47,7 @@ def test_operators(steps: dict[str, str], expected: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "expected"), [(Kind.EVENTUALLY, "HOLDS"), (Kind.EVENTUALLY_ALWAYS, "OPEN")]
+    ("kind", "expected"), [(Kind.EVENTUALLY, "HOLDS"), (Kind.EVENTUALLY_ALWAYS, "INCONCLUSIVE")]
 )
 def test_a_bound_reached_while_the_predicate_holds(kind: Kind, expected: str) -> None:
     protocol = Automata((to("a"),), {"a": to("b")})

@@ -46,8 +46,8 @@ INDUCTION: Final = "induction over steps, which is done outside the solver"
 SOLVERS: Final = "the solvers and our translation to them"
 SEARCHES: Final = {
     Searched.HOLDS: ChainVerdict.HOLDS,
-    Searched.VIOLATED: ChainVerdict.BROKEN,
-    Searched.UNREACHED: ChainVerdict.BROKEN,
+    Searched.VIOLATED: ChainVerdict.FAILED,
+    Searched.UNREACHED: ChainVerdict.FAILED,
 }
 LINKS: Final = {  # from verdicts on proofs
     Verdict.PROVED: ChainVerdict.HOLDS,
@@ -116,7 +116,7 @@ def properties_link(model: Model, result: Result) -> Link:
 def no_instance_link(name: str, system: System, message: str) -> Link:
     """Return the broken link of a model that is not an instance of the spec."""
     scope = "none: the model is not an instance of the spec"
-    return _refinement(name, system, scope, ChainVerdict.BROKEN, message)
+    return _refinement(name, system, scope, ChainVerdict.FAILED, message)
 
 
 def _refinement(
@@ -157,7 +157,7 @@ def proved_links(scope: Scope, how: Options, watch: Counting) -> Iterator[Link]:
         claim=f"In every state that {system.name} reaches, {safety}",
         scope=_any_number(system),
         assumed=["the axioms of the spec (link 3)", INDUCTION, SOLVERS],
-        verdict=LINKS.get(proofs.verdict, ChainVerdict.BROKEN),
+        verdict=LINKS.get(proofs.verdict, ChainVerdict.FAILED),
         seconds=proofs.seconds,
         proofs=proofs,
     )
@@ -212,7 +212,7 @@ def _axiom(scope: Scope, name: str, *, second: bool) -> Axiom:
     theorem, verdict = None, ChainVerdict.ASSUMED if unproved else ChainVerdict.HOLDS
     if reason in THEOREMS and not unproved:
         theorem = prove_one(THEOREMS[reason], second=second)
-        verdict = LINKS.get(theorem.verdict, ChainVerdict.BROKEN)
+        verdict = LINKS.get(theorem.verdict, ChainVerdict.FAILED)
     return Axiom(
         name=name,
         formula=text(formula),
@@ -243,7 +243,7 @@ def _abstraction_link(
         "or changes nothing in it.",
         scope=_any_number(system),
         assumed=["the invariants of the spec (link 2)", INDUCTION, SOLVERS],
-        verdict=LINKS.get(proofs.verdict, ChainVerdict.BROKEN),
+        verdict=LINKS.get(proofs.verdict, ChainVerdict.FAILED),
         seconds=proofs.seconds,
         proofs=proofs,
         definitions=list(map(update_line, abstraction.relations)),

@@ -28,7 +28,7 @@ class Verdict(StrEnum):
 class ChainVerdict(StrEnum):
     """The verdict on a chain or one of its links, worst first."""
 
-    BROKEN = "BROKEN"
+    FAILED = "FAILED"
     INTERRUPTED = "INTERRUPTED"
     INCOMPLETE = "INCOMPLETE"
     ASSUMED = "ASSUMED"  # of an axiom and its link; the chain is then incomplete

@@ -341,12 +341,12 @@ def leads_to(space: Space, known: Known) -> Answer:
     if (lasting := walked.having(FAIR) & (known & EXEMPT == 0)).any():
         return Answer(Verdict.VIOLATED, walked.owed, _loop(space, known, walked, lasting))
     if (exits := known & STARTS_BEYOND != 0).any():
-        return Answer(Verdict.OPEN, walked.owed, _exit(space, exits))
+        return Answer(Verdict.INCONCLUSIVE, walked.owed, _exit(space, exits))
     if (exits := walked.having(DONE) & (known & MISSES != 0)).any():
         region = _Region(space, known)
         state = next(region.nearest(exits))
         run = Run((*region.path_to(state), (state, None)), None, OUTSIDE)
-        return Answer(Verdict.OPEN, walked.owed, run)
+        return Answer(Verdict.INCONCLUSIVE, walked.owed, run)
     return Answer(Verdict.HOLDS, walked.owed)
 
 
@@ -359,7 +359,7 @@ def eventually_always(space: Space, known: Known) -> Answer:
     if (lasting := walked.having(FAIR) & owing).any():
         return Answer(Verdict.VIOLATED, owed, _loop(space, everywhere, walked, lasting))
     if (exits := known & (HITS | MISSES) != 0).any():
-        return Answer(Verdict.OPEN, owed, _exit(space, exits))
+        return Answer(Verdict.INCONCLUSIVE, owed, _exit(space, exits))
     return Answer(Verdict.HOLDS, owed)
 
 
@@ -367,15 +367,15 @@ def stays_reachable(space: Space, known: Known) -> Answer:
     """Check that a GOAL is reachable from every START."""
     walked = space.walk(known)
     sure, perhaps = walked.having(TO_GOAL), walked.having(TO_GOAL | BEYOND)
-    for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.OPEN, sure)):
+    for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.INCONCLUSIVE, sure)):
         if (stuck := (known & (GOAL | START) == START) & ~leading).any():
             state = _first(space, stuck)
             run = Run(space.path_to(state), None, state)
-            if verdict is Verdict.OPEN and (exits := known & STARTS_BEYOND != 0).any():
+            if verdict is Verdict.INCONCLUSIVE and (exits := known & STARTS_BEYOND != 0).any():
                 run = min(run, _exit(space, exits), key=len)
             return Answer(verdict, walked.owed, run)
     if (exits := known & STARTS_BEYOND != 0).any():
-        return Answer(Verdict.OPEN, walked.owed, _exit(space, exits))
+        return Answer(Verdict.INCONCLUSIVE, walked.owed, _exit(space, exits))
     return Answer(Verdict.HOLDS, walked.owed)
 
 

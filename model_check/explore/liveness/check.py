@@ -27,7 +27,7 @@ from paxiom.spec.property import Kind as PropertyKind
 from paxiom.spec.property import Property, Subject, visible
 
 LAPS = 3  # of a loop that are taken, to see that it closes
-WORST_FIRST = (Verdict.VIOLATED, Verdict.OPEN, Verdict.HOLDS)
+WORST_FIRST = (Verdict.VIOLATED, Verdict.INCONCLUSIVE, Verdict.HOLDS)
 
 Group = tuple[int, ...]  # positions of nodes
 
@@ -58,7 +58,7 @@ def concluded(
         obligations[prop.name] = Obligation(answer.verdict, answer.owed)
         if answer.run is not None and answer.verdict not in runs:
             runs[answer.verdict] = prop, trace(answer.run)
-    violated, left = runs.get(Verdict.VIOLATED), runs.get(Verdict.OPEN)
+    violated, left = runs.get(Verdict.VIOLATED), runs.get(Verdict.INCONCLUSIVE)
     return LivenessResult(obligations, left and left[1], lasting), violated and Violation.of(
         *violated
     )

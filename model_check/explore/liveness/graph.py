@@ -213,7 +213,7 @@ def stays_reachable(
     owing = graph.reached.keys() - goal - graph.beyond - exempt
     surely = leading_to(graph, goal & graph.reached.keys(), graph.passive)
     perhaps = leading_to(graph, surely | (graph.beyond & graph.reached.keys()), graph.passive)
-    for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.OPEN, surely)):
+    for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.INCONCLUSIVE, surely)):
         for state in graph.reached:
             if state not in leading and state not in exempt:
                 run = Run(path(graph.reached, state), None, state)
@@ -263,7 +263,7 @@ def _judged(
     for state in region:
         if state in graph.beyond:
             run = Run(_stem(graph, region, state), None, state)
-            return Answer(Verdict.OPEN, len(owing - graph.beyond), run)
+            return Answer(Verdict.INCONCLUSIVE, len(owing - graph.beyond), run)
     return Answer(Verdict.HOLDS, len(owing))
 
 

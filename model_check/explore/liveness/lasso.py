@@ -96,7 +96,7 @@ def _duties(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
-    """Judge a property of whole runs by a single one; it is OPEN if the run ends too early."""
+    """Judge a property of whole runs by a single one; it is INCONCLUSIVE if the run ends too early."""
     return worst(_answers(model, trace, prop).values()).verdict
 
 

@@ -27,7 +27,7 @@ def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | Non
     if result.violation:
         outcome = RAISED if result.violation.name == RAISED else "found"
         return outcome, session.path_of(start, result.violation.trace.steps)
-    if result.verdict is Verdict.OPEN:
+    if result.verdict is Verdict.INCONCLUSIVE:
         return "not known: a run leaves the bounds before", None
     return (
         f"not found: {result.stopped}" if result.stopped else "impossible within the bounds",

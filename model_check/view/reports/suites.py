@@ -137,7 +137,7 @@ PROOFS = {
     Verdict.INTERRUPTED: Outcome.UNKNOWN,
 }  # everything else failed
 YES_OR_NO = {True: Outcome.PASSED, False: Outcome.FAILED, None: Outcome.UNKNOWN}
-LINKS = {ChainVerdict.HOLDS: Outcome.PASSED, ChainVerdict.BROKEN: Outcome.FAILED}
+LINKS = {ChainVerdict.HOLDS: Outcome.PASSED, ChainVerdict.FAILED: Outcome.FAILED}
 THE_REST = Case(name="the rest", outcome=Outcome.UNKNOWN, verdict="interrupted")
 
 

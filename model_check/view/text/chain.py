@@ -19,11 +19,11 @@ from paxiom.model_check.view.text.proofs import spec_details
 from paxiom.model_check.view.text.result import checked, visited
 from paxiom.model_check.view.text.trace import DEFAULT, View, trace_lines
 
-STYLES = {ChainVerdict.HOLDS: "bold green", ChainVerdict.BROKEN: "bold red"}
-OPEN = "bold yellow"
+STYLES = {ChainVerdict.HOLDS: "bold green", ChainVerdict.FAILED: "bold red"}
+UNDECIDED = "bold yellow"
 SENTENCES = {
     ChainVerdict.HOLDS: "every link of the chain holds",
-    ChainVerdict.BROKEN: "the chain is broken",
+    ChainVerdict.FAILED: "the chain is broken",
     ChainVerdict.INCOMPLETE: "the chain is incomplete; nothing is claimed about the missing links",
     ChainVerdict.INTERRUPTED: "the chain is incomplete; it was interrupted",
 }
@@ -40,7 +40,7 @@ def chain_lines(chain: ChainRecord, width: int, view: View = DEFAULT) -> Iterato
 
 
 def _styled(verdict: ChainVerdict) -> tuple[str, str]:
-    return verdict, STYLES.get(verdict, OPEN)
+    return verdict, STYLES.get(verdict, UNDECIDED)
 
 
 def link_lines(link: Link, width: int, view: View = DEFAULT) -> Iterator[Text]:
@@ -59,7 +59,7 @@ def _rows(link: Link) -> Iterator[Row]:
     if link.search:
         yield from _search(link.search)
     if link.broken:
-        yield Text("broken", STYLES[ChainVerdict.BROKEN]), link.broken
+        yield Text("broken", STYLES[ChainVerdict.FAILED]), link.broken
     for each in link.definitions:
         yield "where", each
     if link.proofs:
@@ -100,5 +100,5 @@ def _reason(axiom: Axiom) -> Row:
         proof = f"{theorem.outcome}{both}{tight}"
         return "because", f"{theorem.name}: {theorem.statement} ({proof})"
     if axiom.unproved:
-        return Text("unproved", OPEN), axiom.unproved
+        return Text("unproved", UNDECIDED), axiom.unproved
     return "because", axiom.because

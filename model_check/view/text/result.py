@@ -34,7 +34,7 @@ STYLES = {
     Verdict.PASSED: "bold",
     Verdict.UNREACHED: BAD,
     Verdict.VIOLATED: BAD,
-    Verdict.OPEN: "bold yellow",
+    Verdict.INCONCLUSIVE: "bold yellow",
     Verdict.INCOMPLETE: "bold yellow",
 }
 PROPERTY_STYLES = {
@@ -79,8 +79,8 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             names = ", ".join(each.name for each in missing)
             reason = f"{names}, in no state within these bounds"
             sentences = [each.sentence for each in missing]
-        case Verdict.OPEN:
-            owed = [each for each in result.properties if each.verdict == "open"]
+        case Verdict.INCONCLUSIVE:
+            owed = [each for each in result.properties if each.verdict == "inconclusive"]
             names = ", ".join(each.name for each in owed)
             reason = f"{names}: still to come when a run leaves the bounds"
             sentences = [each.sentence for each in owed]

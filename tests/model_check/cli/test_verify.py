@@ -151,8 +151,8 @@ def test_a_broken_protocol_breaks_link_1(paxiom: Run, own: str, name: str, guard
 
     assert ran.code == 1
     assert Path("run.json").exists()
-    assert ran.out.startswith(f"BROKEN  {own}:{name}: the chain is broken\n")
-    assert "1 the code refines the spec BROKEN" in out
+    assert ran.out.startswith(f"FAILED  {own}:{name}: the chain is broken\n")
+    assert "1 the code refines the spec FAILED" in out
     assert f"or changes nothing in it. {guard}" in out
     assert "2 the spec is safe HOLDS" in out
     assert "request" in out  # the steps of the trace
@@ -231,7 +231,7 @@ def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
     ran = paxiom("verify", "broken.py", "--no-cross-check")
 
     assert ran.code == 1
-    assert "1 the code refines the spec BROKEN" in one_line(ran)
+    assert "1 the code refines the spec FAILED" in one_line(ran)
     assert ": the guard" in one_line(ran)
     assert "grant(" in one_line(ran)
     assert "2 the spec is safe HOLDS" in one_line(ran)
@@ -245,7 +245,7 @@ def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
 
     assert ran.code == 1
     assert "1 the code refines the spec HOLDS" in out
-    assert "2 the spec is safe BROKEN" in out
+    assert "2 the spec is safe FAILED" in out
     assert "refuted cast: proposal is safe" in out
     assert "changes + vote(node" in out
 
@@ -257,7 +257,7 @@ def test_quorums_that_do_not_meet_break_link_1(paxiom: Run) -> None:
     broken = json.loads(ran.out)["links"][0]["broken"]
 
     assert ran.code == 1
-    assert verdicts(ran) == ["BROKEN", "HOLDS", "ASSUMED", "HOLDS"]
+    assert verdicts(ran) == ["FAILED", "HOLDS", "ASSUMED", "HOLDS"]
     assert "violates the axiom 'quorums meet', because" in broken
     assert "promises(n, {n1}) \N{LOGICAL AND} votes(n, {n2, n3})" in broken
 
@@ -401,4 +401,4 @@ def test_reports_have_a_case_for_each_link(paxiom: Run, own: str) -> None:
 
     assert ran.code == 1
     assert failed == [False, True, False, False]
-    assert ran.err.startswith("::error title=own.py%3Aeager%3A the spec is safe%3A BROKEN::")
+    assert ran.err.startswith("::error title=own.py%3Aeager%3A the spec is safe%3A FAILED::")

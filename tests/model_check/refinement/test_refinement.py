@@ -175,7 +175,7 @@ def test_every_announcement_must_be_a_fact(protocol: type[Paxos], effect: str) -
     model = paxos(protocol=protocol, ballots=1, refinement=True)
     link = refinement_link(model, explore(model))
 
-    assert link.verdict == "BROKEN"
+    assert link.verdict == "FAILED"
     assert f"{effect} announces something that no relation of FlexiblePaxos" in link.broken
 
 
@@ -184,6 +184,6 @@ def test_a_relation_that_never_holds_breaks_the_chain() -> None:
     model = paxos(protocol=DecidesAlone, ballots=1, refinement=True)
     link = refinement_link(model, explore(model))
 
-    assert link.verdict == "BROKEN"
+    assert link.verdict == "FAILED"
     assert link.broken.startswith("No decision was ever seen: ")
     assert "announced by Decide" in link.broken

@@ -182,7 +182,7 @@ def test_a_loop_without_one_of_its_steps_owes_it(models: dict[str, Any]) -> None
         (
             "counting",
             3,
-            "OPEN  counting: somebody goes: still to come when a run leaves the bounds",
+            "INCONCLUSIVE  counting: somebody goes: still to come when a run leaves the bounds",
         ),
     ],
 )
