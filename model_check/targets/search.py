@@ -77,8 +77,8 @@ class SearchOptions(Limits):
     """Go on with files when paxiom uses this much memory, such as 4GB; stop if it needs more."""
     symmetry: Annotated[bool, Parameter(negative="--no-symmetry")] = True
     """Visit one state of each orbit instead of every state."""
-    whole: Annotated[bool, Parameter(name="--no-reduction")] = False
-    """Visit all states, even those that no property can tell from others."""
+    reduce: Annotated[bool, Parameter(name="--reduction", negative="--no-reduction")] = True
+    """Use partial-order reduction. To count every state, give --no-reduction --no-symmetry."""
     reference: bool = False
     """Use the slow, simple reference explorer instead of the engine."""
 

@@ -138,7 +138,7 @@ def summary_of(model: Model) -> ModelSummary:
         name=model.name,
         protocol=type(model.protocol).__name__,
         nodes=to_json(model.nodes),
-        network=msgspec.structs.replace(network, newest=model.keeps_newest, partitioned=broken),
+        network=msgspec.structs.replace(network, newest=model.keeps_newest, broken=broken),
         faults=asdict(model.faults),
         skew=model.skew,
         requests=RequestsSummary(
