@@ -1,1 +1,1 @@
-"""Protocols for nodes that may lie."""
+"""Byzantine fault-tolerant protocols."""

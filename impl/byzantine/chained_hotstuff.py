@@ -1,11 +1,11 @@
-"""Chained HotStuff: one vote in each view, which counts for three blocks.
+"""Chained HotStuff: one vote per view, pipelined over three blocks.
 
-Source: sections 5 and 6 of the paper behind :mod:`paxiom.impl.byzantine.hotstuff`, whose rules and
-messages are used here.
+Source: sections 5 and 6 of the paper cited in :mod:`paxiom.impl.byzantine.hotstuff`, whose rules
+and messages are used here.
 
-Each view has a proposal and one vote on it, and the next leader puts a block with the certificate
-on top. A certificate is the first one for its block, the second one for the block below, and the
-third one for the next below, which is then decided.
+Each view has a proposal and one vote on it, and the next leader extends the block with one that
+carries its quorum certificate. That certificate prepares its block, pre-commits the parent, and
+commits the grandparent.
 
 Why it is safe: when a block is decided, a quorum is locked on it or above. Only a later certificate
 on another branch could unlock it, and there is none: the views of the three certificates are
@@ -39,7 +39,7 @@ from paxiom.impl.protocol import Effect, Send, Step
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChainedHotStuff(HotStuff):
-    """Chained HotStuff among ``nodes``; as many certificates as ``phases`` decide a block."""
+    """Chained HotStuff among ``nodes``; a chain of ``phases`` certificates decides a block."""
 
     phases: ClassVar[int] = 3
 
@@ -66,13 +66,13 @@ class ChainedHotStuff(HotStuff):
     # Messages.
 
     def receive(self, state: Replica, source: NodeId, message: Message) -> Step[Replica] | None:
-        """Handle a message; certificates come with blocks only."""
+        """Handle a message; certificates travel only inside blocks."""
         if isinstance(message, Certificate):
             return None
         return HotStuff.receive(self, state, source, message)
 
     def on_proposal(self, replica: Replica, source: NodeId, block: Block) -> Step[Replica] | None:
-        """Replica: learn from the certificates below the block, vote, and enter the next view."""
+        """Replica: process the block's certificates, vote, and enter the next view."""
         if source != self.leader(block.view) or block.view != replica.view:
             return None
         after, effects = self.learn(replica, block)
@@ -98,15 +98,15 @@ class ChainedHotStuff(HotStuff):
         return self.on_new_view(leader, source, vote.block.view + 1, vote.block)
 
     def shown(self, vote: Vote) -> Iterator[Message]:
-        """List what a faulty leader can send with a certificate."""
+        """Return the messages that a Byzantine leader can send with a certificate."""
         yield from self.proposals(vote.block)
 
 
 class TwoPhaseHotStuff(ChainedHotStuff):
-    """Decides a block by two certificates, and locks on the last one that it sees (HS 4.4).
+    """Two-phase HotStuff: decides with two certificates, and locks on the latest (HS 4.4).
 
-    It is as safe, but may get stuck: an honest leader that does not hear from the only replica with
-    the highest lock proposes what this one must refuse.
+    It is safe, but not responsive: a correct leader that misses the one replica with the highest
+    lock proposes a block that this replica must reject.
     """
 
     phases = 2

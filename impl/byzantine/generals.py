@@ -1,8 +1,8 @@
 """The Byzantine generals: a commander sends an order, and some of the generals are traitors.
 
 Sections are those of Lamport, Shostak, Pease, "The Byzantine Generals Problem", TOPLAS 1982. Loyal
-lieutenants must obey the same order (IC1), and the commander's if he is loyal (IC2). Everything
-happens in rounds, and an order that does not come counts as a retreat.
+lieutenants must obey the same order (IC1), and the commander's if he is loyal (IC2). Rounds are
+synchronous, and a missing order counts as retreat.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -22,14 +22,14 @@ class Order(Enum):
 
 # --- oral messages -----------------------------------------------------------------------------
 
-# What the last general of a chain tells another one about an order that came through that chain.
+# The order that the last general of a chain relays to another general.
 Tell = Callable[[Generals, NodeId, Order], Order]
 
 
 def oral(
     rounds: int, chain: Generals, lieutenants: Generals, order: Order, tell: Tell
 ) -> dict[NodeId, Order]:
-    """OM(m) with m = ``rounds``: what lieutenants obey when the last of ``chain`` commands (§3)."""
+    """Run OM(``rounds``), commanded by the last of ``chain``; return the orders obeyed (§3)."""
     told = {each: tell(chain, each, order) for each in lieutenants}
     if rounds == 0:
         return told
@@ -42,7 +42,7 @@ def oral(
 
 
 def majority(orders: Iterable[Order]) -> Order:
-    """Return what most orders say; retreat if there is no majority (§3)."""
+    """Return the majority order, or retreat if there is none (§3)."""
     orders = list(orders)
     return Order.ATTACK if 2 * orders.count(Order.ATTACK) > len(orders) else Order.RETREAT
 
@@ -61,9 +61,10 @@ def signed(
     traitors: Collection[NodeId],
     forge: Callable[[int, Post, Held], Post],
 ) -> dict[NodeId, Order]:
-    """SM(m) with m = ``rounds``: what each loyal lieutenant obeys (§4).
+    """Run SM(``rounds``), and return the order that each loyal lieutenant obeys (§4).
 
-    ``forge`` returns the letters of the traitors with so many signatures, given the others.
+    ``forge`` returns the traitors' messages with a given number of signatures, from those of the
+    loyal generals.
     """
     commander, *lieutenants = generals
     held = {each: set[Order]() for each in lieutenants if each not in traitors}
@@ -81,7 +82,7 @@ def signed(
 
 
 def sign(rounds: int, by: NodeId, letter: Letter, lieutenants: Iterable[NodeId]) -> Post:
-    """Pass a new order on to all who have not signed it, unless enough have (§4, step 2B)."""
+    """Relay a new order to all who have not signed it, up to m signatures (§4, step 2B)."""
     order, signatures = letter
     if len(signatures) > rounds:
         return []

@@ -1,22 +1,22 @@
-"""HotStuff: replicas vote three times on a block, and fewer than a third of them may lie.
+"""HotStuff: three-phase Byzantine consensus with linear communication.
 
 Source: Yin, Malkhi, Reiter, Golan Gueta and Abraham, "HotStuff: BFT Consensus in the Lens of
 Blockchain", arXiv 1803.05069 (cited as HS). This is the basic protocol of section 4; for that of
 section 5 see :mod:`paxiom.impl.byzantine.chained_hotstuff`.
 
-Blocks form a tree. The leader of a *view* puts a block on top of another one, and asks for votes
-in three phases: to *prepare* it, to *pre-commit* it and to *commit* it. After each phase it shows
-the replicas a *certificate*: the signatures of a quorum. Replicas lock on a block that a quorum
-has prepared, and decide one that a quorum has committed, with all before it.
+Blocks form a tree. The leader of a *view* extends a block, and collects votes in three phases: to
+*prepare* it, to *pre-commit* it and to *commit* it. After each phase it broadcasts a *quorum
+certificate*: the signatures of a quorum. Replicas lock on a block that a quorum has prepared, and
+decide one that a quorum has committed, with its ancestors.
 
-Why it is safe: two quorums share an honest replica, which votes once in each phase of a view. So
-a view has at most one certificate for each phase. When a block is decided, a quorum is locked on
-it, and helps no other branch, unless a certificate of a later view proves that a quorum does.
+Why it is safe: two quorums share a correct replica, which votes once in each phase of a view. So a
+view has at most one certificate for each phase. When a block is decided, a quorum is locked on it,
+and votes for a conflicting block only if that has a certificate from a later view.
 
 Departures. A block names its view, so there is one certificate for each block and phase. A replica
 may change views at any time: see :meth:`HotStuff.give_up`. Signatures are the names of senders.
 
-Left out: how replicas come to be in the same view (the pacemaker of section 6), clients.
+Left out: view synchronization (the pacemaker of section 6), clients.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -32,9 +32,9 @@ from paxiom.impl.quorum import QuorumSystem, liars
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """A command that the leader of ``view`` has put on top of the block ``parent``.
+    """A command that the leader of ``view`` has proposed as a child of ``parent``.
 
-    It carries the certificate of its parent; there is no other way to make one.
+    A block implies a certificate for its parent: none can be made without one.
     """
 
     view: Round
@@ -50,19 +50,19 @@ class Block:
 
     @property
     def branch(self) -> tuple["Block", ...]:
-        """All blocks up to this one, except the first of the tree."""
+        """The chain from the genesis block, exclusive, to this block."""
         return (*self.parent.branch, self) if self.parent else ()
 
     def below(self, steps: int) -> "Block":
-        """Return the block so many steps below, or the first one."""
+        """Return the ancestor at the given distance, or the genesis block."""
         return self.parent.below(steps - 1) if self.parent and steps else self
 
     def extends(self, other: "Block") -> bool:
-        """Whether ``other`` is this block, or one before it."""
+        """Whether ``other`` is this block or one of its ancestors."""
         return self == other or (self.parent is not None and self.parent.extends(other))
 
 
-GENESIS = Block(0)  # the first block: decided, with a certificate
+GENESIS = Block(0)  # the genesis block is decided and certified
 
 
 class Phase(Enum):
@@ -80,7 +80,7 @@ class Phase(Enum):
 
 @dataclass(frozen=True, slots=True)
 class NewView:
-    """Replica to the leader of ``view``: the last block that I know to be prepared."""
+    """Replica to the leader of ``view``: the sender's highest prepared block."""
 
     view: Round
     prepared: Block
@@ -95,7 +95,7 @@ class Proposal:
 
 @dataclass(frozen=True, slots=True)
 class Vote:
-    """Replica to leader: my signature for a block in a phase."""
+    """Replica to leader: the sender's signature on a block in a phase."""
 
     phase: Phase
     block: Block
@@ -130,7 +130,7 @@ Received = frozenset[tuple[NodeId, Block]]
 
 @dataclass(frozen=True, slots=True)
 class Leading:
-    """The leader's part: the messages of the ``phase`` that it waits for."""
+    """The leader's state: the messages collected in the current ``phase``."""
 
     phase: Phase = Phase.NEW_VIEW
     received: Received = frozenset()
@@ -156,9 +156,9 @@ class Replica:
 class HotStuff(Protocol[Replica, Message]):
     """Basic HotStuff among ``nodes``.
 
-    Any two sets of ``quorum`` must share an honest node. The ``leaders`` lead a view each, then
-    start again. An honest one proposes the first of ``commands``; a faulty one lies in its first
-    views only, so a model needs as many leaders as views.
+    Any two sets of ``quorum`` must share a correct node. The ``leaders`` rotate, one view each. A
+    correct leader proposes the first of ``commands``. A Byzantine leader equivocates only in its
+    first view, so a model needs as many leaders as views.
     """
 
     nodes: tuple[NodeId, ...]
@@ -168,7 +168,7 @@ class HotStuff(Protocol[Replica, Message]):
 
     @property
     def tolerates(self) -> int:
-        """Fewer than a third of the nodes may lie (HS 3)."""
+        """Fewer than a third of the nodes may be Byzantine (HS 3)."""
         return liars(len(self.nodes))
 
     # Rules.
@@ -224,7 +224,7 @@ class HotStuff(Protocol[Replica, Message]):
         return Step(replica, (Send(self.leader(view), NewView(view, replica.prepared)),))
 
     def leader(self, view: int) -> NodeId:
-        """Return the leader of a view, which all know (HS 4)."""
+        """Return the leader of a view (HS 4)."""
         return self.leaders[(view - 1) % len(self.leaders)]
 
     def timers(self, state: Replica) -> Iterable[Timer]:
@@ -232,11 +232,11 @@ class HotStuff(Protocol[Replica, Message]):
         return (Timer.NEXT_VIEW,)
 
     def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
-        """The view takes too long, or is over."""
+        """Handle the view's timeout."""
         return self.give_up(state)
 
     def give_up(self, replica: Replica) -> Step[Replica]:
-        """Go on to the next view (Algorithm 2, nextView interrupt)."""
+        """Advance to the next view (Algorithm 2, nextView interrupt)."""
         return self.enter_view(replica, replica.view + 1)
 
     # Messages.
@@ -256,7 +256,7 @@ class HotStuff(Protocol[Replica, Message]):
                 assert_never(message)
 
     def waits_for(self, leader: Replica, view: int, phase: Phase) -> bool:
-        """Whether a node leads ``view``, and has come to ``phase``."""
+        """Whether a node leads ``view`` and is in ``phase``."""
         return leader.id == self.leader(view) and (leader.view, leader.leading.phase) == (
             view,
             phase,
@@ -288,7 +288,7 @@ class HotStuff(Protocol[Replica, Message]):
         return Step(replace(replica, phase=vote.phase), (Send(self.leader(replica.view), vote),))
 
     def on_vote(self, leader: Replica, source: NodeId, vote: Vote) -> Step[Replica] | None:
-        """Leader: show a certificate once a quorum has voted for the block (each phase)."""
+        """Leader: broadcast a certificate once a quorum has voted for the block (each phase)."""
         if not self.waits_for(leader, vote.block.view, vote.phase):
             return None
         received = leader.leading.received | {(source, vote.block)}
@@ -319,12 +319,12 @@ class HotStuff(Protocol[Replica, Message]):
     # Lies.
 
     def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
-        """Propose several blocks, and claim to know of no prepared one."""
+        """Propose conflicting blocks, and report no prepared block."""
         yield from (NewView(view, GENESIS) for view, _ in enumerate(self.leaders, start=1))
         yield from self.proposals(GENESIS)
 
     def proposals(self, parent: Block) -> Iterator[Proposal]:
-        """List the blocks that may be put on top of one."""
+        """Return the possible children of a block."""
         for view in range(parent.view + 1, len(self.leaders) + 1):
             yield from (Proposal(Block(view, command, parent)) for command in self.commands)
 
@@ -363,7 +363,7 @@ class HotStuff(Protocol[Replica, Message]):
         return Step(votes, tuple(chain.from_iterable(shown)))
 
     def shown(self, vote: Vote) -> Iterator[Message]:
-        """List what can be sent with the certificate for a vote."""
+        """Return the messages that the certificate for a vote makes possible."""
         yield Certificate(vote)
         if vote.phase is Phase.PREPARE:
             yield from self.proposals(vote.block)

@@ -1,10 +1,10 @@
-"""The Byzantine generals with oral messages, as nodes that wait for each other.
+"""The Byzantine generals with oral messages, as an asynchronous protocol.
 
 Source: Lamport, Shostak, Pease, "The Byzantine Generals Problem", TOPLAS 1982 (cited as LSP), the
 algorithm OM(1). :mod:`paxiom.impl.byzantine.generals` has OM(m) and SM(m) in rounds.
 
-Departures. There are no rounds: a general waits for every message that he needs. So a traitor is
-never silent; an order that does not come counts as a retreat, and he can send that as well.
+Departures. There are no rounds: a general waits for every message. A silent traitor is equivalent
+to one that orders retreat, so silence need not be modelled.
 """
 
 from collections.abc import Hashable, Iterable
@@ -18,21 +18,21 @@ from paxiom.impl.quorum import liars
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """Commander to lieutenants: what to do."""
+    """Commander to lieutenants: the order."""
 
     order: Order
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """Lieutenant to all: what he was told."""
+    """Lieutenant to all: the order that he received."""
 
     order: Order
 
 
 @dataclass(frozen=True, slots=True)
 class General:
-    """A general: what he was told, and what others report that they were."""
+    """A general: the order that he received, and the orders that the others report."""
 
     id: NodeId
     told: Order | None = None
@@ -42,7 +42,7 @@ class General:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OralMessages(Protocol[General, Command | Report]):
-    """OM(1) among ``nodes``, of which the first commands. Three are too few to bear a traitor."""
+    """OM(1) among ``nodes``, commanded by the first. Tolerating a traitor takes four."""
 
     broadcast_types = (Command, Report)
 
@@ -56,11 +56,11 @@ class OralMessages(Protocol[General, Command | Report]):
     # Rules.
 
     def has_heard_all(self, general: General) -> bool:
-        """Wait for what every other lieutenant was told; silence is a retreat too (LSP 3)."""
+        """Wait for the report of every other lieutenant; silence counts as retreat (LSP 3)."""
         return len(general.reported) == len(self.nodes) - 2
 
     def order_of(self, general: General) -> Order:
-        """Obey the majority of what he was told and what the others were (LSP 3)."""
+        """Obey the majority of the received order and the reports (LSP 3)."""
         return majority([general.told or Order.RETREAT, *(each for _, each in general.reported)])
 
     # Events.
@@ -82,7 +82,7 @@ class OralMessages(Protocol[General, Command | Report]):
     def receive(
         self, state: General, source: NodeId, message: Command | Report
     ) -> Step[General] | None:
-        """Lieutenant: take the first word of each, and obey once he has heard all."""
+        """Lieutenant: keep the first message of each general, and decide once all have arrived."""
         if state.obeys or state.id in (self.nodes[0], source):  # a traitor may reflect a report
             return None
         match message:

@@ -1,22 +1,22 @@
-"""Zyzzyva: replicas execute what the primary orders at once, and clients find out if they agree.
+"""Zyzzyva: replicas execute speculatively, and clients detect whether they agree.
 
 Sources: Kotla, Alvisi, Dahlin, Clement, Wong, "Zyzzyva: Speculative Byzantine Fault Tolerance",
 SOSP 2007 (cited as ZYZ); Abraham, Gueta, Malkhi, Alvisi, Kotla, Martin, "Revisiting Fast Practical
 Byzantine Fault Tolerance", arXiv 1712.01367, 2017 (cited as AGM), which shows that ZYZ is unsafe.
 
 Of 3f+1 replicas, f may be Byzantine. The primary of a *view* orders a request; replicas execute it
-and answer the client. The request *completes* if all 3f+1 answer alike; or the client shows 2f+1
-equal answers, a *commit certificate*, to the replicas, and 2f+1 acknowledge it. Replicas that
-distrust the primary start the next view with what 2f+1 of them report.
+and respond to the client. The request *completes* if all 3f+1 responses match, or if the client
+sends 2f+1 matching responses, a *commit certificate*, to the replicas, and 2f+1 acknowledge it.
+Replicas that suspect the primary start the next view with what 2f+1 of them report.
 
-Why it is safe: of any 2f+1 reports, f+1 have a request that completed with all answers, and one has
-the certificate of a request that completed with acknowledgements. Later views keep that request, so
-whatever contradicts it is older, or of the same view and without a certificate.
+Why it is safe: of any 2f+1 reports, f+1 have a request that completed with all responses, and one
+has the certificate of a request that completed with acknowledgements. Later views keep that
+request, so whatever contradicts it is older, or of the same view and without a certificate.
 
 Departures. ZYZ prefers certificates to orders, and long histories to short ones, whatever their
-view: both are unsafe (AGM 2). Clients are not nodes: answers go to all replicas, which gather the
+view: both are unsafe (AGM 2). Clients are not nodes: responses go to all replicas, which gather the
 certificate themselves. Reports go to all as well, so the first order of a view stands for NewView,
-which repeats them. Certificates in reports are taken at their word, since nobody can forge one.
+which repeats them. Certificates in reports are trusted, since they cannot be forged.
 
 Left out: all slots but the first, and so histories, checkpoints and fill-hole; the votes against a
 primary, since a replica may leave a view at any time here; ViewConfirm; repeated messages.
@@ -52,7 +52,7 @@ class Answer:
 
 @dataclass(frozen=True, slots=True)
 class Certificate:
-    """The proof that 2f+1 replicas answered alike."""
+    """The proof of 2f+1 matching responses."""
 
     view: Round
     request: Value
@@ -81,7 +81,7 @@ Orders = frozenset[tuple[NodeId, OrderRequest]]
 
 
 class Timer(Enum):
-    """Distrust of the primary."""
+    """A replica suspects the primary."""
 
     CHANGE_VIEW = "change view"
 
@@ -105,7 +105,7 @@ class Ready:
 
 @dataclass(frozen=True, slots=True)
 class Executed:
-    """Has executed the order of its view, and collects equal answers."""
+    """Has executed the order of its view, and collects matching responses."""
 
     equal: frozenset[NodeId]
 
@@ -133,8 +133,8 @@ class Replica:
 class Zyzzyva(Protocol[Replica, Message]):
     """Agreement on the first request.
 
-    ``quorum`` are 2f+1 replicas, ``weak`` are f+1, of which one is honest. Faulty replicas speak of
-    the first ``views`` views, and of ``requests``.
+    A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so one of them is correct. Byzantine
+    replicas send messages for the first ``views`` views and for ``requests``.
     """
 
     broadcast_types = (OrderRequest, Answer, ViewChange)
@@ -164,7 +164,7 @@ class Zyzzyva(Protocol[Replica, Message]):
         )
 
     def is_certificate(self, equal: frozenset[NodeId]) -> bool:
-        """A commit certificate consists of 2f+1 equal answers (ZYZ 3, agreement)."""
+        """A commit certificate consists of 2f+1 matching responses (ZYZ 3, agreement)."""
         return self.quorum.is_quorum(equal)
 
     def may_start_view(self, reports: Reports) -> bool:
@@ -179,7 +179,7 @@ class Zyzzyva(Protocol[Replica, Message]):
     def common_order(self, orders: Orders) -> OrderRequest | None:
         """Find a request that f+1 replicas executed last, in its view or later (ZYZ 3).
 
-        One of them is honest. Two requests cannot both be common to f+1 of 2f+1.
+        One of them is correct. Two requests cannot both be common to f+1 of 2f+1.
         """
         for _, order in sorted(orders, key=lambda each: (-each[1].view, each[0])):
             same = {
@@ -192,7 +192,7 @@ class Zyzzyva(Protocol[Replica, Message]):
         return None
 
     def is_outdated(self, certificate: Certificate, order: OrderRequest) -> bool:
-        """A common order of a later view goes before a certificate (AGM 2), unlike ZYZ."""
+        """A common order of a later view overrides a certificate (AGM 2), unlike in ZYZ."""
         return certificate.view < order.view
 
     # Events.
@@ -210,7 +210,7 @@ class Zyzzyva(Protocol[Replica, Message]):
         return self.execute(state, order)
 
     def timers(self, state: Replica) -> Iterable[Timer]:
-        """A replica may distrust the primary at any time."""
+        """A replica may suspect the primary at any time."""
         return (Timer.CHANGE_VIEW,)
 
     def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
@@ -240,9 +240,9 @@ class Zyzzyva(Protocol[Replica, Message]):
         return self.execute(replica, order)
 
     def execute(self, replica: Replica, order: OrderRequest) -> Step[Replica]:
-        """Execute a request at once, and answer; the primary also sends its order to all.
+        """Execute a request speculatively and respond; the primary also broadcasts its order.
 
-        A certificate of another request is out of date, and forgotten.
+        A certificate for another request is outdated, and is dropped.
         """
         answer, certificate = Answer(order.view, order.request), replica.certificate
         if certificate and certificate.request != order.request:
@@ -254,7 +254,7 @@ class Zyzzyva(Protocol[Replica, Message]):
         return Step(after, (*self.send_all(replica.id, *messages), Reply(answer)))
 
     def on_answer(self, replica: Replica, source: NodeId, answer: Answer) -> Step[Replica] | None:
-        """Count answers equal to one's own; acknowledge the certificate (ZYZ 3, agreement)."""
+        """Count matching responses, and acknowledge the certificate (ZYZ 3, agreement)."""
         status = replica.status
         if (
             not isinstance(status, Executed)
@@ -272,7 +272,7 @@ class Zyzzyva(Protocol[Replica, Message]):
     def on_view_change(
         self, replica: Replica, source: NodeId, report: ViewChange
     ) -> Step[Replica] | None:
-        """Collect reports; when they are enough, the primary orders what follows from them."""
+        """Collect reports; with a quorum, the primary orders the request that they require."""
         status = replica.status
         if (
             not isinstance(status, Starting)
@@ -312,7 +312,7 @@ class Zyzzyva(Protocol[Replica, Message]):
     # Faulty replicas.
 
     def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
-        """Return all orders, answers and reports without signatures of others."""
+        """Return all orders, responses and reports that need no signature of another node."""
         yield from (ViewChange(view) for view in range(1, self.views))
         for view in range(self.views):
             for request in self.requests:
@@ -325,7 +325,7 @@ class Zyzzyva(Protocol[Replica, Message]):
     def collect(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Report the orders of others, and certificates as soon as there are enough answers."""
+        """Report the orders of others, and certificates once there are enough responses."""
         assert collected is None or isinstance(collected, frozenset)
         equal: dict[Answer, frozenset[NodeId]] = dict(collected or ())
         match message:
@@ -338,13 +338,13 @@ class Zyzzyva(Protocol[Replica, Message]):
                 equal[message] = before | {source}
                 if not self.is_certificate(equal[message]):
                     return Step(frozenset(equal.items()))
-                equal[message] = frozenset(self.nodes)  # no matter whose answers they were
+                equal[message] = frozenset(self.nodes)  # regardless of whose responses they were
                 reports = self.reports_with(Certificate(view, request))
                 return Step(frozenset(equal.items()), self.send_all(node, *reports))
         return None
 
     def reports_with(self, proof: OrderRequest | Certificate) -> Iterator[ViewChange]:
-        """Yield the reports of this proof alone; a second one beside it would gain nothing."""
+        """Yield the reports that carry only this proof; adding a second gains the adversary nothing."""
         for view in range(proof.view + 1, self.views):
             if isinstance(proof, Certificate):
                 yield ViewChange(view, certificate=proof)

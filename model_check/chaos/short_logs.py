@@ -1,4 +1,4 @@
-"""Logs that are soon cut short, so that even a short run has snapshots, and states to look at."""
+"""Frequent compaction, so that even a short test takes and installs snapshots."""
 
 from dataclasses import replace
 from typing import Any, TypeVar
@@ -7,19 +7,19 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.service import Replicated
 
-KEPT = 5  # entries that a node keeps for others that are behind; these need a snapshot, then
+KEPT = 5  # trailing entries; a follower further behind needs a snapshot
 
 Logged = TypeVar("Logged", Cluster, Replicated)
 
 
 class ShortJournal(Journal):
-    """A journal whose file is soon replaced."""
+    """A journal that is compacted early."""
 
     small = 1 << 10
 
 
 def with_short_log(cluster: Logged) -> Logged:
-    """Return the same cluster, whose nodes keep few entries after a snapshot, if it has any."""
+    """Return the cluster with few trailing entries, if its protocol has snapshots."""
     log: Any = cluster.log
     return (
         replace(cluster, log=replace(log, trailing_entries=KEPT))

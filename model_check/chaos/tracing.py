@@ -43,7 +43,7 @@ Note = Callable[[driver.Event | None, Step[Any]], object]
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """What has happened at a node; ``events`` counts those in the clients' history by then."""
+    """A step of a node; ``events`` is the length of the clients' history at that time."""
 
     node: NodeId
     event: Event
@@ -75,7 +75,7 @@ def watch(watched: driver.Driver[Any], note: Note) -> None:
 
 
 def seen(node: NodeId, event: driver.Event | None) -> Event:
-    """Return an event of a driver as the checker calls it."""
+    """Convert a driver's event to the checker's."""
     match event:
         case driver.Receive(source, message):
             return Deliver(Envelope(source, node, message))
@@ -91,14 +91,14 @@ def seen(node: NodeId, event: driver.Event | None) -> Event:
 
 
 class Clients(Monitor):
-    """The history is what clients have called. It is recorded where they are."""
+    """A monitor whose history, the clients' calls, is supplied from outside."""
 
     def initial(self) -> tuple[Recorded, ...]:
         """No calls."""
         return ()
 
     def watches(self, happening: MonitorEvent) -> bool:
-        """Nothing that happens at nodes changes it."""
+        """No event at a node changes the history."""
         return False
 
     def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
@@ -110,7 +110,7 @@ class Clients(Monitor):
 
 
 def trace_of(cluster: Cluster, recorder: Recorder, moments: Sequence[Moment]) -> TraceDocument:
-    """Return a run up to the answers that no order of calls explains, or the end of a long one."""
+    """Return the last steps before the first response that is not linearizable."""
     found = recorder.judge().unexplained
     assert found, "nothing has gone wrong"
     calls = [call for call in recorder.calls.values() if call.key == found.impossible.key]
@@ -163,7 +163,7 @@ def steps_until(
         if arrival := arrives(moment):
             flight[arrival] -= 1
             expected[arrival] -= 1
-        for envelope in sent(moment):  # what gets lost is left out
+        for envelope in sent(moment):  # lost messages are omitted
             flight[envelope] += flight[envelope] < expected[envelope]
         locals_[moment.node] = moment.local
         outcome = Outcome(action(moment.event), moment.local, sent(moment), done=moment.effects)
@@ -173,7 +173,7 @@ def steps_until(
 
 
 def sent_before(moments: Sequence[Moment]) -> Counter[Envelope]:
-    """Return the messages that arrive without having been sent at any of these moments."""
+    """Return the messages that these steps receive but do not send."""
     missing, flight = Counter[Envelope](), Counter[Envelope]()
     for moment in moments:
         if arrival := arrives(moment):
@@ -184,7 +184,7 @@ def sent_before(moments: Sequence[Moment]) -> Counter[Envelope]:
 
 
 def relevant(moments: Sequence[Moment], start: Mapping[NodeId, LocalState]) -> list[Moment]:
-    """Leave out steps that change nothing, unless they send what makes others change."""
+    """Drop steps that change no state and cause no change elsewhere."""
     state = {node: local.state for node, local in start.items()}
     changes = []
     for moment in moments:
@@ -200,12 +200,12 @@ def relevant(moments: Sequence[Moment], start: Mapping[NodeId, LocalState]) -> l
 
 
 def arrives(moment: Moment) -> Envelope | None:
-    """Return the message that a node receives at this moment, if any."""
+    """Return the message received in this step, if any."""
     return moment.event.envelope if isinstance(moment.event, Deliver) else None
 
 
 def sent(moment: Moment) -> tuple[Envelope, ...]:
-    """Return the messages that a node sends at this moment."""
+    """Return the messages sent in this step."""
     return tuple(
         Envelope(moment.node, effect.to, effect.message)
         for effect in moment.effects
@@ -214,12 +214,12 @@ def sent(moment: Moment) -> tuple[Envelope, ...]:
 
 
 def known(call: Recorded, events: int) -> Recorded:
-    """Return what is known of a call after so many events."""
+    """Return a call as it appears after the first ``events`` events."""
     return call if call.returned < events else replace(call, returned=inf, result=None)
 
 
 def action(event: Event) -> str:
-    """Return the kind of an event."""
+    """Return the action name of an event."""
     match event:
         case Deliver(Envelope(message=message)):
             return f"receive {kind_name(message)}"

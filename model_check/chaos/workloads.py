@@ -1,4 +1,4 @@
-"""What the clients of a service call in a test."""
+"""Workloads: the operations that test clients call."""
 
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
@@ -24,7 +24,7 @@ KEYS = tuple(f"k{number}" for number in range(10))
 
 
 def kv_calls(random: Random) -> Iterator[Any]:
-    """Call a key-value store; no value is written twice, so each says who wrote it."""
+    """Generate operations for the key-value store, with a unique value for each write."""
     written = dict[str, str]()
     for number in count():
         key, value = random.choice(KEYS), f"v{number}"
@@ -37,7 +37,7 @@ def kv_calls(random: Random) -> Iterator[Any]:
 
 
 def calls_of(service: Service, random: Random) -> Iterator[Any]:
-    """Call any service, with arguments made up from the type hints of ``apply``."""
+    """Generate operations for any service, from the type hints of ``apply``."""
     if isinstance(service, KeyValueStore):
         yield from kv_calls(random)
     operation, *_ = hints_of(service)
@@ -46,7 +46,7 @@ def calls_of(service: Service, random: Random) -> Iterator[Any]:
 
 
 def made_up(hint: Any, random: Random) -> Any:
-    """Return a value of the type ``hint``: one of few, so that calls affect each other."""
+    """Return a value of type ``hint`` from a small domain, so that operations conflict."""
     if get_origin(hint) in (Union, UnionType, Literal):
         chosen = random.choice(get_args(hint))
         return chosen if get_origin(hint) is Literal else made_up(chosen, random)

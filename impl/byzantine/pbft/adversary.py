@@ -1,4 +1,4 @@
-"""PBFT: all that a faulty replica can send."""
+"""PBFT: the messages that a Byzantine replica can send."""
 
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
@@ -24,7 +24,7 @@ from paxiom.impl.protocol import Step, broadcast
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """What a faulty replica has of others: votes, complete certificates, reports."""
+    """The signed messages that a Byzantine replica has collected: votes, certificates, reports."""
 
     checkpoints: frozenset[tuple[NodeId, Checkpoint]] = frozenset()
     prepares: frozenset[tuple[NodeId, Prepare]] = frozenset()
@@ -66,7 +66,7 @@ class Pbft(ViewChanges):
     def collect(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Make certificates of PREPAREs, and a new view of reports."""
+        """Build certificates from PREPAREs, and NEW-VIEW messages from reports."""
         if self.liar not in (None, node):
             return None
         before = collected if isinstance(collected, Evidence) else Evidence()
@@ -89,7 +89,7 @@ class Pbft(ViewChanges):
     def _count(
         self, evidence: Evidence, node: NodeId, source: NodeId, prepare: Prepare
     ) -> Evidence:
-        """Count a PREPARE; with enough of them and its own, they are a certificate."""
+        """Count a PREPARE; enough of them, with the node's own, form a certificate."""
         proof = Prepared(prepare.view, prepare.slot, prepare.request)
         if proof in evidence.prepared or prepare.view == self.views - 1:
             return evidence
@@ -110,7 +110,7 @@ class Pbft(ViewChanges):
                 yield from self._new_views(node, view, reports, evidence)
 
     def _reports(self, node: NodeId, view: int, evidence: Evidence) -> Iterator[ViewChange]:
-        """Report nothing, or anything that passes, as prepared in each slot."""
+        """Report, for each slot, nothing or any certificate that would be accepted."""
         claims = [
             [
                 None,
@@ -128,7 +128,7 @@ class Pbft(ViewChanges):
                 yield report
 
     def _stable(self, node: NodeId, evidence: Evidence) -> Iterator[Stable]:
-        """Every checkpoint that the evidence and the own signature prove."""
+        """Every checkpoint that the evidence and the node's own signature prove."""
         yield Stable()
         for own in self._checkpoints():
             senders = frozenset(each for each, what in evidence.checkpoints if what == own)
@@ -138,7 +138,7 @@ class Pbft(ViewChanges):
     def _new_views(
         self, node: NodeId, view: int, own: list[ViewChange], evidence: Evidence
     ) -> Iterator[NewView]:
-        """Start a view with any quorum of reports, and any proposals that pass."""
+        """Start a view with any quorum of reports, and any proposals that would be accepted."""
         heard = [each for each in evidence.reports if each[1].view == view]
         proposals = [frozenset(((1, request),)) for request in self.asked]
         for count in range(len(heard) + 1):

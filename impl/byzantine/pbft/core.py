@@ -1,21 +1,22 @@
-"""Practical Byzantine fault tolerance: replicas agree on the order of requests though some lie.
+"""Practical Byzantine fault tolerance: state machine replication despite Byzantine replicas.
 
 Source: Miguel Castro and Barbara Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999 (cited as
 PBFT), the version with signatures.
 
 The *primary* of a view gives each request a *slot* (its sequence number) and proposes it with
 PRE-PREPARE. The *backups* repeat the proposal to each other in PREPARE: 2f+1 replicas that agree on
-it make it *prepared*, so that no other request can be prepared in that slot and view. Each replica
-that knows this says so in COMMIT: 2f+1 of them make the request *committed*, and it is executed
-once all earlier slots are. Of n = 3f+1 replicas f may lie; two quorums share f+1, so an honest one.
+it make it *prepared*, so that no other request can be prepared in that slot and view. Each prepared
+replica broadcasts COMMIT: 2f+1 of them make the request *committed*, and it is executed once all
+earlier slots are. Of n = 3f+1 replicas f may be Byzantine; two quorums share f+1, and hence a
+correct one.
 
-When the primary seems faulty, the replicas move to the next view. Each reports what is prepared,
+When they suspect the primary, the replicas move to the next view. Each reports what is prepared,
 and the new primary must propose again what the reports of 2f+1 replicas show.
 
 Departures. A signature is the name of the sender, and a request or a state stands for its digest. A
-certificate only says whether its signatures are ``complete``; nobody can forge one. A replica
+certificate records only whether its signatures are ``complete``; they cannot be forged. A replica
 ignores a message until its next rule needs it, so it must be delivered again. Clients send their
-requests to all replicas. Timeouts have no length: a timer may fire at any time.
+requests to all replicas. Timeouts have no duration: a timer may fire at any time.
 
 Left out: message authentication codes, and the optimisations of section 5.
 """
@@ -92,7 +93,7 @@ class Prepared:
 
 @dataclass(frozen=True, slots=True)
 class ViewChange:
-    """To all: the sender has left all views below ``view``; what it can prove."""
+    """To all: the sender has left all views below ``view``, with its certificates."""
 
     view: Round
     stable: Stable
@@ -124,7 +125,7 @@ class Timer(Enum):
 
 
 class Phase(Enum):
-    """How far a proposal has come at a replica."""
+    """The phase of a proposal at a replica."""
 
     ACCEPTED = auto()
     PREPARED = auto()
@@ -173,9 +174,9 @@ def entry_at(replica: Replica, slot: int) -> Entry | None:
 class NormalCase(Protocol[Replica, Message]):
     """The three phases within a view, execution and checkpoints (PBFT 4.1 to 4.3).
 
-    ``quorum`` are 2f+1 replicas, ``weak`` are f+1, of which one is honest. ``asked`` are requests
-    that clients have sent to all replicas before the start. A checkpoint is taken after every
-    ``interval`` slots.
+    A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so one of them is correct. ``asked``
+    holds requests that clients have sent to all replicas before the start. A checkpoint is taken
+    after every ``interval`` slots.
     """
 
     nodes: tuple[NodeId, ...]
@@ -186,17 +187,17 @@ class NormalCase(Protocol[Replica, Message]):
 
     @property
     def tolerates(self) -> int:
-        """F of 3f+1 replicas (PBFT 3)."""
+        """Tolerate f Byzantine replicas among 3f+1 (PBFT 3)."""
         return liars(len(self.nodes))
 
     # Rules: clients.
 
     def accept_result(self, senders: frozenset[NodeId]) -> bool:
-        """A client believes a result that f+1 replicas sent: one of them is honest (PBFT 4.1)."""
+        """A client accepts a result from f+1 replicas, since one is correct (PBFT 4.1)."""
         return self.weak.is_quorum(senders)
 
     def is_new(self, replica: Replica, request: Request) -> bool:
-        """Never execute a request of a client that is not later than its last one (PBFT 4.1)."""
+        """Execute a client's request only if it is later than that client's last (PBFT 4.1)."""
         return request.number > last_number(replica.state, request.client)
 
     # Rules: agreement on a slot.
@@ -206,7 +207,7 @@ class NormalCase(Protocol[Replica, Message]):
         return 0 < slot - replica.stable.slot <= 2 * self.interval
 
     def takes_part_in(self, replica: Replica, view: int) -> bool:
-        """Take part in the current view only, and no longer once it is left (PBFT 4.2, 4.4)."""
+        """Participate only in the current view, until leaving it (PBFT 4.2, 4.4)."""
         return replica.active and view == replica.view
 
     def may_accept(self, replica: Replica, proposal: PrePrepare) -> bool:
@@ -214,7 +215,7 @@ class NormalCase(Protocol[Replica, Message]):
         return entry_at(replica, proposal.slot) is None
 
     def counts_prepare(self, entry: Entry, prepare: Prepare) -> bool:
-        """Count only PREPAREs for the proposal accepted, in digest too (PBFT 4.2)."""
+        """Count only PREPAREs whose digest matches the accepted proposal (PBFT 4.2)."""
         return prepare.request == entry.request
 
     def is_prepared(self, entry: Entry) -> bool:
@@ -222,11 +223,11 @@ class NormalCase(Protocol[Replica, Message]):
         return self.quorum.is_quorum(entry.prepares | {self.primary(entry.view)})
 
     def counts_commit(self, entry: Entry, commit: Commit) -> bool:
-        """Count only COMMITs for a proposal that is prepared here, in digest too (PBFT 4.2)."""
+        """Count only COMMITs whose digest matches a locally prepared proposal (PBFT 4.2)."""
         return entry.phase is Phase.PREPARED and commit.request == entry.request
 
     def is_committed(self, entry: Entry) -> bool:
-        """COMMITs from 2f+1 replicas make it committed, the own one included (PBFT 4.2)."""
+        """Commit with COMMITs from 2f+1 replicas, including this one (PBFT 4.2)."""
         return self.quorum.is_quorum(entry.commits)
 
     def may_execute(self, replica: Replica, entry: Entry) -> bool:
@@ -246,7 +247,7 @@ class NormalCase(Protocol[Replica, Message]):
         return Step(Replica(node, self.asked))
 
     def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
-        """Primary: propose a new request. Backup: watch that it is executed (PBFT 4.1)."""
+        """Primary: propose a new request. Backup: start a timer for it (PBFT 4.1)."""
         assert isinstance(command, Request), f"{command!r} is not a request"
         if not self.is_new(state, command):
             return Step(state, (Reply(command),)) if command in state.state else None
@@ -285,7 +286,7 @@ class NormalCase(Protocol[Replica, Message]):
     def on_pre_prepare(
         self, replica: Replica, source: NodeId, proposal: PrePrepare
     ) -> Step[Replica] | None:
-        """Accept a proposal of the primary, and say so in PREPARE (PBFT 4.2)."""
+        """Accept the primary's proposal, and broadcast PREPARE (PBFT 4.2)."""
         if (
             source != self.primary(proposal.view)
             or not self.takes_part_in(replica, proposal.view)
@@ -324,13 +325,13 @@ class NormalCase(Protocol[Replica, Message]):
         return self.advance(replica, replace(entry, commits=entry.commits | {source}))
 
     def open_entry(self, replica: Replica, message: Prepare | Commit) -> Entry | None:
-        """Return the entry that a message is about, if the replica takes part in its view."""
+        """Return the log entry of a message, if the replica participates in its view."""
         entry = entry_at(replica, message.slot)
         same_view = entry is not None and entry.view == message.view
         return entry if same_view and self.takes_part_in(replica, message.view) else None
 
     def advance(self, replica: Replica, entry: Entry) -> Step[Replica]:
-        """Put an entry into the log, after the phases that are complete; then execute."""
+        """Advance an entry through its completed phases, store it, and execute."""
         effects: tuple[Effect, ...] = ()
         if entry.phase is Phase.ACCEPTED and self.is_prepared(entry):
             own = entry.commits | {replica.id}
@@ -368,7 +369,7 @@ class NormalCase(Protocol[Replica, Message]):
     # Checkpoints.
 
     def take_checkpoint(self, replica: Replica) -> Step[Replica]:
-        """Tell all the state after every K-th slot (PBFT 4.3)."""
+        """Broadcast a checkpoint after every K-th slot (PBFT 4.3)."""
         own = Checkpoint(replica.executed, replica.state)
         step = self.on_checkpoint(replica, replica.id, own) or Step(replica)
         return Step(step.state, (*self.send_to_others(replica, own), *step.effects))
@@ -376,9 +377,10 @@ class NormalCase(Protocol[Replica, Message]):
     def on_checkpoint(
         self, replica: Replica, source: NodeId, checkpoint: Checkpoint
     ) -> Step[Replica] | None:
-        """Count who has this state; with 2f+1, the checkpoint is stable (PBFT 4.3).
+        """Count matching checkpoints; 2f+1 make one stable (PBFT 4.3).
 
-        Only the own state counts, until the replica is so far behind that it cannot get there.
+        Only checkpoints that match the replica's own count, unless it is too far behind to reach
+        them.
         """
         own = (replica.id, checkpoint) in replica.checkpoints or source == replica.id
         lost = checkpoint.slot > replica.stable.slot + 2 * self.interval
@@ -393,7 +395,7 @@ class NormalCase(Protocol[Replica, Message]):
         return Step(replace(replica, checkpoints=votes))
 
     def adopt(self, replica: Replica, stable: Stable) -> Step[Replica]:
-        """Forget all up to a stable checkpoint; fetch its state if that is missing (PBFT 4.3)."""
+        """Discard the log up to a stable checkpoint, and fetch its state if needed (PBFT 4.3)."""
         if stable.slot <= replica.stable.slot:
             return Step(replica)
         effects: tuple[Effect, ...] = ()
@@ -420,7 +422,7 @@ class NormalCase(Protocol[Replica, Message]):
     # Views.
 
     def primary(self, view: int) -> NodeId:
-        """Return the primary of a view: the replicas take turns (PBFT 4)."""
+        """Return the primary of a view, in round-robin order (PBFT 4)."""
         return self.nodes[view % len(self.nodes)]
 
     def is_primary(self, replica: Replica) -> bool:

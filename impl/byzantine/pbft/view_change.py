@@ -1,4 +1,4 @@
-"""PBFT: how replicas replace a faulty primary (PBFT 4.4)."""
+"""PBFT's view change, which replaces a faulty primary (PBFT 4.4)."""
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
@@ -24,7 +24,7 @@ Reported = frozenset[tuple[NodeId, Prepared]]  # certificates for a slot, and wh
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ViewChanges(NormalCase):
-    """The normal case, and changes of view."""
+    """The normal case and view changes."""
 
     # Rules: leaving a view.
 
@@ -33,7 +33,7 @@ class ViewChanges(NormalCase):
         return bool(replica.waiting) and not self.is_primary(replica)
 
     def join_later_view(self, replica: Replica) -> int | None:
-        """Follow f+1 replicas that are in later views, to the lowest of these (PBFT 4.5.2)."""
+        """Join the lowest of the later views that f+1 replicas are in (PBFT 4.5.2)."""
         follows = self.weak.is_quorum({node for node, _ in replica.ahead})
         return min(view for _, view in replica.ahead) if follows else None
 
@@ -44,13 +44,13 @@ class ViewChanges(NormalCase):
     # Rules: starting a view.
 
     def is_valid_report(self, report: ViewChange) -> bool:
-        """All certificates must be complete, those of proposals also of lower views (PBFT 4.4)."""
+        """Certificates must be complete, and prepared ones from earlier views (PBFT 4.4)."""
         return report.stable.complete and all(
             each.complete and each.view < report.view for each in report.prepared
         )
 
     def may_start_view(self, senders: frozenset[NodeId]) -> bool:
-        """Start a view with the reports of 2f+1 replicas, the own one included (PBFT 4.4)."""
+        """Start a view with the reports of 2f+1 replicas, including this one (PBFT 4.4)."""
         return self.quorum.is_quorum(senders)
 
     def choose(self, reported: Reported) -> Proposal:
@@ -88,7 +88,7 @@ class ViewChanges(NormalCase):
     # Leaving a view.
 
     def leave_view(self, replica: Replica, view: int) -> Step[Replica]:
-        """Take no more part in earlier views, and report what is prepared (PBFT 4.4)."""
+        """Stop participating in earlier views, and report what is prepared (PBFT 4.4)."""
         report = ViewChange(view, replica.stable, self.report_prepared(replica))
         after = replace(replica, view=view, active=False, reports=frozenset(), ahead=frozenset())
         log = frozenset(each for each in replica.log if self.takes_part_in(after, each.view))
@@ -161,7 +161,7 @@ class ViewChanges(NormalCase):
         return self.enter_view(replica, message)
 
     def enter_view(self, replica: Replica, message: NewView) -> Step[Replica]:
-        """Take over the latest checkpoint, and accept all proposals (PBFT 4.4)."""
+        """Adopt the latest checkpoint, and accept all proposals (PBFT 4.4)."""
         stable: Stable = max((each.stable for _, each in message.reports), key=lambda s: s.slot)
         adopted = self.adopt(replica, stable)
         after = replace(

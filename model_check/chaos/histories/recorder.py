@@ -1,4 +1,4 @@
-"""Recording what the clients of a service call, to be judged by that service."""
+"""Records the history of a service's clients, and checks it against the sequential service."""
 
 from dataclasses import dataclass, fields, is_dataclass, replace
 from math import inf
@@ -16,12 +16,12 @@ from paxiom.spec.properties.linearizability import Returned
 
 
 class NotLinearizableError(AssertionError):
-    """No order of the calls explains what they returned."""
+    """The history is not linearizable."""
 
 
 @dataclass(frozen=True, slots=True)
 class Tolerant:
-    """A ``service`` whose exceptions are answers, as they are for clients."""
+    """A ``service`` that returns its exceptions as results, as its clients see them."""
 
     service: Service
 
@@ -36,10 +36,10 @@ class Tolerant:
 
 
 class Recorder:
-    """Records the calls of a ``service``, as events and as what they mean.
+    """Records the calls to a ``service``, both as Jepsen events and as operations.
 
-    If the service has a method ``key``, operations with different keys do not affect each other.
-    With a ``codec``, an operation must fail if its result cannot be stored, as in a cluster.
+    If the service has a method ``key``, operations with different keys are independent. With a
+    ``codec``, an operation must fail if its result cannot be stored, as in a cluster.
     """
 
     def __init__(self, service: Service, codec: Codec | None = None) -> None:
@@ -65,10 +65,10 @@ class Recorder:
         return number
 
     def answer(self, number: int, answer: Any, time: float) -> None:
-        """Record the answer to a call.
+        """Record the result of a call.
 
-        As in the histories of Jepsen, an operation fails if the answer is False, and the argument
-        is repeated if there is no other answer.
+        As in Jepsen's histories, an operation whose result is False fails, and one without a result
+        repeats its argument.
         """
         result = Returned(answer)
         self.calls[number] = replace(self.calls[number], returned=len(self.events), result=result)
@@ -87,27 +87,27 @@ class Recorder:
         )
 
     def judge(self) -> LinearizabilityResult:
-        """Decide whether the calls are linearizable."""
+        """Check the history for linearizability."""
         return judge(self.calls.values(), self.service)
 
     def require_linearizable(self) -> None:
-        """Raise an AssertionError that shows the calls that no order explains, if any."""
+        """Raise NotLinearizableError, with the offending calls, unless the history is linearizable."""
         if found := self.judge().unexplained:
             raise NotLinearizableError(self.explained(found))
 
     def explained(self, found: Unexplained) -> str:
-        """Return calls that no order explains, as text."""
+        """Format the calls that are not linearizable."""
         return as_text(unexplained_lines(found, self.when, WIDTH_PIPED))
 
     def when(self, call: Recorded) -> str:
-        """Return when a call was made, and when it returned."""
+        """Format the times of a call's invocation and response."""
         ends = call.called, call.returned
         times = [(self.events[int(end)].time or 0) / SECOND for end in ends if end < inf]
         return "-".join(f"{time:.3f}" for time in times) + " s"
 
 
 def argument_of(operation: Any) -> Any:
-    """Return what is in an operation besides its key: nothing, a value, or several."""
+    """Return an operation's fields other than its key: None, one value, or a list."""
     if not is_dataclass(operation):
         return to_json(operation)
     values = [getattr(operation, each.name) for each in fields(operation) if each.name != "key"]

@@ -1,4 +1,4 @@
-"""Whether recorded histories are linearizable, as text."""
+"""Text output of linearizability checks."""
 
 from collections.abc import Callable, Iterator, Sequence
 from math import inf
@@ -20,7 +20,7 @@ When = Callable[[Recorded], str]  # where in the recording a call is
 
 
 def verdict_on(calls: Sequence[Recorded], judgement: LinearizabilityResult) -> str:
-    """Return the verdict in a word."""
+    """Return the name of the verdict."""
     if judgement.unexplained:
         return VIOLATED
     decided = not judgement.undecided and any(call.returned < inf for call in calls)

@@ -1,4 +1,4 @@
-"""Chaos: a cluster of real processes, its clients, and faults that strike as a seed decides."""
+"""Runs a cluster of real processes and its clients, and injects faults chosen by a seed."""
 
 import asyncio
 import signal
@@ -28,26 +28,26 @@ from paxiom.model_check.traces.format import TraceDocument
 from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 
 CLIENTS = 5
-TIMEOUT = 3.0  # seconds until a client goes on
+TIMEOUT = 3.0  # seconds until a client gives up
 PAUSE = 0.0, 0.1  # seconds between two calls of a client
 CALM = 1.0, 3.0  # seconds from the end of a fault to the next one
 LASTING = 0.5, 4.0  # seconds that a fault lasts
-PERIOD = 0.2  # seconds between two looks at the nodes
+PERIOD = 0.2  # seconds between two status polls
 START = 30.0  # seconds until there must be a leader
 FIRST = "from paxiom.model_check.chaos.live.faulty_node import install; install(); "
 
 
 @dataclass
 class Outcome:
-    """What has happened, and the judgement on what clients have seen."""
+    """The faults injected, the leaders seen, and the result of checking the history."""
 
     recorder: Recorder
     faults: list[tuple[float, str, NodeId]] = field(default_factory=list)
     leaders: dict[int, NodeId] = field(default_factory=dict)  # by term
-    silence: float = 0  # the longest time without an answer to anybody
+    silence: float = 0  # the longest unavailability, in seconds
     answered: int = 0
     judgement: LinearizabilityResult = field(default_factory=LinearizabilityResult)
-    ended: NodeId | None = None  # a node that has stopped by itself
+    ended: NodeId | None = None  # a node that has exited on its own
 
     @property
     def verdict(self) -> Verdict:
@@ -84,7 +84,7 @@ class Chaos:
         self.began = self.heard = time.monotonic()
 
     async def run(self, seconds: float, operations: Iterator[Any]) -> Outcome:
-        """Let clients call and faults strike for so long; then all is well, and all calls end."""
+        """Run clients and inject faults for ``seconds``; then heal, and let all calls finish."""
         self.peers = await self.proxies.open()
         try:
             for node in self.addresses:
@@ -105,13 +105,13 @@ class Chaos:
         return self.outcome
 
     def trace(self) -> TraceDocument:
-        """Return the run up to the answer that nothing explains."""
+        """Return the trace up to the first response that is not linearizable."""
         recorder = self.outcome.recorder
         times = [self.began + (event.time or 0) / SECOND for event in recorder.events]
         return trace_of(self.cluster, recorder, flight(self.cluster, self.processes.data, times))
 
     async def wait_for_leader(self) -> None:
-        """Wait until the cluster works."""
+        """Wait until all nodes are up and there is a leader."""
         async with (
             asyncio.timeout(START),
             connect(self.service, *self.addresses.values()) as service,
@@ -131,7 +131,7 @@ class Chaos:
     # Clients.
 
     async def call(self, number: int, operations: Iterator[Any], seconds: float) -> None:
-        """Call again and again; who gets no answer goes on under another name."""
+        """Call in a loop; after a timeout, continue as a new process, as Jepsen does."""
         recorder, outcome = self.outcome.recorder, self.outcome
         client = connect(self.service, *self.addresses.values(), timeout=TIMEOUT)
         async with client as service:
@@ -152,7 +152,7 @@ class Chaos:
                 await asyncio.sleep(self.random.uniform(*PAUSE))
 
     async def watch(self) -> None:
-        """Note who leads, and whether a node has stopped by itself."""
+        """Record the leaders, and any node that exits on its own."""
         async with connect(self.service, *self.addresses.values(), timeout=1) as service:
             while True:
                 with suppress(OSError, UnknownOutcome):
@@ -167,7 +167,7 @@ class Chaos:
     # Faults.
 
     async def strike(self, seconds: float) -> None:
-        """Let one fault after the other strike, the leader more often than others."""
+        """Inject faults one at a time, preferring the leader."""
         faults = self.faults()
         order: list[str] = []
         while self.now < seconds:
@@ -185,7 +185,7 @@ class Chaos:
             await asyncio.sleep(self.random.uniform(*CALM))
 
     def faults(self) -> dict[str, tuple[Callable[[NodeId], object], Callable[[NodeId], object]]]:
-        """Return how each kind of fault begins and ends."""
+        """Return the functions that start and end each kind of fault."""
         paused, resumed = (partial(self.send, each) for each in (signal.SIGSTOP, signal.SIGCONT))
         cut = {
             "cut off": lambda source, to, node: node in (source, to),
@@ -228,22 +228,22 @@ class Chaos:
                 proxy.cut()
 
     def slow_down(self, node: NodeId) -> None:
-        """Let what a node sends arrive late."""
+        """Delay the messages from a node."""
         for (source, _), proxy in self.proxies.between.items():
             proxy.delay = 0.2 if source == node else 0.0
 
     def break_machine(self, fault: Fault, node: NodeId) -> None:
-        """Let a disk or a clock fail."""
+        """Inject a disk or clock fault."""
         fault.write(self.processes.data / node)
 
     def repair(self, node: NodeId) -> None:
-        """Repair disk and clock, and start the node if it has lost its power."""
+        """Repair the disk and the clock, and restart the node if it has crashed."""
         (self.processes.data / node / "fault").unlink(missing_ok=True)
         self.restart(node)
 
 
 def free_ports(count: int) -> list[int]:
-    """Return ports on which nobody listens."""
+    """Return unused ports."""
     sockets = [socket.create_server((HOST, 0)) for _ in range(count)]
     ports = [each.getsockname()[1] for each in sockets]
     for each in sockets:

@@ -20,22 +20,22 @@ from paxiom.model_check.chaos.short_logs import ShortJournal
 
 
 class Fault(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What is wrong with a machine, for as long as the file exists."""
+    """A machine's fault, which lasts while its file exists."""
 
-    stall: float = 0  # seconds that each write takes longer
+    stall: float = 0  # extra seconds per write
     full: bool = False
     torn: bool = False  # the power is cut in the middle of the next write
-    ahead: float = 0  # seconds by which the clock is wrong
+    ahead: float = 0  # clock skew, in seconds
 
     def write(self, folder: Path) -> None:
-        """Let the fault strike the node with its data in this folder."""
+        """Inject the fault into the node with this data directory."""
         new = folder / "fault.new"
         new.write_bytes(msgspec.json.encode(self))
         new.replace(folder / "fault")
 
     @staticmethod
     def read(folder: Path) -> "Fault":
-        """Return what is wrong now."""
+        """Return the current fault."""
         try:
             return msgspec.json.decode((folder / "fault").read_bytes(), type=Fault)
         except FileNotFoundError:
@@ -46,7 +46,7 @@ class FaultyDisk(FileDisk):
     """A disk that is slow or full, or loses its power in the middle of a write."""
 
     def append_now(self, content: bytes) -> None:
-        """Append ``content``, if the disk lets it."""
+        """Append ``content``, subject to the current fault."""
         fault = Fault.read(self.folder)
         time.sleep(fault.stall)
         if fault.torn:
@@ -58,17 +58,17 @@ class FaultyDisk(FileDisk):
         super().append_now(content)
 
     def has_room(self) -> bool:
-        """Return whether there is room."""
+        """Return whether there is free space."""
         return not Fault.read(self.folder).full and super().has_room()
 
 
 class FaultyClock(LoopClock):
-    """A clock that shows the wrong date."""
+    """A wall clock with skew."""
 
     folder = Path()
 
     def date(self) -> float:
-        """Return the date, or what the clock takes for it."""
+        """Return the skewed wall-clock time."""
         return super().date() + Fault.read(self.folder).ahead
 
 

@@ -1,7 +1,7 @@
-"""What the processes of a cluster have done, step by step.
+"""Records and replays the events of each process in a live cluster.
 
-A node writes down the events that it handles, and not its states: handlers are pure functions, so
-the same events lead to the same states again.
+A node records only the events that it handles. Handlers are pure, so replaying the events
+reproduces its states.
 """
 
 import struct
@@ -31,7 +31,7 @@ SIZE = struct.Struct("<I")
 
 
 class FlightRecorder(Server):
-    """A server that writes down what its node does."""
+    """A server that records its node's events."""
 
     def __init__(self, cluster: Replicated, *arguments: Any, **ports: Any) -> None:
         super().__init__(with_short_log(cluster), *arguments, **ports)
@@ -40,7 +40,7 @@ class FlightRecorder(Server):
         watch(self.driver, lambda event, _: self.note(event))
 
     def note(self, event: driver.Event | None) -> None:
-        """Write down an event, or a restart with what was on disk."""
+        """Record an event, or a restart with the recovered record."""
         what: tuple[Hashable, ...]
         match event:
             case driver.Receive(source, message):
@@ -60,9 +60,9 @@ class FlightRecorder(Server):
 
 
 def flight(cluster: Cluster, data: Path, times: Sequence[float]) -> list[Moment]:
-    """Return what the nodes have done whose folders are in ``data``, in the order of time.
+    """Return the steps of all nodes with directories in ``data``, in time order.
 
-    ``times`` has those of the events in the clients' history.
+    ``times`` are the times of the events in the clients' history.
     """
     nodes = [moments_of(cluster, node, data / node / FILE) for node in cluster.log.nodes]
     return [
@@ -72,7 +72,7 @@ def flight(cluster: Cluster, data: Path, times: Sequence[float]) -> list[Moment]
 
 
 def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[float, Moment]]:
-    """Take a node through its steps again."""
+    """Replay the recorded events of a node."""
     protocol = with_short_log(cluster.replicated)
     state: Any = None
     disk: Hashable = None
@@ -109,7 +109,7 @@ def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[flo
 
 
 def notes(file: Path, codec: Codec) -> Iterator[Any]:
-    """Read what a node has written down; the last note may be cut short."""
+    """Read a node's recorded events; the last one may be torn."""
     content, decode, at = file.read_bytes(), codec.decoder(Any), 0
     while at + SIZE.size <= len(content):
         (size,) = SIZE.unpack_from(content, at)

@@ -1,4 +1,4 @@
-"""Connections between nodes that can be cut, each in its own direction, or slowed down."""
+"""TCP proxies between nodes, which partition or delay each direction separately."""
 
 import asyncio
 from collections.abc import Mapping
@@ -12,7 +12,7 @@ CHUNK = 1 << 16  # bytes
 
 
 class Proxy:
-    """Passes on what one node sends to another at ``target``: not if ``is_cut``, or late."""
+    """Forwards one node's traffic to ``target``, after a ``delay``, unless it ``is_cut``."""
 
     def __init__(self, target: str) -> None:
         self.target = parse(target)
@@ -21,12 +21,12 @@ class Proxy:
         self.tasks = set[asyncio.Task[None]]()
 
     async def open(self) -> str:
-        """Listen, and return where."""
+        """Listen, and return the address."""
         self.server = await asyncio.start_server(self.accept, HOST, 0)
         return f"{HOST}:{self.server.sockets[0].getsockname()[1]}"
 
     async def accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Connect to the target, and pass on both ways."""
+        """Connect to the target, and forward in both directions."""
         task = asyncio.current_task()
         assert task
         self.tasks.add(task)
@@ -41,7 +41,7 @@ class Proxy:
         self.tasks.discard(task)
 
     async def pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Pass on what comes until the connection ends."""
+        """Forward data until the connection ends."""
         with suppress(OSError):
             while content := await reader.read(CHUNK):
                 await asyncio.sleep(self.delay)
@@ -73,19 +73,19 @@ class Proxies:
         }
 
     async def open(self) -> dict[NodeId, dict[NodeId, str]]:
-        """Listen everywhere, and return where each node finds the others."""
+        """Start all proxies, and return each node's addresses for its peers."""
         found: dict[NodeId, dict[NodeId, str]] = {source: {} for source, _ in self.between}
         for (source, to), proxy in self.between.items():
             found[source][to] = await proxy.open()
         return found
 
     def heal(self) -> None:
-        """Pass on everything again."""
+        """Remove all partitions and delays."""
         for proxy in self.between.values():
             proxy.is_cut, proxy.delay = False, 0.0
 
     async def close(self) -> None:
-        """Stop listening, and wait for the ends of all connections."""
+        """Stop listening, and wait for all connections to close."""
         for proxy in self.between.values():
             proxy.server.close()
         await asyncio.sleep(0)  # so that connections just accepted are known

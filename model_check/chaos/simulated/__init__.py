@@ -1,1 +1,1 @@
-"""Clusters in a simulated world: the same code as on real machines, and the same run each time."""
+"""Deterministic simulation: the real runtime code on simulated clocks, networks and disks."""

@@ -1,4 +1,4 @@
-"""A cluster and its clients in a simulated world, and what can go wrong there."""
+"""A simulated cluster, its clients, and the faults that can be injected."""
 
 from collections.abc import Callable, Hashable
 from copy import copy
@@ -23,10 +23,10 @@ from paxiom.model_check.chaos.simulated.clients import Client, Connection
 from paxiom.model_check.chaos.simulated.world import Action, Disk, Process, SlowLink, World
 
 DELAY, SYNC = (0.0002, 0.005), (0.001, 0.03)  # seconds for a message and a write, on average
-STEP = 0.1  # seconds between two looks at whether something has happened
+STEP = 0.1  # seconds between two checks of a condition
 LOST, LOST_AT_WORST = 0.01, 0.3  # shares of messages
-DRIFT = 0.02  # by how much a clock may run faster or slower
-SKEW = 7_200  # seconds by which a date may be wrong
+DRIFT = 0.02  # the largest clock drift, as a fraction
+SKEW = 7_200  # the largest clock skew, in seconds
 BANDWIDTH, LATENCY = (5e3, 1e6), (0.01, 0.7)  # of a slow link: bytes per second, and seconds
 TIMEOUT = 5.0  # seconds that a call may take
 
@@ -70,7 +70,7 @@ class Machine:
             self.process.do(self.boot)
 
     def boot(self) -> None:
-        """Begin to run the node."""
+        """Recover the node from its disk."""
         assert self.process
         cluster, random = self.simulation.cluster, self.simulation.world.random
         self.journal = ShortJournal(self.disk, cluster.codec, random)
@@ -95,7 +95,7 @@ class Machine:
         return server
 
     def end(self, error: Exception) -> None:
-        """Note that the node had to stop."""
+        """Record that the node has stopped with an error."""
         self.cut_power()
         if not isinstance(error, (OSError, *self.expected)):
             self.simulation.failures.append((self.name, error))
@@ -107,12 +107,12 @@ class Machine:
         return ShortJournal(disk, self.simulation.cluster.codec, Random(0))  # noqa: S311 - unused
 
     def do(self, action: Callable[[Server], object], group: int = 0) -> None:
-        """Do something to the node, if it runs."""
+        """Run ``action`` on the node's server, if the node is up."""
         if self.process:
             self.process.do(partial(action, self.servers[group]))
 
     def perform(self, group: int, perform: Callable[[Effect], object], effect: Effect) -> None:
-        """Carry out an effect, and note elections."""
+        """Execute an effect, and record elections."""
         if isinstance(effect, Lead):
             election = Election(self.simulation.world.now, self.name, effect.term, group)
             self.simulation.elections.append(election)
@@ -136,10 +136,10 @@ class Machine:
 
         peer.do(receive, group)
 
-    # What can go wrong.
+    # Faults.
 
     def cut_power(self) -> None:
-        """End the node, and lose what was not synced."""
+        """Crash the node, losing unsynced writes."""
         if self.process:
             self.process.is_alive, self.process = False, None
             self.disk.cut_power()
@@ -224,42 +224,42 @@ class Machine:
         self.reset_connections()
 
     def pause(self) -> None:
-        """Stop the node for a while, as SIGSTOP does, or a virtual machine that is moved."""
+        """Suspend the node, as SIGSTOP or the migration of a virtual machine does."""
         if self.process:
             self.process.pause()
 
     def go_deaf(self) -> None:
-        """Lose all messages from other nodes."""
+        """Drop all messages from other nodes: a one-way partition."""
         self.simulation.cuts |= {(node, self.name) for node in self.simulation.machines}
 
     def go_mute(self) -> None:
-        """Lose all messages to other nodes."""
+        """Drop all messages to other nodes: a one-way partition."""
         self.simulation.cuts |= {(self.name, node) for node in self.simulation.machines}
 
     def isolate(self) -> None:
-        """Lose all messages from and to other nodes; clients still reach the node."""
+        """Partition the node from the others; clients still reach it."""
         self.go_deaf()
         self.go_mute()
 
     def slow_disk(self) -> None:
-        """Take seconds for each write."""
+        """Make each write take seconds."""
         self.disk.is_slow = True
 
     def fill_disk(self) -> None:
-        """Leave no room on the disk."""
+        """Leave no free space on the disk."""
         self.disk.is_full = True
 
     def break_disk(self) -> None:
-        """Fail to write."""
+        """Make writes fail."""
         self.disk.is_broken = True
 
     def turn_clock(self) -> None:
-        """Set the date wrong, by up to two hours."""
+        """Skew the wall clock by up to two hours."""
         if self.process:
             self.process.error = self.simulation.world.random.uniform(-SKEW, SKEW)
 
     def disturb_network(self) -> None:
-        """Lose and delay many messages, also those of others."""
+        """Drop and delay many messages throughout the network."""
         self.simulation.is_disturbed = True
 
     @property
@@ -271,7 +271,7 @@ class Machine:
         return not any(isinstance(replica.status, Recovering) for replica in replicas)
 
     def heal(self) -> None:
-        """End everything that is wrong here, and in the network."""
+        """End this machine's faults and those of the network."""
         simulation, disk = self.simulation, self.disk
         disk.is_slow = disk.is_full = disk.is_broken = False
         disk.replaced = None
@@ -298,9 +298,9 @@ class Wires:
 
 
 class Simulation:
-    """Runs ``cluster``; the same ``seed`` gives the same run.
+    """Simulates ``cluster``, deterministically for each ``seed``.
 
-    ``server`` makes its nodes.
+    ``server`` is the class of its servers.
     """
 
     machine: type[Machine] = Machine
@@ -316,7 +316,7 @@ class Simulation:
         self.cuts = set[tuple[str, str]]()  # directions in which no message arrives
         self.slow: dict[tuple[str, str], SlowLink] = {}
         self.elections: list[Election] = []
-        self.failures: list[tuple[NodeId, Exception]] = []  # of nodes, but for their disks
+        self.failures: list[tuple[NodeId, Exception]] = []  # node failures other than disk errors
         self.recorder = Recorder(cluster.service, cluster.codec_of_service)
         self.machines: dict[NodeId, Machine] = {}
         for node in cluster.log.nodes:
@@ -348,7 +348,7 @@ class Simulation:
             self.world.run(STEP)
 
     def between(self, least: float, most: float) -> float:
-        """Draw a number of any order of magnitude between these two."""
+        """Draw a number between these two, log-uniformly."""
         return exp(self.world.random.uniform(log(least), log(most)))
 
     # The network.
@@ -356,7 +356,7 @@ class Simulation:
     def carry(
         self, source: str, to: str, message: Any, arrive: Action, *, is_reliable: bool = False
     ) -> None:
-        """Let a message arrive: late, out of order, or not at all; in order on a slow link."""
+        """Deliver a message late, out of order, or not at all; in order on a slow link."""
         world, cluster = self.world, self.cluster
         lost, delay = (LOST_AT_WORST, 10 * self.delay) if self.is_disturbed else (LOST, self.delay)
         if (source, to) in self.cuts and not is_reliable:
@@ -375,7 +375,7 @@ class Simulation:
         return all(each.is_free for each in self.clients[client])
 
     def call(self, client: int, operation: Any, timeout: float = TIMEOUT) -> None:
-        """Let a client call, if it is free, and record that."""
+        """Start and record a call, if the client is idle."""
         if self.is_free(client):
             group = group_of(self.cluster.service, operation, self.cluster.groups)
             assert isinstance(group, int), group
@@ -383,7 +383,7 @@ class Simulation:
             self.clients[client][group].core.call(operation, timeout, partial(self.answer, number))
 
     def answer(self, number: int, answer: Any, error: Exception | None) -> None:
-        """Record an answer, and do what was to follow one. A failed call stays pending."""
+        """Record a result, and run the actions that wait for one. A failed call stays pending."""
         if error:
             return
         self.recorder.answer(number, answer, self.world.now)
@@ -391,12 +391,12 @@ class Simulation:
             self.surprise(action)
 
     def at_next_answer(self, action: Action) -> None:
-        """Do ``action`` as soon as a client has an answer, or in a second."""
+        """Run ``action`` when a client next gets a result, or after a second."""
         self.after_answer.append(action)
         self.world.call_at(self.world.now + 1, partial(self.surprise, action))
 
     def surprise(self, action: Action) -> None:
-        """Do ``action``, unless it was done."""
+        """Run ``action``, unless it has already run."""
         if action in self.after_answer:
             self.after_answer.remove(action)
             action()
@@ -435,4 +435,4 @@ CRASHES = {  # faults in which a node loses its memory
     *("power cut", "outage", "full disk", "broken disk"),
     *("bit flip", "restore", "restart after snapshot"),
 }
-EVERYWHERE = {"outage"}  # faults that strike all machines at once
+EVERYWHERE = {"outage"}  # faults that affect all machines at once

@@ -1,4 +1,4 @@
-"""Schedules: what clients call in a simulation, and what goes wrong, all from one seed."""
+"""Schedules of client calls and faults, generated from a seed."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -23,7 +23,7 @@ from paxiom.model_check.chaos.workloads import KEYS, calls_of
 from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, overlap
 
 CLIENTS, CALLS, STRIKES = 5, 200, 7
-SECONDS, REST = 20.0, 5.0  # with faults, and from the last one until all is well
+SECONDS, REST = 20.0, 5.0  # seconds with faults, and for recovery after them
 FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after that
 TOGETHER = 0.005  # seconds within which all clients call
 SOON = 0.01  # seconds until a busy client is asked again
@@ -31,7 +31,7 @@ SOON = 0.01  # seconds until a busy client is asked again
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """A client calls, or does so as soon as its last call has ended."""
+    """A client's call, made at ``at`` or once its previous call has ended."""
 
     at: float
     client: int
@@ -40,9 +40,9 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Strike:
-    """A fault strikes the leader, or the node of this number, for some seconds.
+    """A fault at the leader, or at the node with this index, that lasts for ``seconds``.
 
-    It waits until a client has an answer: that is when most can be lost.
+    It is delayed until a client gets a result, when a lost write is most likely to show.
     """
 
     at: float
@@ -55,7 +55,7 @@ Schedule = tuple[Call | Strike, ...]
 
 
 def schedule(service: Service, seed: int) -> Schedule:
-    """Draw a schedule; all machines lose their power at least once."""
+    """Generate a schedule, with at least one power cut of all machines."""
     random = Random(f"schedule {seed}")  # noqa: S311 - the same for the same seed
     operations = calls_of(service, random)
     interval = SECONDS * CLIENTS / CALLS
@@ -63,7 +63,7 @@ def schedule(service: Service, seed: int) -> Schedule:
         Call(number // CLIENTS * interval + random.uniform(0, TOGETHER), number % CLIENTS, each)
         for number, each in enumerate(islice(operations, CALLS))
     ]
-    is_store = isinstance(service, KeyValueStore)  # what was written must be there at the end
+    is_store = isinstance(service, KeyValueStore)  # final reads detect lost writes
     final = map(Get, KEYS) if is_store else islice(operations, CLIENTS)
     calls += [Call(SECONDS + REST, at % CLIENTS, each) for at, each in enumerate(final)]
     faults = ["outage", *random.sample(sorted(FAULTS.keys() - {"outage"}), STRIKES - 1)]
@@ -81,9 +81,9 @@ def schedule(service: Service, seed: int) -> Schedule:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """A simulation that has ended, the faults that struck, and the judgement on what was called.
+    """A finished simulation, with its faults and the result of checking its history.
 
-    ``final`` has the calls that were made after all faults had ended.
+    ``final`` holds the calls made after all faults had ended.
     """
 
     simulation: Simulation
@@ -109,7 +109,7 @@ class Run:
 
     @property
     def is_telling(self) -> bool:
-        """Whether a leader was lost, and calls that affect each other have overlapped."""
+        """Whether the run was meaningful: it had a failover and concurrent conflicting calls."""
         simulation = self.simulation
         return len(simulation.elections) > simulation.cluster.groups and overlap(
             simulation.recorder.calls.values()
@@ -163,7 +163,7 @@ def run(
 
 
 def shortened(given: Schedule, is_enough: Callable[[Schedule], bool]) -> Schedule:
-    """Leave out as much of a schedule as possible, while what is left ``is_enough``."""
+    """Shrink a schedule by delta debugging, as long as the rest ``is_enough``."""
     size = len(given)
     while size := size // 2:
         start = 0

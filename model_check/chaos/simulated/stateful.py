@@ -1,12 +1,4 @@
-"""Replicated services under Hypothesis, which chooses the calls and the faults.
-
-In a file of tests::
-
-    class TestCounter(simulated(Counter()).TestCase):
-        pass
-
-It looks for calls that are not linearizable, and shortens what it finds.
-"""
+"""Hypothesis tests of replicated services, in the deterministic simulator."""
 
 from typing import Any
 
@@ -39,7 +31,7 @@ def simulated(
     nodes = st.sampled_from(running.log.nodes)
 
     class SimulatedCluster(RuleBasedStateMachine):
-        """Each run begins when there is a leader."""
+        """Each example starts once there is a leader."""
 
         @initialize(seed=st.integers(0, 1_000))
         def start(self, seed: int) -> None:
@@ -52,7 +44,7 @@ def simulated(
 
         @rule(fault=st.sampled_from(sorted(FAULTS)), node=st.none() | nodes)
         def strike(self, fault: str, node: NodeId | None) -> None:
-            """Let something go wrong at ``node``, or where the leader is."""
+            """Inject a fault at ``node``, or at the leader."""
             machines = self.simulation.machines
             self.simulation.inject(fault, machines[node] if node else self.simulation.leader)
 
@@ -65,7 +57,7 @@ def simulated(
             self.simulation.world.run(seconds)
 
         def teardown(self) -> None:
-            """Repair everything, wait for the last answers, and judge them."""
+            """Heal all faults, wait for pending calls, and check the history."""
             if hasattr(self, "simulation"):
                 self.simulation.heal()
                 self.simulation.recorder.require_linearizable()

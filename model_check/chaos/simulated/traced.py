@@ -16,12 +16,12 @@ OTHERS = 6  # seeds
 
 
 class TracedMachine(Machine):
-    """A machine that notes each step of its node, in the only group."""
+    """A machine that records each step of its node; there must be only one group."""
 
     simulation: "TracedSimulation"
 
     def boot(self) -> None:
-        """Begin to run the node, and watch its driver."""
+        """Recover the node, and trace its driver."""
         super().boot()
         self.note(Recover())
         watch(
@@ -30,14 +30,14 @@ class TracedMachine(Machine):
         )
 
     def cut_power(self) -> None:
-        """End the node."""
+        """Crash the node."""
         runs = self.process is not None
         super().cut_power()
         if runs:
             self.note(Fail(CRASH.label))
 
     def note(self, event: Event, effects: tuple[Effect, ...] = ()) -> None:
-        """Add what has happened."""
+        """Record a step."""
         if self.process:
             local = LocalState(
                 Status.UP, self.servers[0].driver.state, self.servers[0].driver.journal.record
@@ -50,7 +50,7 @@ class TracedMachine(Machine):
 
 
 class TracedSimulation(Simulation):
-    """A simulation with an account of all that happens at nodes."""
+    """A simulation that records the steps of all nodes."""
 
     machine = TracedMachine
 
@@ -60,10 +60,10 @@ class TracedSimulation(Simulation):
 
 
 def shortened_trace(cluster: Cluster, seed: int, server: type[Server] = Server) -> TraceDocument:
-    """Return a run like that of ``seed``, which goes wrong, with few calls and faults.
+    """Shrink the failing run of ``seed`` to few calls and faults, and return its trace.
 
-    Without a call, all that follows happens at slightly different times. So a shorter schedule is
-    tried with some other seeds, too.
+    Removing a call shifts the timing of everything after it, so each smaller schedule is also tried
+    with other seeds.
     """
     seeds = [seed, *range(OTHERS)]
 

@@ -14,11 +14,11 @@ Action = Callable[[], object]
 
 EPOCH = 1_800_000_000.0  # seconds since 1970, when a simulation begins
 TICK = 1e-6
-STALL = 3.0  # seconds that it takes on a slow disk
+STALL = 3.0  # extra seconds per write on a slow disk
 
 
 class World:
-    """Time, which passes only between actions; ``random`` decides everything that could differ."""
+    """The event queue. Time advances only between actions, and ``random`` makes all choices."""
 
     def __init__(self, random: Random) -> None:
         self.random, self.now, self.epoch = random, 0.0, EPOCH
@@ -26,11 +26,11 @@ class World:
         self.numbers = count()
 
     def call_at(self, when: float, action: Action) -> None:
-        """Do ``action`` at ``when``, or after all that is to be done now."""
+        """Run ``action`` at ``when``, after the actions already scheduled for that time."""
         heappush(self.actions, (max(when, self.now), next(self.numbers), action))
 
     def run(self, seconds: float) -> None:
-        """Do all that is due within ``seconds``."""
+        """Run all actions that are due within ``seconds``."""
         end = self.now + seconds
         while self.actions and self.actions[0][0] <= end:
             self.now, _, action = heappop(self.actions)
@@ -40,17 +40,17 @@ class World:
 
 @dataclass
 class Process:
-    """What runs on a machine until it ends: the :class:`~paxiom.impl.runtime.ports.Clock` in it.
+    """A process on a machine, and its :class:`~paxiom.impl.runtime.ports.Clock`.
 
-    The clock is ``ahead`` of that of the world, and runs ``rate`` times as fast. A process that is
-    paused does nothing, and then all that has become due.
+    The clock is offset by ``ahead``, and runs ``rate`` times as fast as simulated time. A paused
+    process runs its overdue actions when it resumes.
     """
 
     world: World
     ahead: float
     rate: float
     ended: Callable[[Exception], object]
-    error: float = 0  # seconds by which the date is wrong
+    error: float = 0  # skew of the wall clock, in seconds
     is_alive: bool = True
     held: list[Action] | None = None
 
@@ -63,16 +63,16 @@ class Process:
         return self.world.epoch + self.now() + self.error
 
     def set_rate(self, rate: float) -> None:
-        """Let the clock run at another rate from now on."""
+        """Change the rate of the clock from now on."""
         self.ahead, self.rate = self.now() - rate * self.world.now, rate
 
     def call_at(self, when: float, action: Action) -> None:
-        """Do ``action`` at ``when``, if the process still runs."""
+        """Run ``action`` at ``when``, if the process is still alive."""
         exactly = (when - self.ahead) / self.rate
         self.world.call_at(exactly + TICK, partial(self.do, action))  # not a rounding error early
 
     def do(self, action: Action) -> None:
-        """Do ``action`` now, or when the process goes on."""
+        """Run ``action`` now, or when the process resumes."""
         if self.held is not None:
             self.held.append(action)
         elif self.is_alive:
@@ -83,11 +83,11 @@ class Process:
                 self.ended(error)
 
     def pause(self) -> None:
-        """Do nothing until it resumes."""
+        """Suspend the process."""
         self.held = self.held or []
 
     def resume(self) -> None:
-        """Do all that has become due."""
+        """Run the actions that became due during the pause."""
         held, self.held = self.held or [], None
         for action in held:
             self.do(action)
@@ -112,9 +112,9 @@ class SlowLink:
 class Disk:
     """The :class:`~paxiom.impl.runtime.ports.Disk` of a machine; ``process`` uses it.
 
-    ``content`` is what a power cut leaves, but for a part of the write that is under way.
-    ``versions`` has the content after each write. ``replaced`` is called once a new file, which
-    begins with a snapshot, is synced.
+    ``content`` is durable; a power cut may also leave a prefix of the pending write. ``versions``
+    has the content after each write. ``replaced`` is called once a new file, which begins with a
+    snapshot, is synced.
     """
 
     process: Process
@@ -171,7 +171,7 @@ class Disk:
         process.do(done)
 
     def cut_power(self) -> None:
-        """Keep a part of what is being appended; a file that is being replaced is old or new."""
+        """Keep a prefix of a pending append; a pending replacement is atomic."""
         if self.coming.startswith(self.content):
             end = self.world.random.randint(len(self.content), len(self.coming))
             self.content = self.coming[:end]
