@@ -84,11 +84,11 @@ class TokenMonitor(Monitor):
     def initial(self) -> None:
         return None
 
-    def watches(self, happening: object) -> bool:
-        return self.record(None, happening) is not None
+    def watches(self, event: object) -> bool:
+        return self.record(None, event) is not None
 
-    def record(self, history: Hashable, happening: object) -> Hashable:
-        match happening:
+    def record(self, history: Hashable, event: object) -> Hashable:
+        match event:
             case Emitted(_, Send(to, Token() as token)):
                 return to, token
             case _:

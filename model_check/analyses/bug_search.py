@@ -10,7 +10,7 @@ from msgspec import Struct, field
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, no_return
 from paxiom.model_check.analyses.record import ResultRecord, record_of
-from paxiom.model_check.analyses.replay import SecondRun, with_the_rule
+from paxiom.model_check.analyses.replay import ReplayComparison, with_the_rule
 from paxiom.model_check.analyses.rules import name_of
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import Json, to_json
@@ -131,7 +131,7 @@ class BugSearch:
         return record_of(self.bug.broken(), self.result)
 
     @cached_property
-    def second(self) -> SecondRun:
+    def second(self) -> ReplayComparison:
         """The same schedule with the rule in place."""
         assert self.record.trace is not None
         return with_the_rule(self.bug, self.record.trace)
@@ -140,7 +140,7 @@ class BugSearch:
     def late(self) -> PointOfNoReturn | None:
         """The step after which the violation cannot be avoided; whole runs have none."""
         assert self.result.violation is not None
-        if self.result.runs:
+        if self.result.liveness:
             return None
         return no_return(self.bug.broken(), self.result.violation)
 

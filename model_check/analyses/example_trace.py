@@ -4,13 +4,18 @@ from dataclasses import dataclass, replace
 
 from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import calmed, initial_world, reconnected, satisfied
+from paxiom.model_check.semantics.global_state import (
+    initial_state,
+    reconnected,
+    satisfied,
+    state_at_gst,
+)
 from paxiom.model_check.semantics.trace import Trace, retaken
 from paxiom.spec.property import Kind
 
 
 @dataclass(frozen=True, slots=True)
-class Tour:
+class ExampleTrace:
     """A run, and what it ``missed``: the names of properties, and why a search for one stopped.
 
     If it did not stop, the property cannot be reached from there within the bounds.
@@ -20,19 +25,19 @@ class Tour:
     missed: dict[str, str | None]
 
 
-def tour(model: Model) -> Tour:
+def example_trace(model: Model) -> ExampleTrace:
     """Go to the nearest state with each property in turn, at last on a calm network if any."""
-    first = _continued(replace(model, after_gst=None), Trace(initial_world(model), ()))
+    first = _continued(replace(model, after_gst=None), Trace(initial_state(model), ()))
     if not model.after_gst:
         return first
     end = first.trace.end
-    then = _continued(model.after_gst, Trace(calmed(model, end), ()))
+    then = _continued(model.after_gst, Trace(state_at_gst(model, end), ()))
     steps = retaken(model.reconnected, reconnected(model, end), then.trace.steps)
-    trace = replace(first.trace, steps=(*first.trace.steps, *steps), calm=len(first.trace))
-    return Tour(trace, first.missed | then.missed)
+    trace = replace(first.trace, steps=(*first.trace.steps, *steps), gst=len(first.trace))
+    return ExampleTrace(trace, first.missed | then.missed)
 
 
-def _continued(model: Model, trace: Trace) -> Tour:
+def _continued(model: Model, trace: Trace) -> ExampleTrace:
     missed = dict[str, str | None]()
     for prop in model.properties:
         if prop.kind is Kind.REACHABLE and not satisfied(model, trace.end, prop):
@@ -41,4 +46,4 @@ def _continued(model: Model, trace: Trace) -> Tour:
                 trace = replace(trace, steps=(*trace.steps, *found.violation.trace.steps))
             else:
                 missed[prop.name] = found.stopped
-    return Tour(trace, missed)
+    return ExampleTrace(trace, missed)

@@ -183,5 +183,5 @@ def smaller(axis: Option, value: object, trace: Trace) -> Iterator[object]:
 
 def _fullest(trace: Trace) -> int:
     """Return the largest number of messages in flight to one node."""
-    worlds = [trace.initial, *(step.world for step in trace.steps if step.world)]
-    return max(longest_inbox(world.flight) for world in worlds)
+    global_states = [trace.initial, *(step.target for step in trace.steps if step.target)]
+    return max(longest_inbox(state.flight) for state in global_states)

@@ -5,7 +5,7 @@ from dataclasses import replace
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import GlobalState, initial_world
+from paxiom.model_check.semantics.global_state import GlobalState, initial_state
 from paxiom.model_check.targets.search import SearchOptions
 from paxiom.spec.property import Kind, Property
 
@@ -18,7 +18,7 @@ def nearest(model: Model, prop: Property | None, start: GlobalState) -> Result:
     The engine searches from the initial state, the slower reference explorer from all others.
     """
     model = replace(model, properties=(_violated_when_found(prop),) if prop else ())
-    if start == initial_world(model) and model.synchrony is None:
+    if start == initial_state(model) and model.synchrony is None:
         return SearchOptions(max_seconds=MAX_SECONDS).explore(model, lambda _: None)
     return reference.explore(model, start=start, max_seconds=MAX_SECONDS)
 

@@ -40,9 +40,9 @@ def no_return(model: Model, violation: Violation, limit: int = STATES_MAX) -> Po
     """
     violated = tuple(prop for prop in model.properties if prop.name == violation.name)
     graph = _Graph(replace(model, properties=violated), violation.name, limit)
-    worlds = [violation.trace.initial, *(step.world for step in violation.trace.steps)]
-    for doomed in range(len(worlds) - 1, 0, -1):
-        before = worlds[doomed - 1]
+    global_states = [violation.trace.initial, *(step.target for step in violation.trace.steps)]
+    for doomed in range(len(global_states) - 1, 0, -1):
+        before = global_states[doomed - 1]
         assert before is not None, "only the last step of a run leads nowhere"
         is_doomed = graph.is_doomed(before)
         if not is_doomed:
@@ -82,25 +82,25 @@ class _Graph:
                 next_check = self.visited + self.visited // 5 + 1
         return True
 
-    def _found(self, world: GlobalState) -> list[GlobalState]:
+    def _found(self, state: GlobalState) -> list[GlobalState]:
         """Add a state; return it if it is new."""
-        if world in self.numbers:
+        if state in self.numbers:
             return []
-        self.numbers[world] = len(self.numbers)
-        self.edges.add_edge(self.numbers[world], VIOLATION)
-        return [world]
+        self.numbers[state] = len(self.numbers)
+        self.edges.add_edge(self.numbers[state], VIOLATION)
+        return [state]
 
-    def _visit(self, world: GlobalState) -> list[GlobalState]:
+    def _visit(self, state: GlobalState) -> list[GlobalState]:
         """Add the steps from a state; return the new states."""
         self.visited += 1
-        here, new = self.numbers[world], list[GlobalState]()
+        here, new = self.numbers[state], list[GlobalState]()
         self.edges.remove_edge(here, VIOLATION)
-        for step in successors(self.model, world):
-            if step.cut:
+        for step in successors(self.model, state):
+            if step.pruned_by:
                 continue
-            if violation_at_end(self.model, world, Trace(world, (step,)), self.name):
+            if violation_at_end(self.model, state, Trace(state, (step,)), self.name):
                 self.edges.add_edge(here, VIOLATION)
-            elif step.world:
-                new += self._found(step.world)
-                self.edges.add_edge(here, self.numbers[step.world])
+            elif step.target:
+                new += self._found(step.target)
+                self.edges.add_edge(here, self.numbers[step.target])
         return new

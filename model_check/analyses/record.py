@@ -5,13 +5,13 @@ from collections.abc import Iterator
 from msgspec import Struct, convert, field
 
 from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
-from paxiom.model_check.explore.simulation import Simulation
+from paxiom.model_check.explore.simulation import SimulationResult
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.traces.files import RESULT_FORMAT
 from paxiom.model_check.traces.format import VERSION, ModelSummary, TraceDocument, own_version
 from paxiom.model_check.traces.recording import (
-    open_document,
-    run_document,
+    behaviour_document,
+    inconclusive_document,
     summary_of,
     trace_document,
 )
@@ -25,11 +25,11 @@ class PropertyRecord(Struct, frozen=True):
     sentence: str
     kind: str
     verdict: str
-    owed: int | None = None  # of a property of whole runs: states that had yet to satisfy it
+    pending: int | None = None  # of a property of whole runs: states that had yet to satisfy it
 
 
 class Walks(Struct, frozen=True, kw_only=True):
-    """The numbers that only a simulation has; see :class:`Simulation`."""
+    """The numbers that only a simulation has; see :class:`SimulationResult`."""
 
     walks: int
     limit: int
@@ -39,13 +39,13 @@ class Walks(Struct, frozen=True, kw_only=True):
     exact: bool
 
 
-class Counts(Struct, frozen=True, kw_only=True):
+class SearchCounts(Struct, frozen=True, kw_only=True):
     """What a search has counted; see :class:`Result`."""
 
     actions: dict[str, int]
-    cuts: dict[str, int]
+    pruned: dict[str, int]
     states: int
-    calm_states: int
+    states_after_gst: int
     transitions: int
     depth: int
     reduced: bool
@@ -63,10 +63,10 @@ class Counts(Struct, frozen=True, kw_only=True):
     evaluations: int
     local_states: int
     components: int
-    dead_ends: int
+    deadlocks: int
 
 
-class ResultRecord(Counts, frozen=True, kw_only=True):
+class ResultRecord(SearchCounts, frozen=True, kw_only=True):
     """The result of a search."""
 
     format: str = RESULT_FORMAT
@@ -83,8 +83,12 @@ class ResultRecord(Counts, frozen=True, kw_only=True):
 
 def record_of(model: Model, result: Result) -> ResultRecord:
     """Record the result of searching a model."""
-    counts = {name: getattr(result, name) for name in Counts.__struct_fields__}
-    walks = convert(result, Walks, from_attributes=True) if isinstance(result, Simulation) else None
+    counts = {name: getattr(result, name) for name in SearchCounts.__struct_fields__}
+    walks = (
+        convert(result, Walks, from_attributes=True)
+        if isinstance(result, SimulationResult)
+        else None
+    )
     return ResultRecord(
         **counts,
         model=summary_of(model),
@@ -101,15 +105,15 @@ def _trace(model: Model, result: Result) -> TraceDocument | None:
     if result.violation:
         return trace_document(model, result.violation)
     if result.dead_end:
-        return run_document(model, result.dead_end)
-    if result.runs and result.runs.exit:
+        return behaviour_document(model, result.dead_end)
+    if result.liveness and result.liveness.exit:
         owed = next(
             prop
             for prop in model.all_properties
-            if (asked := result.runs.obligations.get(prop.name))
+            if (asked := result.liveness.properties.get(prop.name))
             and asked.verdict is Verdict.INCONCLUSIVE
         )
-        return open_document(model, Violation.of(owed, result.runs.exit))
+        return inconclusive_document(model, Violation.of(owed, result.liveness.exit))
     return None
 
 
@@ -120,25 +124,25 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     # Temporal properties are checked once every state is visited, but GST starts another search.
     last = model.after_gst or model
     complete |= any(
-        result.runs and each.name in result.runs.obligations for each in last.is_temporal
+        result.liveness and each.name in result.liveness.properties for each in last.is_temporal
     )
-    obligations = result.runs.obligations if result.runs else {}
+    obligations = result.liveness.properties if result.liveness else {}
     properties = [(each.name, each.sentence, each.kind) for each in model.all_properties]
     properties.append((RAISED, "No handler raises an exception.", Kind.STEP))
     found = []
     for name, sentence, kind in properties:
         verdict = "holds" if complete else "holds so far"
-        if isinstance(result, Simulation):
+        if isinstance(result, SimulationResult):
             verdict = "passed" if result.verdict is Verdict.PASSED else "passed so far"
         if kind is Kind.REACHABLE:
             verdict = "never reached" if complete else "not reached yet"
-            verdict = "reached" if result.witnesses.get(name) else verdict
+            verdict = "reached" if result.examples.get(name) else verdict
         owed = None
         if kind.is_temporal:
             verdict = "not asked yet"
             if obligation := obligations.get(name):
                 verdict = obligation.verdict.value.lower()
-                owed = None if obligation.verdict is Verdict.INCOMPLETE else obligation.owed
+                owed = None if obligation.verdict is Verdict.INCOMPLETE else obligation.pending
         verdict = "violated" if name == violated else verdict
         found.append(PropertyRecord(name, sentence, kind.value, verdict, owed))
     return found
@@ -146,11 +150,11 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
 
 def _idle_questions(result: Result) -> Iterator[str]:
     """Say which properties of whole runs were satisfied without anything being asked of a run."""
-    if result.runs:
-        for name, each in result.runs.obligations.items():
-            if not each.owed:
+    if result.liveness:
+        for name, each in result.liveness.properties.items():
+            if not each.pending:
                 yield f"{name!r} was owed in no state: it holds whatever the protocol does"
-        if not result.runs.lasting:
+        if not result.liveness.has_fair_behaviour:
             yield "every fair run leaves the bounds: raise them, since none was judged"
 
 
@@ -188,6 +192,6 @@ def warnings(model: Model, result: Result) -> list[str]:
     found += _idle_questions(result)
     found += result.warnings
     if not (result.transitions or found):
-        why = f": all were cut off ({', '.join(result.cuts)})" if result.cuts else ""
+        why = f": all were cut off ({', '.join(result.pruned)})" if result.pruned else ""
         found.append(f"no step was ever taken, so only the initial state was checked{why}")
     return found

@@ -16,8 +16,8 @@ from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import FAULTS, Model, Monitor, MonitorEvent, Status
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import (
-    Ask,
-    Clock,
+    ClientRequest,
+    ClockTimer,
     Deliver,
     Envelope,
     Event,
@@ -80,11 +80,11 @@ def seen(node: NodeId, event: driver.Event | None) -> Event:
         case driver.Receive(source, message):
             return Deliver(Envelope(source, node, message))
         case driver.Request(command):
-            return Ask(command)
+            return ClientRequest(command)
         case driver.Fire(timer):
             return Fire(timer)
         case driver.Tick():
-            return Fire(Clock.TICK)
+            return Fire(ClockTimer.TICK)
         case None:
             return Recover()
     assert_never(event)
@@ -97,11 +97,11 @@ class Clients(Monitor):
         """No calls."""
         return ()
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """No event at a node changes the history."""
         return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
+    def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
         """Return the same history."""
         return history
 
@@ -227,7 +227,7 @@ def action(event: Event) -> str:
             return f"fire {kind_name(timer)}"
         case Fail(label):
             return label
-        case Ask():
+        case ClientRequest():
             return "request"
         case _:
             return "recover"

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import psutil
 
 from paxiom.model_check.explore import result
-from paxiom.model_check.explore.liveness.check import judge_runs
+from paxiom.model_check.explore.liveness.check import check_liveness
 from paxiom.model_check.explore.result import Result, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import Model
@@ -19,7 +19,7 @@ from paxiom.spec.property import Kind, Property
 MEASURE_EVERY = 1_000  # states between two measurements of memory
 
 
-class Search:
+class BreadthFirstSearch:
     """The states visited so far, from ``starts`` on, and what was found."""
 
     def __init__(self, model: Model, starts: Iterable[GlobalState]) -> None:
@@ -28,11 +28,11 @@ class Search:
         self.parents: dict[GlobalState, tuple[GlobalState, Transition] | None] = {}
         self.frontier, self.following = deque[GlobalState](), deque[GlobalState]()
         self.depth = self.transitions = 0
-        self.actions, self.cuts = Counter[str](), Counter[str]()
+        self.actions, self.pruned = Counter[str](), Counter[str]()
         self.found: list[
             tuple[int, GlobalState, Transition | None]
         ] = []  # property, where, its step
-        self.dead_ends: list[GlobalState] = []  # without a next step
+        self.deadlocks: list[GlobalState] = []  # without a next step
         self.began, self.stopped = time.monotonic(), ""
 
     def visit_all(
@@ -80,22 +80,22 @@ class Search:
         here, leaves = self.frontier.popleft(), False
         self.states.probe(here)
         for step in self.states.successors(here):
-            leaves |= step.world != here
-            if step.cut:
-                self.cuts[step.cut] += 1
-            elif step.world is None:  # the handler raised
+            leaves |= step.target != here
+            if step.pruned_by:
+                self.pruned[step.pruned_by] += 1
+            elif step.target is None:  # the handler raised
                 self.found.append((-1, here, step))
             else:
                 self.transitions += 1
                 self.actions[step.outcome.action] += 1
                 self._judge(global_state.violated_by_step(self.model, here, step), here, step)
-                there = self.states.renamed(step.world)
+                there = self.states.renamed(step.target)
                 if there not in self.parents:
                     self.parents[there] = here, step
                     self.following.append(there)
                     self._judge(global_state.violated_by_state(self.model, there), there, None)
         if not leaves:
-            self.dead_ends.append(here)
+            self.deadlocks.append(here)
 
     def _judge(self, violated: list[Property], where: GlobalState, last: Transition | None) -> None:
         self.found += [(self.model.properties.index(prop), where, last) for prop in violated]
@@ -121,13 +121,13 @@ class Search:
         violation, runs = self.violation(), None
         stopped = None if violation else self.stopped or None
         if not (violation or stopped):
-            runs, violation = judge_runs(self.states, self.parents)
+            runs, violation = check_liveness(self.states, self.parents)
         wanted = [prop for prop in self.model.properties if prop.kind is Kind.REACHABLE]
         seen = {
             prop.name: any(global_state.satisfied(self.model, each, prop) for each in self.parents)
             for prop in wanted
         }
-        ends = self.dead_ends if not (violation or stopped) else []
+        ends = self.deadlocks if not (violation or stopped) else []
         return Result(
             model=self.model.name,
             explorer="reference",
@@ -137,12 +137,14 @@ class Search:
             depth=self.depth,
             violation=violation,
             stopped=stopped,
-            witnesses=seen,
-            runs=runs,
+            examples=seen,
+            liveness=runs,
             actions=dict(self.actions),
-            cuts=dict(self.cuts),
-            dead_ends=len(ends),
+            pruned=dict(self.pruned),
+            deadlocks=len(ends),
             dead_end=self.run(ends[0]) if ends and deadlock else None,
-            copies=max((global_state.most_copies(each.flight) for each in self.parents), default=0),
+            copies=max(
+                (global_state.max_multiplicity(each.flight) for each in self.parents), default=0
+            ),
             seconds=time.monotonic() - self.began,
         )

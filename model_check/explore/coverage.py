@@ -50,8 +50,10 @@ def covered(
                 log.calls.clear()
         if result and not coverage.observed:
             require_no_observations_needed(model)
-        warnings = list(too_many_faulty(model))
-        if result.verdict is Verdict.INCOMPLETE and (result.runs is None or result.calm_states):
+        warnings = list(too_many_byzantine(model))
+        if result.verdict is Verdict.INCOMPLETE and (
+            result.liveness is None or result.states_after_gst
+        ):
             warnings += growing(model, result, coverage.latest)
         elif result.verdict is not Verdict.VIOLATED:
             warnings += (*coverage.unchecked(result), *coverage.unused(result))
@@ -60,7 +62,7 @@ def covered(
     return explored
 
 
-def too_many_faulty(model: Model) -> Iterator[str]:
+def too_many_byzantine(model: Model) -> Iterator[str]:
     """Say if more nodes may be Byzantine than the protocol is designed for."""
     faulty, borne = model.faults.byzantine, model.protocol.tolerates
     if borne is not None and faulty > borne:
@@ -164,7 +166,7 @@ class _Coverage:
         for kind in [] if off or self.model.expected_actions else declared(self.kind):
             if kind not in sent:
                 yield f"never sent: {kind}, which {self.kind.__name__} declares as a message"
-        bounds = f" ({', '.join(result.cuts)})" if result.cuts else ""
+        bounds = f" ({', '.join(result.pruned)})" if result.pruned else ""
         self._compare_rules()
         for rule, differed in self.rules.items():
             name, other = f"{rule.owner.__name__}.{rule.name}", rule.original.__name__

@@ -5,7 +5,7 @@ from collections.abc import Hashable, Iterable, Iterator
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.model import Delivery, Model
-from paxiom.model_check.semantics.global_state import initial_world
+from paxiom.model_check.semantics.global_state import initial_state
 
 FEW = 3  # no sign of growth
 
@@ -13,7 +13,7 @@ FEW = 3  # no sign of growth
 def growing(model: Model, result: Result, latest: Iterable[Hashable]) -> Iterator[str]:
     """Describe what grew with the depth of a search: messages in flight, or a part of a state."""
     few = max(FEW, result.depth // 3)
-    if result.copies > few and result.calm_states:
+    if result.copies > few and result.states_after_gst:
         yield (
             f"up to {result.copies} messages pile up after GST: "
             "after_gst(..., network=Network(..., capacity=...)) bounds them"
@@ -26,7 +26,7 @@ def growing(model: Model, result: Result, latest: Iterable[Hashable]) -> Iterato
                 f"up to {result.copies} copies of one message in flight: a duplicating network "
                 "(which counts no copies) or capacity= would bound them"
             )
-    first = _largest(local.state for local in initial_world(model).locals)
+    first = _largest(local.state for local in initial_state(model).locals)
     grown = {path: size - first.get(path, 0) for path, size in _largest(latest).items()}
     path = max(grown, key=grown.__getitem__, default="")
     if path and grown[path] > few:

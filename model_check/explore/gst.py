@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 
-from paxiom.model_check.explore.breadth_first import Search
+from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.global_state import GlobalState, reconnected
@@ -33,7 +33,7 @@ def continued(
     both together.
     """
     assert model.after_gst
-    search = Search(model.after_gst, reached)
+    search = BreadthFirstSearch(model.after_gst, reached)
     search.began -= before.seconds
     search.visit_all(max_states, max_seconds, max_memory)
     if not (search.parents or search.stopped):
@@ -46,26 +46,26 @@ def continued(
         """Return the same run from the initial state on."""
         way = run_to(run.initial)
         steps = retaken(model.reconnected, reconnected(model, way.end), run.steps)
-        loop = None if run.loop is None else len(way) + run.loop
-        return replace(way, steps=(*way.steps, *steps), loop=loop, calm=len(way))
+        loop = None if run.cycle_start is None else len(way) + run.cycle_start
+        return replace(way, steps=(*way.steps, *steps), cycle_start=loop, gst=len(way))
 
     after = search.result(deadlock=False)
-    violation, runs = after.violation, after.runs
+    violation, runs = after.violation, after.liveness
     if violation:
         violation = replace(violation, trace=whole(violation.trace))
     if runs and runs.exit:
         runs = replace(runs, exit=whole(runs.exit))
-    if runs and before.runs:
-        owed = before.runs.obligations | runs.obligations
-        runs = replace(runs, obligations=owed, exit=before.runs.exit or runs.exit)
+    if runs and before.liveness:
+        owed = before.liveness.properties | runs.properties
+        runs = replace(runs, properties=owed, exit=before.liveness.exit or runs.exit)
     return replace(
         before,
         verdict=min(before.verdict, after.verdict, key=WORST_FIRST.index),
         violation=violation,
-        runs=runs or before.runs,
+        liveness=runs or before.liveness,
         stopped=after.stopped,
-        witnesses=before.witnesses | after.witnesses,
+        examples=before.examples | after.examples,
         copies=after.copies if after.stopped else before.copies,
-        calm_states=after.states,
+        states_after_gst=after.states,
         seconds=after.seconds,
     )

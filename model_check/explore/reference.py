@@ -3,12 +3,12 @@
 It is slow and obvious, and serves as the oracle of the engine.
 """
 
-from paxiom.model_check.explore.breadth_first import Search
+from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.coverage import covered
 from paxiom.model_check.explore.gst import continued
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import GlobalState, calmed, initial_world
+from paxiom.model_check.semantics.global_state import GlobalState, initial_state, state_at_gst
 
 
 @covered
@@ -25,7 +25,7 @@ def explore(
 
     ``start`` defaults to the initial state.
     """
-    search = Search(model, [start or initial_world(model)])
+    search = BreadthFirstSearch(model, [start or initial_state(model)])
     search.visit_all(max_states, max_seconds, max_memory)
     found = search.result(deadlock=deadlock)
     if not model.after_gst or found.violation or found.stopped:
@@ -33,7 +33,7 @@ def explore(
     reached: dict[GlobalState, GlobalState] = {}
     for each in search.parents:
         if not (model.drains_before_gst and each.flight):
-            reached.setdefault(calmed(model, each), each)
+            reached.setdefault(state_at_gst(model, each), each)
     return continued(
         found,
         model,

@@ -18,10 +18,10 @@ from paxiom.model_check.semantics.environment import Fail, outcomes
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    calmed,
-    initial_world,
+    initial_state,
     network_events,
     reconnected,
+    state_at_gst,
     steps_at,
     violated_by_state,
     violated_by_step,
@@ -33,7 +33,7 @@ class TraceMismatchError(UserError):
     """A saved run is not possible in the model; the message says why."""
 
 
-class Step(NamedTuple):
+class ScheduledStep(NamedTuple):
     """What identifies a step; event and effects are in their JSON form, as in a trace file."""
 
     node: str
@@ -47,7 +47,7 @@ class Rerun:
     """A repeated run.
 
     ``taken`` are the numbers of the steps that were possible, ``left_out`` is the first other one,
-    and ``misfit`` the step at which an exact rerun had to stop. ``changed`` says why the run can no
+    and ``mismatch`` the step at which an exact rerun had to stop. ``changed`` says why the run can no
     longer go on for ever as it did. If ``is_open``, it ended before it satisfied a property of
     whole runs.
     """
@@ -56,15 +56,15 @@ class Rerun:
     taken: tuple[int, ...]
     violation: Violation | None
     left_out: int | None
-    misfit: int | None = None
+    mismatch: int | None = None
     changed: str | None = None
     is_open: bool = False
 
 
-def steps_of(trace: Trace) -> list[Step]:
+def steps_of(trace: Trace) -> list[ScheduledStep]:
     """Return what identifies the steps of ``trace``."""
     return [
-        Step(
+        ScheduledStep(
             str(step.node),
             _json(step.event),
             step.outcome.fault.phrase if step.outcome.fault else None,
@@ -76,55 +76,55 @@ def steps_of(trace: Trace) -> list[Step]:
 
 def rerun(
     model: Model,
-    schedule: Sequence[Step],
+    schedule: Sequence[ScheduledStep],
     name: str | None = None,
     *,
     exactly: bool = False,
-    calm: int | None = None,
+    gst: int | None = None,
 ) -> Rerun:
     """Take the steps of ``schedule`` until the property ``name`` is violated or a handler raises.
 
     Steps that are not possible are left out. Where an earlier step is missing, numbers in messages
     may differ; so a message of the same kind on the same route will do. If ``exactly``, the run
     stops at a step that is not possible, unless the node merely ignores the message now. After step
-    number ``calm`` of the schedule, the network is calm.
+    number ``gst`` of the schedule, the network is calm.
     """
-    world: GlobalState | None
-    world = initial = initial_world(model)
-    quiet: GlobalState | None = None  # the same state as ``world``, on the calm network
+    state: GlobalState | None
+    state = initial = initial_state(model)
+    quiet: GlobalState | None = None  # the same state as ``state``, on the calm network
     freely = model.after_gst and unbounded(model.after_gst, len(schedule))
     steps: list[Transition] = []
     taken: list[int] = []
     left_out = began = None
     violation = violation_at_end(model, initial, Trace(initial, ()), name)
     for number, wanted in enumerate([*schedule, None], start=1):  # GST may follow the last step
-        if violation or world is None:
+        if violation or state is None:
             break
-        if model.after_gst and calm == number - 1:
-            quiet, began = calmed(model, world), len(steps)
+        if model.after_gst and gst == number - 1:
+            quiet, began = state_at_gst(model, state), len(steps)
             if at_gst := violation_at_end(model.after_gst, quiet, Trace(quiet, ()), name):
-                violation = replace(at_gst, trace=Trace(initial, tuple(steps), calm=began))
-            world = reconnected(model, world)
+                violation = replace(at_gst, trace=Trace(initial, tuple(steps), gst=began))
+            state = reconnected(model, state)
             model = model.reconnected
         if violation or wanted is None:
             break
-        step = _same_step(model, world, wanted, exactly=exactly)
+        step = _same_step(model, state, wanted, exactly=exactly)
         if step and quiet and freely:
             also = same_step(freely, quiet, step)
-            step, quiet = (step, also.world) if also else (None, quiet)
+            step, quiet = (step, also.target) if also else (None, quiet)
         if step is None:
             left_out = left_out or number
-            if exactly and not _ignores(model, world, wanted):
-                trace = Trace(initial, tuple(steps), calm=began)
+            if exactly and not _ignores(model, state, wanted):
+                trace = Trace(initial, tuple(steps), gst=began)
                 return Rerun(trace, tuple(taken), None, left_out, number)
             continue
         steps.append(step)
         taken.append(number)
         asked = model.after_gst if quiet and model.after_gst else model
-        trace = Trace(initial, tuple(steps), calm=began)
-        violation = violation_at_end(asked, world, trace, name)
-        world = step.world
-    return Rerun(Trace(initial, tuple(steps), calm=began), tuple(taken), violation, left_out)
+        trace = Trace(initial, tuple(steps), gst=began)
+        violation = violation_at_end(asked, state, trace, name)
+        state = step.target
+    return Rerun(Trace(initial, tuple(steps), gst=began), tuple(taken), violation, left_out)
 
 
 def violation_at_end(
@@ -137,10 +137,10 @@ def violation_at_end(
     """
     if not trace.steps:
         violated = violated_by_state(model, before)
-    elif (last := trace.steps[-1]).world is None:
+    elif (last := trace.steps[-1]).target is None:
         return Violation.of(None, trace)
     else:
-        violated = [*violated_by_state(model, last.world), *violated_by_step(model, before, last)]
+        violated = [*violated_by_state(model, last.target), *violated_by_step(model, before, last)]
     named = [prop for prop in violated if prop.name == name]
     return Violation.of(named[0], trace) if named else None
 
@@ -174,7 +174,7 @@ _json = lru_cache(2**16)(to_json)  # of events: the same ones are compared at ev
 
 
 def _same_step(
-    model: Model, world: GlobalState, wanted: Step, *, exactly: bool
+    model: Model, state: GlobalState, wanted: ScheduledStep, *, exactly: bool
 ) -> Transition | None:
     """Return the possible step that is closest to ``wanted``: by its event, then by its effects.
 
@@ -183,12 +183,12 @@ def _same_step(
     if wanted.node not in model.nodes:
         return None
     found = []
-    for step in steps_at(model, world, model.nodes.index(NodeId(wanted.node))):
+    for step in steps_at(model, state, model.nodes.index(NodeId(wanted.node))):
         event, outcome = _json(step.event), step.outcome
         interrupted = outcome.fault is not None and not isinstance(step.event, Fail)
         effects = len(outcome.done if interrupted else wanted.effects)
         struck = outcome.fault.phrase if outcome.fault else None, effects
-        if step.cut or struck != (wanted.fault, len(wanted.effects)):
+        if step.pruned_by or struck != (wanted.fault, len(wanted.effects)):
             continue
         if _kind(event) == _kind(wanted.event):
             other_effects = to_json(outcome.done) != list(wanted.effects)
@@ -209,13 +209,13 @@ def _kind(event: Json) -> object:
     return event["$"], envelope["source"], envelope["to"], kind_of(envelope["message"])
 
 
-def _ignores(model: Model, world: GlobalState, wanted: Step) -> bool:
+def _ignores(model: Model, state: GlobalState, wanted: ScheduledStep) -> bool:
     """Whether the message of a step is in flight, but the node ignores it now."""
     if wanted.node not in model.nodes or wanted.fault is not None:
         return False
     place = model.nodes.index(NodeId(wanted.node))
-    node, local = model.nodes[place], world.locals[place]
+    node, local = model.nodes[place], state.locals[place]
     return any(
         _json(event) == wanted.event and not list(outcomes(model, node, local, event))
-        for event in network_events(model, world.flight, node)
+        for event in network_events(model, state.flight, node)
     )

@@ -42,26 +42,26 @@ class Violation:
 
 
 @dataclass(frozen=True, slots=True)
-class Obligation:
+class TemporalResult:
     """What a search says of a property of whole runs."""
 
     verdict: Verdict
-    owed: int  # states in which it was still to be satisfied
+    pending: int  # states in which it was still to be satisfied
 
 
 @dataclass(frozen=True, slots=True)
 class LivenessResult:
     """What a search says of infinite runs."""
 
-    obligations: dict[str, Obligation]  # of each property
+    properties: dict[str, TemporalResult]  # of each property
     exit: Trace | None  # a run that leaves the bounds while something is owed
-    lasting: bool  # whether any fair run stays within the bounds
+    has_fair_behaviour: bool  # whether any fair run stays within the bounds
 
 
 def verdict_of(
     violation: Violation | None,
     stopped: str | None,
-    witnesses: Mapping[str, bool],
+    examples: Mapping[str, bool],
     runs: LivenessResult | None = None,
 ) -> Verdict:
     """Return the verdict that the outcome of a search allows."""
@@ -69,9 +69,9 @@ def verdict_of(
         return Verdict.VIOLATED
     if stopped:
         return Verdict.INCOMPLETE
-    if runs and any(each.verdict is Verdict.INCONCLUSIVE for each in runs.obligations.values()):
+    if runs and any(each.verdict is Verdict.INCONCLUSIVE for each in runs.properties.values()):
         return Verdict.INCONCLUSIVE
-    return Verdict.HOLDS if all(witnesses.values()) else Verdict.UNREACHED
+    return Verdict.HOLDS if all(examples.values()) else Verdict.UNREACHED
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -90,15 +90,17 @@ class Result:
     depth: int
     violation: Violation | None = None
     stopped: str | None = None  # why an incomplete search stopped
-    witnesses: dict[str, bool] = field(default_factory=dict)  # reachable property -> seen
-    runs: LivenessResult | None = None  # if a property is about them, and every state was visited
+    examples: dict[str, bool] = field(default_factory=dict)  # reachable property -> seen
+    liveness: LivenessResult | None = (
+        None  # if a property is about them, and every state was visited
+    )
     actions: dict[str, int] = field(default_factory=dict)  # kind of step -> times taken
-    cuts: dict[str, int] = field(default_factory=dict)  # bound -> steps cut off
-    dead_ends: int = 0  # states without a next step, if every state was visited
+    pruned: dict[str, int] = field(default_factory=dict)  # bound -> steps cut off
+    deadlocks: int = 0  # states without a next step, if every state was visited
     dead_end: Trace | None = None  # a shortest run to one, on request
     copies: int = 0  # of one message in flight at once; if FIFO, messages in one queue
     warnings: tuple[str, ...] = ()  # of what made no difference or may never end: see covered()
-    calm_states: int = 0  # visited after the network became calm
+    states_after_gst: int = 0  # visited after the network became calm
     reduced: bool = False  # each state stands for many: see docs/explanation/reduction.md
     unreduced_reason: str = (
         ""  # why the engine did not reduce the search, unless it was asked not to

@@ -123,11 +123,11 @@ class Probes:
         self._done, self._calls = set[Hashable](), Counter[str]()
         self._raised = lru_cache(2**14, typed=True)(self._raise)
 
-    def check(self, world: GlobalState, steps: Sequence[Transition], lowest: int | None) -> None:
-        """Test the handlers, bounds and properties that apply in ``world``.
+    def check(self, state: GlobalState, steps: Sequence[Transition], lowest: int | None) -> None:
+        """Test the handlers, bounds and properties that apply in ``state``.
 
         Args:
-            world: A state of the search.
+            state: A state of the search.
             steps: Its outgoing transitions.
             lowest: The lowest round above which a node may start its next one.
 
@@ -138,25 +138,25 @@ class Probes:
         if lowest == 0:  # such a state represents only itself
             return
         model, probe = self.model, partial(self._probe, lowest)
-        for at, (node, local) in enumerate(zip(model.nodes, world.locals, strict=True)):
+        for at, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
             if local.status is Status.UP:
                 probe("timers()", local, self._timers, local.state)
                 probe("a bound", local, self._bounds, local.state)
                 probe("observe=", local, self._observe, local.state)
-            for event in events_at(model, world, at):
+            for event in events_at(model, state, at):
                 if call := call_for(model, node, local, event):
                     handler = partial(_result, call.handler)
                     probe(repr(call.action), (node, local, event), handler, *call.arguments)
         for prop in model.properties:
             after = (
-                [step.world.locals for step in steps if step.world]
+                [step.target.locals for step in steps if step.target]
                 if prop.kind is Kind.STEP
                 else [()]
             )
-            for nodes in (world.locals + each for each in after):
+            for nodes in (state.locals + each for each in after):
                 seen = tuple(observation(model, local) for local in nodes)
-                values = partial(self._values, prop, world.history)
-                probe(f"property {prop.name!r}", (seen, world.history), values, *nodes)
+                values = partial(self._values, prop, state.history)
+                probe(f"property {prop.name!r}", (seen, state.history), values, *nodes)
 
     def _probe(
         self,

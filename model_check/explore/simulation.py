@@ -6,13 +6,13 @@ from paxiom.model_check.explore.result import Result
 
 
 @dataclass(frozen=True, kw_only=True)
-class Simulation(Result):
+class SimulationResult(Result):
     """The outcome of a simulation.
 
     Its verdict is PASSED, INCOMPLETE, or VIOLATED with a trace that need not be a shortest one.
     ``states`` is the number of distinct states seen: ``exact``, as far as 64-bit fingerprints
     tell states apart, or else estimated from a sample. ``transitions`` counts all steps taken,
-    ``depth`` those of the longest walk, ``cuts`` how often a walker was at a bound's edge.
+    ``depth`` those of the longest walk, ``pruned`` how often a walker was at a bound's edge.
     """
 
     walks: int  # that have come to an end

@@ -31,7 +31,7 @@ from paxiom.model_check.explore.renaming import (
 )
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.environment import (
-    Ask,
+    ClientRequest,
     Deliver,
     Event,
     Fire,
@@ -42,7 +42,7 @@ from paxiom.model_check.semantics.environment import (
     outcomes,
     violated_bound,
 )
-from paxiom.model_check.semantics.global_state import GlobalState, add_messages, initial_world
+from paxiom.model_check.semantics.global_state import GlobalState, add_messages, initial_state
 
 MOST_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
 
@@ -122,12 +122,12 @@ class Symmetry:
 
         It suffices to check the generators.
         """
-        model, world = self.model, initial_world(self.model)
+        model, state = self.model, initial_state(self.model)
         commands = model.requests.commands if model.requests else ()
         for rename in self.generators:
-            there = rename_world(model, rename, world)
+            there = rename_state(model, rename, state)
             for part in ("locals", "flight", "history", "budgets"):
-                expected, got = getattr(world, part), getattr(there, part)
+                expected, got = getattr(state, part), getattr(there, part)
                 if expected != got:
                     self.refuse(
                         f"the {part} of the initial state", rename, expected=expected, got=got
@@ -178,13 +178,13 @@ def move(
     return tuple(placed[node] for node in nodes)
 
 
-def rename_world(model: Model, rename: Renaming, world: GlobalState) -> GlobalState:
+def rename_state(model: Model, rename: Renaming, state: GlobalState) -> GlobalState:
     """Rename a global state: the nodes change places, and everything in it is renamed."""
     return GlobalState(
-        move(model.nodes, rename, map(rename, world.locals)),
-        rename(world.flight),
-        rename(world.history),
-        rename(world.budgets),
+        move(model.nodes, rename, map(rename, state.locals)),
+        rename(state.flight),
+        rename(state.history),
+        rename(state.budgets),
     )
 
 
@@ -211,7 +211,12 @@ def _effect(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
 
 def _handler(model: Model, event: Event) -> str:
     """Describe the handler that reacts to ``event``."""
-    names: dict[type, str] = {Deliver: "receive", Fire: "fire", Ask: "request", Recover: "recover"}
+    names: dict[type, str] = {
+        Deliver: "receive",
+        Fire: "fire",
+        ClientRequest: "request",
+        Recover: "recover",
+    }
     name = names.get(type(event))
     return f"{type(model.protocol).__name__}.{name} of {event!r}" if name else repr(event)
 

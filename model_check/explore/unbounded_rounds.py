@@ -19,7 +19,7 @@ from typing import Any
 
 from paxiom.model_check.explore.round_probes import Probes
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.semantics.environment import the_same
+from paxiom.model_check.semantics.environment import canonical
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -53,19 +53,19 @@ class States:
         self.starts.setdefault(renamed, start)
         return renamed
 
-    def renamed(self, world: GlobalState) -> GlobalState:
-        """Return what stands for ``world``; refuse a protocol that can tell the difference."""
-        renamed = self.lowered(world)
-        if renamed != world and world not in self._compared:
-            self._compared.add(world)
-            self._require_same(world, renamed)
+    def renamed(self, state: GlobalState) -> GlobalState:
+        """Return what stands for ``state``; refuse a protocol that can tell the difference."""
+        renamed = self.lowered(state)
+        if renamed != state and state not in self._compared:
+            self._compared.add(state)
+            self._require_same(state, renamed)
         return renamed
 
-    def probe(self, world: GlobalState) -> None:
-        """Reject a model that behaves differently in the states that ``world`` represents."""
+    def probe(self, state: GlobalState) -> None:
+        """Reject a model that behaves differently in the states that ``state`` represents."""
         if not (self.rounds and self._probes):
             return
-        for local in world.locals:
+        for local in state.locals:
             if (
                 local.state is not None
                 and self.rounds.current(local.state)
@@ -75,24 +75,24 @@ class States:
                     f"model {self.model.name!r}: {local.state!r} has no field of type Round: keep "
                     "the round in such a field of a dataclass or named tuple, or remove rounds="
                 )
-        self._probes.check(world, tuple(self.successors(world)), self._lowest(world))
+        self._probes.check(state, tuple(self.successors(state)), self._lowest(state))
 
-    def successors(self, world: GlobalState) -> Iterator[Transition]:
-        """Yield every step that is possible in ``world``; the states after it are not renamed."""
+    def successors(self, state: GlobalState) -> Iterator[Transition]:
+        """Yield every step that is possible in ``state``; the states after it are not renamed."""
         if self.rounds is None:
-            return successors(self.model, world)
-        if world not in self._steps:  # asked by the search, by its judge and for whole runs
-            self._steps[world] = tuple(self._successors(world))
-        return iter(self._steps[world])
+            return successors(self.model, state)
+        if state not in self._steps:  # asked by the search, by its judge and for whole runs
+            self._steps[state] = tuple(self._successors(state))
+        return iter(self._steps[state])
 
-    def _successors(self, world: GlobalState) -> Iterator[Transition]:
+    def _successors(self, state: GlobalState) -> Iterator[Transition]:
         assert self.rounds
-        for step in successors(self.model, world):
+        for step in successors(self.model, state):
             for each in step.outcome.seen:
                 if self._rounds_in(each):
-                    raise self._error(f"the monitor records {each!r}, which has", world)
-            if step.world and self._is_beyond(step.world):
-                step = replace(step, world=None, cut=self.rounds.bound)  # noqa: PLW2901
+                    raise self._error(f"the monitor records {each!r}, which has", state)
+            if step.target and self._is_beyond(step.target):
+                step = replace(step, target=None, pruned_by=self.rounds.bound)  # noqa: PLW2901
             yield step
 
     def taken_again(self, start: GlobalState, steps: Sequence[Transition]) -> Trace:
@@ -103,16 +103,16 @@ class States:
         here, taken = start, []
         for step in steps:
             position = self.model.nodes.index(step.node)
-            wanted = step.world and self.renamed(step.world)
+            wanted = step.target and self.renamed(step.target)
             taken.append(
                 next(
                     each
                     for each in steps_at(self.model, here, position)
                     if each.outcome.action == step.outcome.action
-                    and (each.world and self.renamed(each.world)) == wanted
+                    and (each.target and self.renamed(each.target)) == wanted
                 )
             )
-            here = taken[-1].world or here
+            here = taken[-1].target or here
         return Trace(start, tuple(taken))
 
     # Rounds.
@@ -123,42 +123,42 @@ class States:
             self._found[value] = rounds_in(value)
         return self._found[value]
 
-    def _rounds(self, world: GlobalState) -> frozenset[int]:
+    def _rounds(self, state: GlobalState) -> frozenset[int]:
         return frozenset[int]().union(
-            *map(self._rounds_in, (*world.locals, *chain.from_iterable(world.flight)))
+            *map(self._rounds_in, (*state.locals, *chain.from_iterable(state.flight)))
         )
 
-    def _lowest(self, world: GlobalState) -> int | None:
+    def _lowest(self, state: GlobalState) -> int | None:
         """Return the lowest round above which a node may start its next one."""
         assert self.rounds
         last = (
-            self.rounds.current(local.state) for local in world.locals if local.state is not None
+            self.rounds.current(local.state) for local in state.locals if local.state is not None
         )
         return min((each for each in last if each is not None), default=None)
 
-    def _is_beyond(self, world: GlobalState) -> bool:
+    def _is_beyond(self, state: GlobalState) -> bool:
         assert self.rounds
-        lowest = self._lowest(world)
-        return lowest is not None and max(self._rounds(world), default=0) - lowest > (
+        lowest = self._lowest(state)
+        return lowest is not None and max(self._rounds(state), default=0) - lowest > (
             self.rounds.max_gap
         )
 
     # Renaming.
 
-    def lowered(self, world: GlobalState) -> GlobalState:
-        """Return ``world`` with rounds as low as possible, without a look at the protocol."""
+    def lowered(self, state: GlobalState) -> GlobalState:
+        """Return ``state`` with rounds as low as possible, without a look at the protocol."""
         if self.rounds is None:
-            return world
-        if world not in self._low:
-            self._low[world] = self._with_low_rounds(world)
-        return self._low[world]
+            return state
+        if state not in self._low:
+            self._low[state] = self._with_low_rounds(state)
+        return self._low[state]
 
-    def _with_low_rounds(self, world: GlobalState) -> GlobalState:
+    def _with_low_rounds(self, state: GlobalState) -> GlobalState:
         """Close the gaps below the lowest round that matters, and shift all others down."""
         assert self.rounds
-        lowest, images = self._lowest(world), []
+        lowest, images = self._lowest(state), []
         before = after = 0
-        for each in sorted(self._rounds(world) - {0}):
+        for each in sorted(self._rounds(state) - {0}):
             gap = each - before
             is_below = lowest is None or each <= lowest
             after += (gap - 1) % self.rounds.period + 1 if is_below else gap
@@ -169,44 +169,49 @@ class States:
             key = part, tuple(each for each in images if each[0] in self._rounds_in(part))
             if key not in self._renamed:
                 image = with_rounds(part, dict(((0, 0), *images)).__getitem__)
-                self._renamed[key] = the_same(self.model, image)
+                self._renamed[key] = canonical(self.model, image)
             return self._renamed[key]
 
         return replace(
-            world,
-            locals=tuple(map(renamed, world.locals)),
-            flight=the_same(
-                self.model, frozenset(tuple(map(renamed, each)) for each in world.flight)
+            state,
+            locals=tuple(map(renamed, state.locals)),
+            flight=canonical(
+                self.model, frozenset(tuple(map(renamed, each)) for each in state.flight)
             ),
         )
 
     # What the protocol is held to.
 
-    def _require_same(self, world: GlobalState, renamed: GlobalState) -> None:
+    def _require_same(self, state: GlobalState, renamed: GlobalState) -> None:
         """Refuse a model in which a renamed state is not like the original."""
         for prop in self.model.properties:
             if prop.kind is Kind.STEP:
                 continue
-            if satisfied(self.model, world, prop) != satisfied(self.model, renamed, prop):
-                raise self._error(f"property {prop.name!r} distinguishes", world)
+            if satisfied(self.model, state, prop) != satisfied(self.model, renamed, prop):
+                raise self._error(f"property {prop.name!r} distinguishes", state)
         here, there = (
             Counter(
-                (step.node, step.outcome.action, step.cut, step.world and self.lowered(step.world))
+                (
+                    step.node,
+                    step.outcome.action,
+                    step.pruned_by,
+                    step.target and self.lowered(step.target),
+                )
                 for step in self.successors(each)
             )
-            for each in (world, renamed)
+            for each in (state, renamed)
         )
         if different := (here - there) + (there - here):
             node, action, *_ = next(iter(different))
-            for step in self.successors(world):
+            for step in self.successors(state):
                 if (step.node, step.outcome.action) == (node, action):
-                    self._require_no_fall(world, step)
-            raise self._error(f"{action!r} at {node} distinguishes", world)
+                    self._require_no_fall(state, step)
+            raise self._error(f"{action!r} at {node} distinguishes", state)
 
-    def _require_no_fall(self, world: GlobalState, step: Transition) -> None:
+    def _require_no_fall(self, state: GlobalState, step: Transition) -> None:
         before, after = (
-            self._lowest(world),
-            self._lowest(replace(world, locals=(step.outcome.local,))),
+            self._lowest(state),
+            self._lowest(replace(state, locals=(step.outcome.local,))),
         )
         if before is not None and after is not None and after < before:
             raise ModelError(
@@ -216,8 +221,8 @@ class States:
                 f"rounds= and bound them instead\n  {step.outcome.local.state!r}"
             )
 
-    def _error(self, what: str, world: GlobalState) -> ModelError:
-        states = "\n  ".join(repr(local.state) for local in world.locals)
+    def _error(self, what: str, state: GlobalState) -> ModelError:
+        states = "\n  ".join(repr(local.state) for local in state.locals)
         return ModelError(
             f"model {self.model.name!r}: {what} rounds by more than their order, so they cannot be "
             f"renamed: remove rounds= and bound them instead\n  {states}"

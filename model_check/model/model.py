@@ -281,12 +281,12 @@ class Monitor(ABC):
         """Return the initial history."""
 
     @abstractmethod
-    def watches(self, happening: MonitorEvent) -> bool:
-        """Whether ``happening`` can change any history; others cost nothing."""
+    def watches(self, event: MonitorEvent) -> bool:
+        """Whether ``event`` can change any history; others cost nothing."""
 
     @abstractmethod
-    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
-        """Return the history after ``happening``."""
+    def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
+        """Return the history after ``event``."""
 
 
 class NoMonitor(Monitor):
@@ -295,11 +295,11 @@ class NoMonitor(Monitor):
     def initial(self) -> None:
         """There is no history."""
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Ignore everything."""
         return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
+    def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
         """The history stays empty."""
         return history
 

@@ -23,16 +23,16 @@ class ConsensusMonitor(Monitor):
     def initial(self) -> History:
         return History()
 
-    def watches(self, happening: MonitorEvent) -> bool:
-        match happening:
+    def watches(self, event: MonitorEvent) -> bool:
+        match event:
             case Requested() | Emitted(effect=Decide()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> History:
+    def record(self, history: Hashable, event: MonitorEvent) -> History:
         assert isinstance(history, History)
-        match happening:
+        match event:
             case Requested(_, command):
                 return history.propose(command)
             case Emitted(node, Decide(value)):
@@ -55,16 +55,16 @@ class LogMonitor(Monitor):
     def initial(self) -> replication.History:
         return replication.History(proposed=self.asked)
 
-    def watches(self, happening: MonitorEvent) -> bool:
-        match happening:
+    def watches(self, event: MonitorEvent) -> bool:
+        match event:
             case Requested() | Emitted(effect=Lead() | Apply() | OutOfOrder()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> replication.History:
+    def record(self, history: Hashable, event: MonitorEvent) -> replication.History:
         assert isinstance(history, replication.History)
-        match happening:
+        match event:
             case Requested(_, command):
                 return history.propose(command)
             case Emitted(node, Lead(term)):
@@ -88,17 +88,17 @@ class LoggedCallMonitor(Monitor):
     def initial(self) -> replication.LoggedCalls:
         return replication.LoggedCalls()
 
-    def watches(self, happening: MonitorEvent) -> bool:
-        is_ghost = isinstance(happening, Emitted) and isinstance(happening.effect, OutOfOrder)
-        return is_ghost or self.calls.watches(happening)
+    def watches(self, event: MonitorEvent) -> bool:
+        is_ghost = isinstance(event, Emitted) and isinstance(event.effect, OutOfOrder)
+        return is_ghost or self.calls.watches(event)
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> linearizability.Calls:
+    def record(self, history: Hashable, event: MonitorEvent) -> linearizability.Calls:
         assert isinstance(history, replication.LoggedCalls)
-        match happening:
+        match event:
             case Emitted(node, OutOfOrder(index, expected)) if not history.misapplied:
                 return replace(history, misapplied=replication.Misapplied(node, index, expected))
             case _:
-                return self.calls.record(history, happening)
+                return self.calls.record(history, event)
 
 
 class CallMonitor(Monitor):
@@ -112,16 +112,16 @@ class CallMonitor(Monitor):
     def initial(self) -> linearizability.Calls:
         return linearizability.Calls()
 
-    def watches(self, happening: MonitorEvent) -> bool:
-        match happening:
+    def watches(self, event: MonitorEvent) -> bool:
+        match event:
             case Requested() | Emitted(effect=Reply()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> linearizability.Calls:
+    def record(self, history: Hashable, event: MonitorEvent) -> linearizability.Calls:
         assert isinstance(history, linearizability.Calls)
-        match happening:
+        match event:
             case Requested(node, Write(value)):
                 return history.invoke(_idle(history, node), linearizability.Write(value))
             case Requested(node, Read()):
@@ -162,8 +162,8 @@ class RequestMonitor(Monitor):
     def initial(self) -> linearizability.Calls:
         return linearizability.Calls()
 
-    def watches(self, happening: MonitorEvent) -> bool:
-        match happening:
+    def watches(self, event: MonitorEvent) -> bool:
+        match event:
             case Requested(command=Request(operation=operation)):
                 return operation is not None
             case Emitted(effect=Reply(Response(value=value))):
@@ -171,10 +171,10 @@ class RequestMonitor(Monitor):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> linearizability.Calls:
+    def record(self, history: Hashable, event: MonitorEvent) -> linearizability.Calls:
         assert isinstance(history, linearizability.Calls)
         calls = dict(history.of)
-        match happening:
+        match event:
             case Requested(node, Request(client, number, operation) as asked):
                 request = Request(client, number)
                 if not read_only(asked):

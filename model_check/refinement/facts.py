@@ -41,20 +41,20 @@ class StrictMonitor(Monitor):
     def initial(self) -> Hashable:
         return self.monitor.initial()
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """All effects visible outside the nodes, except Lead, which announces no value."""
-        match happening:
+        match event:
             case Emitted(effect=effect) if not isinstance(effect, Send | Persist | Lead):
                 return True
             case _:
-                return self.monitor.watches(happening)
+                return self.monitor.watches(event)
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
-        if self.monitor.watches(happening):
-            return self.monitor.record(history, happening)
+    def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
+        if self.monitor.watches(event):
+            return self.monitor.record(history, event)
         assert isinstance(history, frozenset)
-        assert isinstance(happening, Emitted)
-        return history | unknown(happening.effect)
+        assert isinstance(event, Emitted)
+        return history | unknown(event.effect)
 
 
 def covered(spec: str) -> Property:

@@ -31,7 +31,7 @@ from paxiom.model_check.refinement.facts import (
     StrictMonitor,
     covered,
 )
-from paxiom.model_check.semantics.global_state import initial_world
+from paxiom.model_check.semantics.global_state import initial_state
 from paxiom.spec.logic.formulas import (
     Formula,
     LogicError,
@@ -320,7 +320,7 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         _refines=refinement.scope,
         _unrefined=model._unrefined or (model.monitor, model.properties),
     )
-    booted = initial_world(made).history
+    booted = initial_state(made).history
     assert isinstance(booted, frozenset)
     if refinement.begins(booted):
         return made

@@ -22,7 +22,7 @@ from paxiom.spec.property import Kind, Property, Subject
 
 def spec_model(scope: Scope, name: str = "") -> Model:
     """Return a model of a spec in ``scope``."""
-    run, system = SpecRun(scope), scope.system
+    run, system = SpecProtocol(scope), scope.system
     goals = {each: scenario.goal for each, scenario in system.scenarios.items()}
     return Model(
         name=name or system.name,
@@ -40,7 +40,7 @@ def spec_model(scope: Scope, name: str = "") -> Model:
     )
 
 
-class SpecRun(Protocol[Any, Never]):
+class SpecProtocol(Protocol[Any, Never]):
     """A spec as a protocol; its states and steps use the names of elements."""
 
     def __init__(self, scope: Scope) -> None:

@@ -12,7 +12,7 @@ class Loss:
 
 
 @dataclass(frozen=True, slots=True)
-class Tick:
+class TickCost:
     """The cost of a clock tick at ``node``."""
 
     node: NodeId
@@ -46,7 +46,7 @@ class Sender:
 
 
 # A NodeId is the cost of a request to that node.
-Cost = Fault | Loss | NodeId | Tick | FirstStep | Turn | Corrupt | Sender
+Cost = Fault | Loss | NodeId | TickCost | FirstStep | Turn | Corrupt | Sender
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +81,7 @@ class Budgets:
             return self
         left, clocks = dict(self.left), self.clocks
         for cost in costs:
-            if isinstance(cost, Tick):
+            if isinstance(cost, TickCost):
                 clocks = clocks and clocks.tick(cost.node)
                 if clocks is None:
                     return None

@@ -30,7 +30,7 @@ from paxiom.model_check.model.model import (
     Requested,
     Status,
 )
-from paxiom.model_check.semantics.budgets import Corrupt, Cost, FirstStep, Loss, Sender, Tick
+from paxiom.model_check.semantics.budgets import Corrupt, Cost, FirstStep, Loss, Sender, TickCost
 from paxiom.model_check.semantics.dependencies import runs_user_code
 from paxiom.model_check.semantics.purity import (
     Invocation,
@@ -87,13 +87,13 @@ class OptionalEnvelope(Envelope):
 
 
 @dataclass(frozen=True, slots=True)
-class Next:
+class DeferredEnvelope:
     """A message on a calm network that arrives after all those in flight."""
 
     envelope: Envelope
 
 
-class Clock(Enum):
+class ClockTimer(Enum):
     """The timer of a clock: always enabled, within the bound on clock skew."""
 
     TICK = "tick"
@@ -133,7 +133,7 @@ class Fire:
 
 
 @dataclass(frozen=True, slots=True)
-class Ask:
+class ClientRequest:
     """A client sends a request."""
 
     command: Hashable
@@ -151,11 +151,11 @@ class Recover:
     """A crashed node restarts."""
 
 
-Event = Deliver | Lose | Fire | Ask | Fail | Recover
+Event = Deliver | Lose | Fire | ClientRequest | Fail | Recover
 
 # Messages to several nodes that leave in no particular order: a sequence for each receiver.
 Concurrent = frozenset[tuple[Emitted, ...]]
-Seen = tuple[MonitorEvent | Concurrent, ...]
+MonitorEvents = tuple[MonitorEvent | Concurrent, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,7 +165,7 @@ class Outcome:
     action: str  # the kind of step: "receive Prepare"
     local: LocalState
     sent: tuple[Envelope, ...] = ()
-    seen: Seen = ()  # those that the monitor watches, in order
+    seen: MonitorEvents = ()  # those that the monitor watches, in order
     costs: tuple[Cost, ...] = ()
     done: tuple[Effect, ...] = ()  # the effects carried out
     fault: Fault | None = None  # struck after those effects
@@ -205,7 +205,7 @@ def memoized(
 def local_events(model: Model, local: LocalState) -> Iterator[Event]:
     """Yield the events at a node other than messages. Clocks tick even while it is down."""
     if model.skew:
-        yield Fire(Clock.TICK)
+        yield Fire(ClockTimer.TICK)
     if local.status is Status.DOWN:
         yield Recover()
     if local.status is not Status.UP:
@@ -213,7 +213,7 @@ def local_events(model: Model, local: LocalState) -> Iterator[Event]:
     for timer in dict.fromkeys(_timers(model, local)):
         yield Fire(timer)
     if model.requests:
-        yield from map(Ask, dict.fromkeys(model.requests.commands))
+        yield from map(ClientRequest, dict.fromkeys(model.requests.commands))
     yield from (Fail(fault.label) for fault in model.faults.limits)
 
 
@@ -260,7 +260,7 @@ def _checked_timers(timers: Iterable[Hashable]) -> tuple[Hashable, ...] | frozen
 
 
 @dataclass(frozen=True, slots=True)
-class Call:
+class HandlerCall:
     """A call of a handler, and how the environment sees it."""
 
     action: str
@@ -287,16 +287,20 @@ def outcomes(
             fault = next(fault for fault in FAULTS if fault.label == name)
             if fault != BYZANTINE:
                 yield Outcome(name, _failed(fault, local.disk), costs=(fault,), fault=fault)
-            elif has_not_moved(model, node, local):
+            elif is_in_initial_state(model, node, local):
                 yield _lie(model, node)
         case Deliver(envelope) if local.status is Status.BYZANTINE:
             yield from _collect(model, node, local.state, envelope)
-        case Fire(Clock.TICK) if local.status is not Status.UP:
-            yield Outcome(f"fire {kind_name(Clock.TICK)}", local, costs=(Tick(node),))
+        case Fire(ClockTimer.TICK) if local.status is not Status.UP:
+            yield Outcome(f"fire {kind_name(ClockTimer.TICK)}", local, costs=(TickCost(node),))
         case _:
             call, outcome = call_for(model, node, local, event), None
             restarts = isinstance(event, Recover)  # the crash may have preceded its first step
-            if call and model.faults.byzantine and (restarts or has_not_moved(model, node, local)):
+            if (
+                call
+                and model.faults.byzantine
+                and (restarts or is_in_initial_state(model, node, local))
+            ):
                 call = replace(call, costs=(*call.costs, FirstStep()))
             for outcome in _run(model, node, local, call, once=once) if call else ():
                 yield from _split_by_sender(model, event, outcome)
@@ -311,8 +315,8 @@ def known_outcomes(
 ) -> Iterator[Outcome]:
     """Yield the possible outcomes of an event at a node, whose handler is pure."""
     for each in outcomes(model, node, local, event):
-        sent = tuple(the_same(model, envelope) for envelope in each.sent)
-        yield replace(each, local=the_same(model, each.local), sent=sent)
+        sent = tuple(canonical(model, envelope) for envelope in each.sent)
+        yield replace(each, local=canonical(model, each.local), sent=sent)
 
 
 def duplicate_left(model: Model, event: Event, outcome: Outcome) -> OptionalEnvelope | None:
@@ -326,7 +330,7 @@ def _optional(envelope: Envelope) -> OptionalEnvelope:
     return OptionalEnvelope(envelope.source, envelope.to, envelope.message)
 
 
-def the_same(model: Model, value: Anything) -> Anything:
+def canonical(model: Model, value: Anything) -> Anything:
     """Return the first part of a global state that equals this one.
 
     To compare it with itself takes no time, and explorers compare global states all the time.
@@ -335,28 +339,34 @@ def the_same(model: Model, value: Anything) -> Anything:
     return first
 
 
-def call_for(model: Model, node: NodeId, local: LocalState, event: Event) -> Call | None:
+def call_for(model: Model, node: NodeId, local: LocalState, event: Event) -> HandlerCall | None:
     """Return the handler call for ``event``, or None if the event is not enabled."""
     protocol, state, requests = model.protocol, local.state, model.requests
     match event:
         case Recover():
-            return Call("recover", protocol.recover, (node, local.disk))
-        case Fire(Clock.TICK as timer):
-            return Call(f"fire {kind_name(timer)}", protocol.tick, (state,), costs=(Tick(node),))
+            return HandlerCall("recover", protocol.recover, (node, local.disk))
+        case Fire(ClockTimer.TICK as timer):
+            return HandlerCall(
+                f"fire {kind_name(timer)}", protocol.tick, (state,), costs=(TickCost(node),)
+            )
         case Fire(timer):
-            return Call(f"fire {kind_name(timer)}", protocol.fire, (state, timer))
-        case Ask(command) if requests and node in requests.nodes:
+            return HandlerCall(f"fire {kind_name(timer)}", protocol.fire, (state, timer))
+        case ClientRequest(command) if requests and node in requests.nodes:
             cause: MonitorEvent = Requested(node, command)
             handler = protocol.request
             costs = () if requests.per_node is None else (node,)
-            return Call("request", handler, (state, command), cause, costs, may_ignore=True)
+            return HandlerCall("request", handler, (state, command), cause, costs, may_ignore=True)
         case Deliver(Envelope(source, _, message)) if local.status is Status.UP:
             action, cause = f"receive {kind_name(message)}", Received(node, source, message)
-            return Call(action, protocol.receive, (state, source, message), cause, may_ignore=True)
+            return HandlerCall(
+                action, protocol.receive, (state, source, message), cause, may_ignore=True
+            )
     return None
 
 
-def answers_by(model: Model, local: LocalState, envelope: Envelope, step: Step[Any] | None) -> bool:
+def responds_with(
+    model: Model, local: LocalState, envelope: Envelope, step: Step[Any] | None
+) -> bool:
     """Whether a running node answers a message by precisely this step; it is asked once."""
     try:
         found = model.protocol.receive(local.state, envelope.source, envelope.message)
@@ -376,7 +386,7 @@ def answers_by(model: Model, local: LocalState, envelope: Envelope, step: Step[A
 def boot_node(model: Model, node: NodeId) -> Outcome:
     """Start ``node`` for the first time. An error here is an error of the model."""
     down = LocalState(Status.DOWN, None)
-    start = next(_run(model, node, down, Call("start", model.protocol.start, (node,))))
+    start = next(_run(model, node, down, HandlerCall("start", model.protocol.start, (node,))))
     if start.error:
         raise ModelError(f"start({node}) raised {start.error}")
     if bound := violated_bound(model, start.local):
@@ -409,7 +419,7 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
 
 
 def _run(
-    model: Model, node: NodeId, local: LocalState, call: Call, *, once: bool = False
+    model: Model, node: NodeId, local: LocalState, call: HandlerCall, *, once: bool = False
 ) -> Iterator[Outcome]:
     """Call a handler and carry out its step: completely, or interrupted by each possible fault."""
 
@@ -537,7 +547,7 @@ def _carry_out(
     cause: MonitorEvent | None,
     *,
     ordered: bool = True,
-) -> tuple[Hashable, tuple[Envelope, ...], Seen]:
+) -> tuple[Hashable, tuple[Envelope, ...], MonitorEvents]:
     """Return the disk, the messages sent and the happenings watched, after ``effects``."""
     source, broken = node if model.network.senders else None, model.network.partitioned
     sent = tuple(
@@ -570,14 +580,12 @@ def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder
             applied = effect.index
 
 
-def is_watched(model: Model, happening: MonitorEvent) -> bool:
-    """Whether the monitor records ``happening``."""
+def is_watched(model: Model, event: MonitorEvent) -> bool:
+    """Whether the monitor records ``event``."""
     known = model._cache["watched"]
-    if happening not in known:
-        known[happening] = evaluate(
-            lambda: "the monitor's watches", model.monitor.watches, happening
-        )
-    return bool(known[happening])
+    if event not in known:
+        known[event] = evaluate(lambda: "the monitor's watches", model.monitor.watches, event)
+    return bool(known[event])
 
 
 def _failed(fault: Fault, disk: Hashable) -> LocalState:
@@ -588,7 +596,7 @@ def _failed(fault: Fault, disk: Hashable) -> LocalState:
 # --- Byzantine nodes ---------------------------------------------------------------------------
 
 
-def has_not_moved(model: Model, node: NodeId, local: LocalState) -> bool:
+def is_in_initial_state(model: Model, node: NodeId, local: LocalState) -> bool:
     """Whether a node is in the state after its first boot."""
     return _first_boot(model, node).local == local
 

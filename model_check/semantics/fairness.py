@@ -16,8 +16,8 @@ from enum import Enum
 from paxiom.model_check.model.model import Model, Status
 from paxiom.model_check.semantics.budgets import Sender
 from paxiom.model_check.semantics.environment import (
-    Ask,
-    Clock,
+    ClientRequest,
+    ClockTimer,
     Deliver,
     Event,
     Fire,
@@ -36,7 +36,9 @@ class Fairness(Enum):
 
 def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
     """Return how fair runs treat an event with this outcome; None if it need never happen."""
-    if outcome.fault or (outcome.local.status is Status.BYZANTINE and event != Fire(Clock.TICK)):
+    if outcome.fault or (
+        outcome.local.status is Status.BYZANTINE and event != Fire(ClockTimer.TICK)
+    ):
         return None
     match event:
         case Deliver(envelope):
@@ -46,7 +48,7 @@ def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
             return Fairness.STRONG
         case Recover() if model.fair_restarts:
             return Fairness.WEAK
-        case Ask() if (
+        case ClientRequest() if (
             model.synchrony is not None and model.requests and not model.requests.per_node
         ):
             return Fairness.WEAK
@@ -55,4 +57,6 @@ def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
 
 def is_progress(model: Model, event: Event, outcome: Outcome) -> bool:
     """Whether a state with this step is not a deadlock: the step is fair, or a client's request."""
-    return bool(fairness(model, event, outcome)) or (isinstance(event, Ask) and not outcome.fault)
+    return bool(fairness(model, event, outcome)) or (
+        isinstance(event, ClientRequest) and not outcome.fault
+    )

@@ -23,25 +23,29 @@ from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.dependencies import describe, runs_user_code
 from paxiom.model_check.semantics.environment import (
     Concurrent,
+    DeferredEnvelope,
     Deliver,
     Envelope,
     Event,
     LocalState,
     Lose,
-    Next,
+    MonitorEvents,
     OptionalEnvelope,
     Outcome,
-    Seen,
     boot_node,
+    canonical,
     duplicate_left,
     interleaved,
     known_outcomes,
     local_events,
     memoized,
-    the_same,
     violated_bound,
 )
-from paxiom.model_check.semantics.partial_synchrony import after_turn, calm_events, is_patient
+from paxiom.model_check.semantics.partial_synchrony import (
+    after_turn,
+    idle_events,
+    is_election_timeout,
+)
 from paxiom.model_check.semantics.purity import call_pure, call_user_code, evaluate, intern
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.values import HashedOnce
@@ -67,18 +71,18 @@ class GlobalState(HashedOnce):
 class Transition:
     """One step of a node, or of the network delivering to it.
 
-    ``world`` is None if the handler raised. ``cut`` names the bound that the next state exceeds;
+    ``target`` is None if the handler raised. ``pruned_by`` names the bound that the next state exceeds;
     such a step is not counted.
     """
 
     node: NodeId
     event: Event
     outcome: Outcome
-    world: GlobalState | None
-    cut: str | None = None
+    target: GlobalState | None
+    pruned_by: str | None = None
 
 
-def initial_world(model: Model) -> GlobalState:
+def initial_state(model: Model) -> GlobalState:
     """Start all nodes and carry out their first effects."""
     for command in model.requests.commands if model.requests else ():
         intern(model._cache["command"], lambda: "the command", command)
@@ -93,42 +97,42 @@ def initial_world(model: Model) -> GlobalState:
     return GlobalState(tuple(boot.local for boot in boots), flight, history, initial_budgets(model))
 
 
-def successors(model: Model, world: GlobalState) -> Iterator[Transition]:
-    """Yield every step that is possible in ``world``."""
+def successors(model: Model, state: GlobalState) -> Iterator[Transition]:
+    """Yield every step that is possible in ``state``."""
     for position in range(len(model.nodes)):
-        yield from steps_at(model, world, position)
+        yield from steps_at(model, state, position)
 
 
-def steps_at(model: Model, world: GlobalState, position: int) -> Iterator[Transition]:
+def steps_at(model: Model, state: GlobalState, position: int) -> Iterator[Transition]:
     """Yield the possible steps of one node, and of the network that concern it."""
-    node, local = model.nodes[position], world.locals[position]
-    for event in events_at(model, world, position):
+    node, local = model.nodes[position], state.locals[position]
+    for event in events_at(model, state, position):
         for outcome in known_outcomes(model, node, local, event):
-            budgets = world.budgets.spend(outcome.costs)
+            budgets = state.budgets.spend(outcome.costs)
             if budgets is not None:
-                if is_patient(model, event):
+                if is_election_timeout(model, event):
                     budgets = after_turn(model, budgets, node)
-                yield transition(model, world, position, event, outcome, budgets)
+                yield transition(model, state, position, event, outcome, budgets)
 
 
-def events_at(model: Model, world: GlobalState, position: int) -> Iterator[Event]:
+def events_at(model: Model, state: GlobalState, position: int) -> Iterator[Event]:
     """Yield what may happen at a node; on a calm network, nothing comes before arrivals."""
-    node, local = model.nodes[position], world.locals[position]
+    node, local = model.nodes[position], state.locals[position]
     if model.synchrony is None:
         yield from local_events(model, local)
-        yield from network_events(model, world.flight, node)
+        yield from network_events(model, state.flight, node)
         return
-    receiver = _next_receiver(model, world)
+    receiver = _next_receiver(model, state)
     if receiver is None:
-        if local.status is Status.UP and _is_restart_due(model, world):
+        if local.status is Status.UP and _is_restart_due(model, state):
             return
-        nodes = dict(zip(model.nodes, world.locals, strict=True))
-        yield from calm_events(model, nodes, node, world.budgets)
+        nodes = dict(zip(model.nodes, state.locals, strict=True))
+        yield from idle_events(model, nodes, node, state.budgets)
     elif model.network.delivery is not Delivery.ONCE or position == receiver:
-        yield from network_events(model, world.flight, node)
+        yield from network_events(model, state.flight, node)
 
 
-def _is_restart_due(model: Model, world: GlobalState) -> bool:
+def _is_restart_due(model: Model, state: GlobalState) -> bool:
     """Whether a FIFO queue to a crashed node is longer than ``model.backlog``."""
     if (
         model.network.delivery is not Delivery.FIFO
@@ -137,14 +141,14 @@ def _is_restart_due(model: Model, world: GlobalState) -> bool:
     ):
         return False
     return any(
-        len(queue) > model.backlog and world.locals[model.nodes.index(to)].status is Status.DOWN
-        for (_, to), queue in world.flight
+        len(queue) > model.backlog and state.locals[model.nodes.index(to)].status is Status.DOWN
+        for (_, to), queue in state.flight
     )
 
 
 def transition(
     model: Model,
-    world: GlobalState,
+    state: GlobalState,
     position: int,
     event: Event,
     outcome: Outcome,
@@ -156,7 +160,7 @@ def transition(
         return Transition(node, event, outcome, None)
     if cut := violated_bound(model, outcome.local):
         return Transition(node, event, outcome, None, cut)
-    after = _state_after(model, world, position, event, outcome, budgets)
+    after = _state_after(model, state, position, event, outcome, budgets)
     if exceeds_capacity(model, after.flight):
         return Transition(node, event, outcome, None, model.network.bound)
     return Transition(node, event, outcome, after)
@@ -164,21 +168,21 @@ def transition(
 
 def _state_after(
     model: Model,
-    world: GlobalState,
+    state: GlobalState,
     position: int,
     event: Event,
     outcome: Outcome,
     budgets: Budgets,
 ) -> GlobalState:
     is_calm = model.synchrony is not None and model.network.delivery is Delivery.ONCE
-    sent: tuple[Envelope | Next, ...] = outcome.sent
+    sent: tuple[Envelope | DeferredEnvelope, ...] = outcome.sent
     if model.synchrony is not None:
-        kept = _sent_after_gst(model, world, position, outcome)
-        sent = tuple(the_same(model, Next(each)) if is_calm else each for each in kept)
+        kept = _sent_after_gst(model, state, position, outcome)
+        sent = tuple(canonical(model, DeferredEnvelope(each)) if is_calm else each for each in kept)
     after = GlobalState(
-        (*world.locals[:position], outcome.local, *world.locals[position + 1 :]),
-        the_same(model, add_messages(model, consume(model, world.flight, event, outcome), sent)),
-        extend_history(model, world.history, outcome.seen),
+        (*state.locals[:position], outcome.local, *state.locals[position + 1 :]),
+        canonical(model, add_messages(model, consume(model, state.flight, event, outcome), sent)),
+        extend_history(model, state.history, outcome.seen),
         budgets,
     )
     if model.rounds and (model.rounds.is_stale or model.synchrony is None):
@@ -187,64 +191,64 @@ def _state_after(
 
 
 def _sent_after_gst(
-    model: Model, world: GlobalState, position: int, outcome: Outcome
+    model: Model, state: GlobalState, position: int, outcome: Outcome
 ) -> Iterator[Envelope]:
     """Leave out messages to stopped nodes, and retransmissions beyond ``model.backlog``."""
-    repeats = model.ignored is Ignored.KEPT and outcome.local == world.locals[position]
+    repeats = model.ignored is Ignored.KEPT and outcome.local == state.locals[position]
     for each in outcome.sent:
-        receiver = world.locals[model.nodes.index(each.to)]
+        receiver = state.locals[model.nodes.index(each.to)]
         piles_up = (
             repeats
             and model.backlog
-            and dict(world.flight).get(each, 0) >= model.backlog
+            and dict(state.flight).get(each, 0) >= model.backlog
             and not known_outcomes(model, each.to, receiver, Deliver(each))
         )
         if receiver.status is not Status.STOPPED and not piles_up:
             yield each
 
 
-def _with_arrivals(model: Model, world: GlobalState) -> GlobalState:
+def _with_arrivals(model: Model, state: GlobalState) -> GlobalState:
     """On a calm network, let the next messages arrive once all others have."""
-    if _next_receiver(model, world) is not None:
-        return world
+    if _next_receiver(model, state) is not None:
+        return state
     arriving = Counter[Envelope]()
-    for each, copies in world.flight:
-        arriving[each.envelope if isinstance(each, Next) else each] += copies
-    world = replace(world, flight=the_same(model, frozenset(arriving.items())))
-    if model.keeps_all or _next_receiver(model, world) is not None:
-        return world
+    for each, copies in state.flight:
+        arriving[each.envelope if isinstance(each, DeferredEnvelope) else each] += copies
+    state = replace(state, flight=canonical(model, frozenset(arriving.items())))
+    if model.keeps_all or _next_receiver(model, state) is not None:
+        return state
     waiting = (
         (each, 1 if model.ignored is Ignored.MERGED else copies)
-        for each, copies in world.flight
-        if world.locals[model.nodes.index(each.to)].status is not Status.STOPPED
+        for each, copies in state.flight
+        if state.locals[model.nodes.index(each.to)].status is not Status.STOPPED
     )
-    return replace(world, flight=frozenset(() if model.ignored is Ignored.DISCARDED else waiting))
+    return replace(state, flight=frozenset(() if model.ignored is Ignored.DISCARDED else waiting))
 
 
-def _next_receiver(model: Model, world: GlobalState) -> int | None:
+def _next_receiver(model: Model, state: GlobalState) -> int | None:
     """Return the first node that would handle a message which arrives now.
 
     Messages that arrive at the same time at different nodes do not affect each other.
     """
-    for position, (node, local) in enumerate(zip(model.nodes, world.locals, strict=True)):
-        for event in network_events(model, world.flight, node):
+    for position, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
+        for event in network_events(model, state.flight, node):
             if known_outcomes(model, node, local, event):
                 return position
     return None
 
 
-def _without_ignored(model: Model, world: GlobalState) -> Flight:
+def _without_ignored(model: Model, state: GlobalState) -> Flight:
     """Return the messages in flight, except those that their receivers ignore, perhaps for ever."""
-    nodes = dict(zip(model.nodes, world.locals, strict=True))
+    nodes = dict(zip(model.nodes, state.locals, strict=True))
 
-    def is_kept(each: Envelope | Next) -> bool:
-        envelope = each.envelope if isinstance(each, Next) else each
-        return not is_gone(model, nodes[envelope.to], envelope)
+    def is_kept(each: Envelope | DeferredEnvelope) -> bool:
+        envelope = each.envelope if isinstance(each, DeferredEnvelope) else each
+        return not is_discarded(model, nodes[envelope.to], envelope)
 
-    return frozenset(each for each in world.flight if is_kept(each[0]))
+    return frozenset(each for each in state.flight if is_kept(each[0]))
 
 
-def is_gone(model: Model, local: LocalState, envelope: Envelope) -> bool:
+def is_discarded(model: Model, local: LocalState, envelope: Envelope) -> bool:
     """Whether a message is lost because its receiver ignores it, if there are rounds."""
     assert model.rounds
     late = model.rounds.is_stale
@@ -253,13 +257,13 @@ def is_gone(model: Model, local: LocalState, envelope: Envelope) -> bool:
     return not known_outcomes(model, envelope.to, local, Deliver(envelope))
 
 
-def beyond_bounds(model: Model, world: GlobalState, step: Transition) -> GlobalState:
+def beyond_bounds(model: Model, state: GlobalState, step: Transition) -> GlobalState:
     """Return the state that a step would lead to if no bound cut it off."""
-    outcome, budgets = step.outcome, world.budgets.spend(step.outcome.costs)
-    assert step.cut
+    outcome, budgets = step.outcome, state.budgets.spend(step.outcome.costs)
+    assert step.pruned_by
     assert budgets is not None
     position = model.nodes.index(step.node)
-    return _state_after(model, world, position, step.event, outcome, budgets)
+    return _state_after(model, state, position, step.event, outcome, budgets)
 
 
 # --- messages in flight ------------------------------------------------------------------------
@@ -318,7 +322,7 @@ def longest_inbox(flight: Flight) -> int:
     for what, held in flight:
         if isinstance(what, Envelope):
             waiting[what.to] += held
-        elif isinstance(what, Next):
+        elif isinstance(what, DeferredEnvelope):
             waiting[what.envelope.to] += held
         else:
             waiting[what[1]] += len(held)
@@ -336,7 +340,7 @@ def consume(model: Model, flight: Flight, event: Event, outcome: Outcome) -> Fli
     return flight
 
 
-def most_copies(flight: Flight) -> int:
+def max_multiplicity(flight: Flight) -> int:
     """Return the most copies of a message in flight; on a FIFO network, the longest queue."""
     return max((held if isinstance(held, int) else len(held) for _, held in flight), default=0)
 
@@ -356,18 +360,18 @@ def initial_history(model: Model) -> Hashable:
     return intern(model._cache["history"], lambda: "the monitor's history", history)
 
 
-def extend_history(model: Model, history: Hashable, happenings: Seen) -> Hashable:
-    """Return the history after ``happenings``."""
-    for happening in happenings:
-        if isinstance(happening, frozenset):
-            history = _record_concurrent(model, history, happening)
+def extend_history(model: Model, history: Hashable, events: MonitorEvents) -> Hashable:
+    """Return the history after ``events``."""
+    for event in events:
+        if isinstance(event, frozenset):
+            history = _record_concurrent(model, history, event)
             continue
         before, record = history, model.monitor.record
 
-        def where(happening: MonitorEvent = happening) -> str:
-            return f"the monitor's record of {happening!r}"
+        def where(event: MonitorEvent = event) -> str:
+            return f"the monitor's record of {event!r}"
 
-        history = call_user_code(where, call_pure, where, record, before, happening)
+        history = call_user_code(where, call_pure, where, record, before, event)
         if history is None and before is not None:
             raise ModelError(f"{where()} is None; is there a return?")
         history = intern(model._cache["history"], lambda: "the monitor's history", history)
@@ -390,27 +394,27 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
     return after
 
 
-def calmed(model: Model, world: GlobalState) -> GlobalState:
-    """Return the initial state of ``model.after_gst`` if GST occurs in ``world``."""
+def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
+    """Return the initial state of ``model.after_gst`` if GST occurs in ``state``."""
     assert model.after_gst
     known = {cost for cost, _ in initial_budgets(model.after_gst).left}
-    left = frozenset(each for each in world.budgets.left if each[0] in known)
-    history = world.history if model.after_gst.has_monitor else None
-    due = (each for each in world.flight if not isinstance(each[0], OptionalEnvelope))
+    left = frozenset(each for each in state.budgets.left if each[0] in known)
+    history = state.history if model.after_gst.has_monitor else None
+    due = (each for each in state.flight if not isinstance(each[0], OptionalEnvelope))
     flight = frozenset(() if model.empty_at_gst else due)
-    calm = GlobalState(world.locals, flight, history, replace(world.budgets, left=left))
+    calm = GlobalState(state.locals, flight, history, replace(state.budgets, left=left))
     if model.after_gst.keeps_all:
         return replace(calm, flight=_without_ignored(model.after_gst, calm))
     return calm
 
 
-def reconnected(model: Model, world: GlobalState) -> GlobalState:
+def reconnected(model: Model, state: GlobalState) -> GlobalState:
     """Return the state from which a trace continues at GST.
 
     Messages dropped at GST simply never arrive, except that they would block a FIFO queue.
     """
     blocked = model.empty_at_gst and model.network.delivery is Delivery.FIFO
-    return replace(world, flight=frozenset()) if blocked else world
+    return replace(state, flight=frozenset()) if blocked else state
 
 
 # --- properties of whole states ----------------------------------------------------------------
@@ -440,29 +444,29 @@ def evaluate_property(prop: Property, *observed: Any) -> bool:
     return evaluate(lambda: f"property {prop.name!r}", prop.predicate, *map(visible, observed))
 
 
-def satisfied(model: Model, world: GlobalState, prop: Property) -> bool:
-    """Whether a state property holds in ``world``: everywhere, or somewhere if it is reachable."""
-    nodes = tuple(observation(model, local) for local in world.locals)
+def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
+    """Whether a state property holds in ``state``: everywhere, or somewhere if it is reachable."""
+    nodes = tuple(observation(model, local) for local in state.locals)
     results = (
         evaluate_property(prop, *arguments)
         for group in prop.subject.groups(len(nodes))
-        for arguments in prop.subject.arguments(tuple(nodes[at] for at in group), world.history)
+        for arguments in prop.subject.arguments(tuple(nodes[at] for at in group), state.history)
     )
     return any(results) if prop.kind is Kind.REACHABLE else all(results)
 
 
-def violated_by_state(model: Model, world: GlobalState) -> list[Property]:
-    """Return the properties that ``world`` violates."""
+def violated_by_state(model: Model, state: GlobalState) -> list[Property]:
+    """Return the properties that ``state`` violates."""
     return [
         prop
         for prop in model.properties
-        if prop.kind is Kind.ALWAYS and not satisfied(model, world, prop)
+        if prop.kind is Kind.ALWAYS and not satisfied(model, state, prop)
     ]
 
 
 def violated_by_step(model: Model, before: GlobalState, transition: Transition) -> list[Property]:
     """Return the properties that a step violates."""
-    after = transition.world
+    after = transition.target
     if after is None:
         return []
     position = model.nodes.index(transition.node)
@@ -471,10 +475,10 @@ def violated_by_step(model: Model, before: GlobalState, transition: Transition) 
         if subject is Subject.HISTORY:
             return before.history, after.history
         first, second = (
-            tuple(visible(observation(model, local)) for local in world.locals)
+            tuple(visible(observation(model, local)) for local in state.locals)
             if subject is Subject.NODES
-            else observation(model, world.locals[position])
-            for world in (before, after)
+            else observation(model, state.locals[position])
+            for state in (before, after)
         )
         return first, second
 

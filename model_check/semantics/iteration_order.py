@@ -82,7 +82,7 @@ def orders() -> Iterator[tuple[int, int]]:
         yield 1, 1 << bit
 
 
-class Ordered(frozenset[Any]):
+class RotatedSet(frozenset[Any]):
     """A set that iterates in a given order, as it might under another hash seed."""
 
     __slots__ = ("order",)
@@ -120,7 +120,7 @@ def rotated(value: Any) -> Any:
         _orderless[id(value)] = value
         return value
     if kind is frozenset:
-        members = Ordered(value if same else after)  # a set knows the hashes of its members
+        members = RotatedSet(value if same else after)  # a set knows the hashes of its members
         members.order = _rotate_argument(after)
         return members
     if is_mapping:
@@ -179,7 +179,7 @@ def rotating(function: Any) -> Any:
 def _stand_in(function: Any) -> Any:
     """Return the stand-in for a class or a Python function."""
     if function is type:
-        return lambda *given: frozenset if type(given[0]) is Ordered else type(*given)
+        return lambda *given: frozenset if type(given[0]) is RotatedSet else type(*given)
     if function is random.Random:
         return _generator
     package = module_of(function).partition(".")[0]

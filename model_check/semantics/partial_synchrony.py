@@ -32,10 +32,10 @@ from paxiom.model_check.semantics.environment import (
 Nodes = Mapping[NodeId, LocalState]
 
 
-def calm_events(model: Model, nodes: Nodes, node: NodeId, budgets: Budgets) -> Iterator[Event]:
+def idle_events(model: Model, nodes: Nodes, node: NodeId, budgets: Budgets) -> Iterator[Event]:
     """Yield what may happen at ``node`` while nothing arrives."""
     events = local_events(model, nodes[node])
-    patient = [event for event in events if is_patient(model, event)]
+    patient = [event for event in events if is_election_timeout(model, event)]
     yield from (event for event in events if event not in patient)
     if patient and not _is_kept_waiting(model, nodes, node):
         others = [each for each in nodes if _has_patient_timer(model, nodes[each])]
@@ -65,13 +65,13 @@ def after_turn(model: Model, budgets: Budgets, node: NodeId) -> Budgets:
     return replace(budgets, left=left | {mine})
 
 
-def is_patient(model: Model, event: Event) -> bool:
+def is_election_timeout(model: Model, event: Event) -> bool:
     """Whether an event is a timer that waits for others."""
     return isinstance(event, Fire) and event.timer in model.election_timers
 
 
 def _has_patient_timer(model: Model, local: LocalState) -> bool:
-    return any(is_patient(model, event) for event in local_events(model, local))
+    return any(is_election_timeout(model, event) for event in local_events(model, local))
 
 
 def _is_kept_waiting(model: Model, nodes: Nodes, node: NodeId) -> bool:
@@ -88,6 +88,6 @@ def _is_kept_waiting(model: Model, nodes: Nodes, node: NodeId) -> bool:
 def _heartbeats(model: Model, node: NodeId, local: LocalState) -> Iterator[Envelope]:
     """Yield the messages that ``node`` would send now without a patient timer."""
     for event in local_events(model, local):
-        if not is_patient(model, event):
+        if not is_election_timeout(model, event):
             for outcome in known_outcomes(model, node, local, event):
                 yield from outcome.sent

@@ -9,8 +9,8 @@ from paxiom.model_check.semantics.environment import Deliver, Lose
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    calmed,
-    initial_world,
+    initial_state,
+    state_at_gst,
     steps_at,
 )
 
@@ -19,14 +19,14 @@ from paxiom.model_check.semantics.global_state import (
 class Trace:
     """A run: an initial state and the steps taken from it.
 
-    The steps from number ``loop`` on, counted from 0, are repeated for ever. If there are none, the
-    run stays in its last state. From step number ``calm`` on, the network is calm.
+    The steps from number ``cycle_start`` on, counted from 0, are repeated for ever. If there are none, the
+    run stays in its last state. From step number ``gst`` on, the network is calm.
     """
 
     initial: GlobalState
     steps: tuple[Transition, ...]
-    loop: int | None = None
-    calm: int | None = None
+    cycle_start: int | None = None
+    gst: int | None = None
 
     def __len__(self) -> int:
         return len(self.steps)
@@ -34,21 +34,21 @@ class Trace:
     @property
     def end(self) -> GlobalState:
         """The last state; if a handler raised, the one before."""
-        return next((each.world for each in reversed(self.steps) if each.world), self.initial)
+        return next((each.target for each in reversed(self.steps) if each.target), self.initial)
 
 
-def last_part(model: Model, trace: Trace) -> tuple[Model, Trace]:
+def gst_suffix(model: Model, trace: Trace) -> tuple[Model, Trace]:
     """Return the part of a run in which the network is calm, and the model that describes it.
 
     If the network never becomes calm, that is the whole run.
     """
-    if trace.calm is None:
+    if trace.gst is None:
         return model, trace
     assert model.after_gst
-    start = calmed(model, Trace(trace.initial, trace.steps[: trace.calm]).end)
-    steps = retaken(model.after_gst, start, trace.steps[trace.calm :])
+    start = state_at_gst(model, Trace(trace.initial, trace.steps[: trace.gst]).end)
+    steps = retaken(model.after_gst, start, trace.steps[trace.gst :])
     return model.after_gst, Trace(
-        start, steps, None if trace.loop is None else trace.loop - trace.calm
+        start, steps, None if trace.cycle_start is None else trace.cycle_start - trace.gst
     )
 
 
@@ -64,16 +64,16 @@ def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> 
 
     With ``lengths``, so many steps of one node lead to each goal, and the last one meets it.
     """
-    world = initial = initial_world(model)
+    state = initial = initial_state(model)
     steps: list[Transition] = []
     for number, goal in enumerate(goals, start=1):
-        taken = _steps_to(model, world, goal, lengths[number - 1] if lengths else 1)
-        if not taken or (taken[-1].world is None and number < len(goals)):
+        taken = _steps_to(model, state, goal, lengths[number - 1] if lengths else 1)
+        if not taken or (taken[-1].target is None and number < len(goals)):
             raise ReplayError(
                 f"{model.name}: no step {number} of {len(goals)} leads where the search went"
             )
         steps += taken
-        world = taken[-1].world or world
+        state = taken[-1].target or state
     return Trace(initial, tuple(steps))
 
 
@@ -87,7 +87,7 @@ def retaken(
         if same is None:
             raise ReplayError(f"{model.name}: {step.outcome.action} at {step.node} is not possible")
         taken.append(same)
-        here = same.world or here
+        here = same.target or here
     return tuple(taken)
 
 
@@ -103,7 +103,7 @@ def same_step(model: Model, here: GlobalState, wanted: Transition) -> Transition
     return next((each for each in possible if identity(each) == identity(wanted)), None)
 
 
-def _steps_to(model: Model, world: GlobalState, goal: Goal, length: int) -> tuple[Transition, ...]:
+def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tuple[Transition, ...]:
     """Return so many steps that the search took as one; the last meets the goal.
 
     The others concern only the same node, or lose messages of any node to make room.
@@ -111,18 +111,18 @@ def _steps_to(model: Model, world: GlobalState, goal: Goal, length: int) -> tupl
     everywhere = range(len(model.nodes))
     for position in everywhere:
         places = everywhere if model.network.overwrites else (position,)
-        reached: dict[GlobalState, tuple[Transition, ...]] = {world: ()}
+        reached: dict[GlobalState, tuple[Transition, ...]] = {state: ()}
         for _ in range(length - 1):
             reached = {
-                step.world: (*before, step)
+                step.target: (*before, step)
                 for here, before in reached.items()
                 for place in places
                 for step in steps_at(model, here, place)
-                if step.world and _is_taken_with_next(model, here, step)
+                if step.target and _is_taken_with_next(model, here, step)
             }
         for here, before in reached.items():
             for step in steps_at(model, here, position):
-                if not step.cut and goal(here, step):
+                if not step.pruned_by and goal(here, step):
                     return (*before, step)
     return ()
 
@@ -132,7 +132,7 @@ def _is_taken_with_next(model: Model, here: GlobalState, step: Transition) -> bo
     if model.network.overwrites:
         return isinstance(step.event, Lose)
     return (
-        step.world is not None
-        and (step.world.history, step.world.budgets) == (here.history, here.budgets)
+        step.target is not None
+        and (step.target.history, step.target.budgets) == (here.history, here.budgets)
         and all(each.to == step.node for each in step.outcome.sent)
     )

@@ -78,19 +78,19 @@ def _never_sent(model: Model, trace: Trace, document: TraceDocument) -> list[str
     A fix may keep a message from being sent in the run, but seldom in all that branch off from it.
     """
     missing = _kinds(step.event for step in document.steps) - {*declared(type(model.protocol))}
-    waiting = [trace.initial, *(step.world for step in trace.steps if step.world)]
+    waiting = [trace.initial, *(step.target for step in trace.steps if step.target)]
     known = set(waiting)
-    for world in islice(waiting, NEARBY_STATES):  # the list grows meanwhile
+    for state in islice(waiting, NEARBY_STATES):  # the list grows meanwhile
         events = (
-            each for node in model.nodes for each in network_events(model, world.flight, node)
+            each for node in model.nodes for each in network_events(model, state.flight, node)
         )
         missing -= _kinds(map(to_json, events))
         if not missing:
             break
-        for step in successors(model, world):
-            if step.world and step.world not in known:
-                known.add(step.world)
-                waiting.append(step.world)
+        for step in successors(model, state):
+            if step.target and step.target not in known:
+                known.add(step.target)
+                waiting.append(step.target)
     return sorted(missing)
 
 

@@ -1,6 +1,6 @@
 """A run that is chosen step by step: the moves of random testing.
 
-Nothing here says what a step does: a move picks one of the steps that ``semantics.world`` allows.
+Nothing here says what a step does: a move picks one of the steps that ``semantics.global_state`` allows.
 Partitions and delays change no state. They hide messages for a while, which is a way of choosing
 among steps: every run under partitions is a run of the model without them.
 """
@@ -16,7 +16,7 @@ from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import Delivery, Model, refuse_whole_runs
 from paxiom.model_check.semantics.environment import (
-    Ask,
+    ClientRequest,
     Deliver,
     Envelope,
     Event,
@@ -31,7 +31,7 @@ from paxiom.model_check.semantics.environment import (
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    initial_world,
+    initial_state,
     network_events,
     satisfied,
     transition,
@@ -64,7 +64,7 @@ HIDING = (Move.PARTITION, Move.DELAY, Move.HEAL)
 MOVES: dict[type[Event], Move] = {
     Lose: Move.DROP,
     Fire: Move.TIMER,
-    Ask: Move.REQUEST,
+    ClientRequest: Move.REQUEST,
     Recover: Move.RECOVER,
 }
 
@@ -91,7 +91,7 @@ class Schedule:
         refuse_whole_runs(model, "test runs")
         self.model = model
         self.cache = {} if cache is None else cache
-        self.initial = self.world = initial_world(model)
+        self.initial = self.global_state = initial_state(model)
         self.steps: list[Transition] = []
         self.apart: frozenset[NodeId] = frozenset()  # one side of the partition, if any
         self.flight: dict[Envelope, InFlight] = {}
@@ -108,7 +108,7 @@ class Schedule:
         return [each for each in self.possible[place].get(move, ()) if self._allowed(place, *each)]
 
     def _possible(self, place: int) -> dict[str, list[Choice]]:
-        node, local = self.model.nodes[place], self.world.locals[place]
+        node, local = self.model.nodes[place], self.global_state.locals[place]
         if len(self.cache) >= CACHED:
             self.cache.clear()
         known = self.cache.setdefault((place, local), {})
@@ -130,7 +130,7 @@ class Schedule:
         """Return what the network may do with messages to a node, the latest first."""
         found = [
             (self.flight[event.envelope].number, event)
-            for event in network_events(self.model, self.world.flight, node)
+            for event in network_events(self.model, self.global_state.flight, node)
             if isinstance(event, Deliver | Lose) and not self._hidden(event.envelope)
         ]
         return [event for _, event in sorted(found, key=lambda each: -each[0])]
@@ -141,14 +141,14 @@ class Schedule:
 
     def _allowed(self, place: int, event: Event, outcome: Outcome) -> bool:
         """Whether the budgets can pay for a step, and no bound cuts it off."""
-        if self.world.budgets.spend(outcome.costs) is None:
+        if self.global_state.budgets.spend(outcome.costs) is None:
             return False
-        return not self.model.bound_names or self._step(place, event, outcome).cut is None
+        return not self.model.bound_names or self._step(place, event, outcome).pruned_by is None
 
     def _step(self, place: int, event: Event, outcome: Outcome) -> Transition:
-        budgets = self.world.budgets.spend(outcome.costs)
+        budgets = self.global_state.budgets.spend(outcome.costs)
         assert budgets is not None, f"the budgets cannot pay for {event}"
-        return transition(self.model, self.world, place, event, outcome, budgets)
+        return transition(self.model, self.global_state, place, event, outcome, budgets)
 
     # --- moving
 
@@ -193,9 +193,9 @@ class Schedule:
     def _take(self, place: int, event: Event, outcome: Outcome) -> None:
         step = self._step(place, event, outcome)
         self.steps.append(step)
-        if step.world is None:
+        if step.target is None:
             return
-        self.world = step.world
+        self.global_state = step.target
         for each in (self.model.nodes[place], *(envelope.to for envelope in outcome.sent)):
             self.possible.pop(self.model.nodes.index(each), None)
         if isinstance(event, Deliver) and self.model.network.delivery is Delivery.DUPLICATING:
@@ -206,7 +206,7 @@ class Schedule:
         self.flight.update((envelope, InFlight(next(self.sent))) for envelope in envelopes)
 
     def _envelopes(self) -> Iterator[Envelope]:
-        for key, content in self.world.flight:
+        for key, content in self.global_state.flight:
             if self.model.network.delivery is Delivery.FIFO:
                 source, to = key
                 yield from (Envelope(source, to, message) for message in content)
@@ -218,14 +218,14 @@ class Schedule:
     @property
     def failed(self) -> bool:
         """Whether the last step raised, so that there is no state to go on from."""
-        return bool(self.steps) and self.steps[-1].world is None
+        return bool(self.steps) and self.steps[-1].target is None
 
     def reached(self) -> set[str]:
         """Return the names of the ``reachable`` properties that are true here."""
         return {
             prop.name
             for prop in self.model.properties
-            if prop.kind is Kind.REACHABLE and satisfied(self.model, self.world, prop)
+            if prop.kind is Kind.REACHABLE and satisfied(self.model, self.global_state, prop)
         }
 
     def violation(self) -> Violation | None:
@@ -233,7 +233,7 @@ class Schedule:
         trace = Trace(self.initial, tuple(self.steps))
         if self.failed:
             return Violation.of(None, trace)
-        violated = violated_by_state(self.model, self.world)
+        violated = violated_by_state(self.model, self.global_state)
         if self.steps:
             violated += violated_by_step(self.model, self._before(), self.steps[-1])
         if not violated:
@@ -242,5 +242,5 @@ class Schedule:
         return Violation.of(prop, trace)
 
     def _before(self) -> GlobalState:
-        earlier = self.steps[-2].world if len(self.steps) > 1 else None
+        earlier = self.steps[-2].target if len(self.steps) > 1 else None
         return earlier or self.initial

@@ -15,7 +15,7 @@ from paxiom.model_check.model.model import Delivery, Status
 from paxiom.model_check.semantics.fairness import Fairness
 from paxiom.spec.property import Kind, Subject
 
-VERSION: Final = 2
+VERSION: Final = 3
 
 
 def own_version() -> str:
@@ -125,7 +125,7 @@ class NodeRecord(LocalRecord, frozen=True, kw_only=True):
     shows: Json
 
 
-class InFlight(Struct, frozen=True, kw_only=True):
+class InFlightRecord(Struct, frozen=True, kw_only=True):
     """Copies of a message in flight."""
 
     source: str
@@ -134,7 +134,7 @@ class InFlight(Struct, frozen=True, kw_only=True):
     copies: Annotated[int, Meta(ge=1, le=9_999)]
 
 
-class Quorum(Struct, frozen=True, kw_only=True):
+class QuorumRecord(Struct, frozen=True, kw_only=True):
     """A quorum that a handler found; ``field`` is the quorum system's name in the protocol."""
 
     field: str
@@ -145,10 +145,10 @@ class InitialRecord(Struct, frozen=True, kw_only=True):
     """The initial state."""
 
     nodes: Annotated[list[NodeRecord], Meta(min_length=1)]
-    flight: list[InFlight]
+    flight: list[InFlightRecord]
     history: Json
     violates: list[str]
-    witnesses: list[str]
+    examples: list[str]
 
 
 class EventRecord(Struct, frozen=True, kw_only=True):
@@ -173,28 +173,28 @@ class StepRecord(EventRecord, frozen=True, kw_only=True):
     error: str | None
     changes: list[Change]
     after: LocalRecord | None
-    flight: list[InFlight]
+    flight: list[InFlightRecord]
     history: Json
     shows: Json
-    quorums: list[Quorum]
+    quorums: list[QuorumRecord]
     violates: list[str]
-    witnesses: list[str]
+    examples: list[str]
     untrusted: bool = False
 
 
-class FairnessConstraint(EventRecord, frozen=True, kw_only=True):
+class FairnessRecord(EventRecord, frozen=True, kw_only=True):
     """What fairness asks of the loop.
 
-    The loop takes this step at step ``taken``, or it is not possible after step ``impossible``.
+    The loop takes this step at step ``taken``, or it is not possible after step ``disabled``.
     Without ``fairness``, it may happen and need not.
     """
 
     fairness: Fairness | None
     taken: int | None
-    impossible: int | None
+    disabled: int | None
 
 
-class Loop(Struct, frozen=True, kw_only=True):
+class CycleRecord(Struct, frozen=True, kw_only=True):
     """The steps from number ``first`` on are repeated for ever.
 
     If there are none, the run stays in its last state. ``raises`` is true if rounds are higher
@@ -203,10 +203,10 @@ class Loop(Struct, frozen=True, kw_only=True):
 
     first: Annotated[int, Meta(ge=1)]
     raises: bool
-    duties: list[FairnessConstraint]
+    constraints: list[FairnessRecord]
 
 
-class Evidence(Struct, frozen=True, kw_only=True):
+class EvidenceRecord(Struct, frozen=True, kw_only=True):
     """What the violated property read of a node or the history."""
 
     of: str
@@ -220,7 +220,7 @@ class Evidence(Struct, frozen=True, kw_only=True):
 class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="paxiom trace"):
     """A run of a model, with enough detail to show it without the model."""
 
-    version: Literal[2]
+    version: Literal[3]
     paxiom: str
     model: ModelSummary
     made_by: Origin | None
@@ -230,10 +230,10 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     properties: list[PropertySummary]
     initial: InitialRecord
     steps: list[StepRecord]
-    evidence: list[Evidence]
-    loop: Loop | None = None
+    evidence: list[EvidenceRecord]
+    cycle: CycleRecord | None = None
     bound: str | None = None  # that the last step leaves
-    calm: int | None = None  # the step after which the network is calm
+    gst: int | None = None  # the step after which the network is calm
 
     def __post_init__(self) -> None:
         """Refuse what the types alone allow; ``msgspec`` adds the place to the message."""
@@ -241,7 +241,7 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
             raise ValueError(f"`steps` must be numbered from 1 to {len(self.steps)}")
         if (self.property is None) != (self.verdict == "RUN"):
             raise ValueError("`property` must be null if the verdict is RUN, and only then")
-        if self.loop and self.loop.first > len(self.steps) + 1:
-            raise ValueError(f"`loop` begins after step {len(self.steps)}, the last")
-        if self.calm is not None and not 0 <= self.calm <= len(self.steps):
-            raise ValueError(f"`calm` must be the number of one of {len(self.steps)} steps, or 0")
+        if self.cycle and self.cycle.first > len(self.steps) + 1:
+            raise ValueError(f"`cycle` begins after step {len(self.steps)}, the last")
+        if self.gst is not None and not 0 <= self.gst <= len(self.steps):
+            raise ValueError(f"`gst` must be the number of one of {len(self.steps)} steps, or 0")

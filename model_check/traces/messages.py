@@ -49,14 +49,14 @@ class Passed:
 def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Passed]]:
     """Find all messages of a trace, and which of them each step received and sent."""
     about = document.model.network
-    network = _Network(about.delivery, about.broken, document.calm)
+    network = _Network(about.delivery, about.broken, document.gst)
     for each in document.initial.flight:
         for _ in range(each.copies):
             network.send(0, each.source, each.to, each.message)
     passed, resets = [], about.delivery is Delivery.FIFO and document.model.empty_at_gst
     for step in document.steps:
-        if resets and document.calm == step.number - 1:
-            network.flying.clear()  # see semantics.world.reconnected
+        if resets and document.gst == step.number - 1:
+            network.flying.clear()  # see semantics.global_state.reconnected
         passed.append(_take(network, step))
     return tuple(each.message() for each in network.messages), passed
 
@@ -92,10 +92,10 @@ def _fate(ends: tuple[End, ...]) -> str:
 
 
 class _Network:
-    """The network during a run; connections are ``broken`` until it is ``calm``."""
+    """The network during a run; connections are ``broken`` until it is ``gst``."""
 
-    def __init__(self, delivery: Delivery, broken: list[list[str]], calm: int | None) -> None:
-        self.delivery, self.broken, self.calm = delivery, broken, calm
+    def __init__(self, delivery: Delivery, broken: list[list[str]], gst: int | None) -> None:
+        self.delivery, self.broken, self.gst = delivery, broken, gst
         self.messages: list[_Copy] = []
         self.flying: defaultdict[Route, deque[_Copy]] = defaultdict(deque)
 
@@ -106,7 +106,7 @@ class _Network:
             queue[0].sent.append(step)
             return queue[0].number
         is_broken = [source, to] in self.broken or [to, source] in self.broken
-        is_cut_off = is_broken and (self.calm is None or step <= self.calm)
+        is_cut_off = is_broken and (self.gst is None or step <= self.gst)
         copy = _Copy(len(self.messages) + 1, source, to, body, [step], is_cut_off)
         self.messages.append(copy)
         queue.append(copy)

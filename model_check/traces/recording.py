@@ -16,7 +16,7 @@ from msgspec import UNSET
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
 from paxiom.impl.quorum import QuorumSystem
-from paxiom.model_check.explore.liveness.lasso import duties, failing_group
+from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
 from paxiom.model_check.explore.result import RAISED, Violation
 from paxiom.model_check.model.json_values import Json, changes, sort_key, to_json
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
@@ -37,7 +37,7 @@ from paxiom.model_check.semantics.global_state import (
     add_messages,
     consume,
     evaluate_property,
-    initial_world,
+    initial_state,
     network_events,
     observation,
     satisfied,
@@ -45,21 +45,21 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_step,
 )
 from paxiom.model_check.semantics.purity import call_user_code
-from paxiom.model_check.semantics.trace import Trace, last_part
+from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.model_check.traces.format import (
     VERSION,
-    Evidence,
-    FairnessConstraint,
-    InFlight,
+    CycleRecord,
+    EvidenceRecord,
+    FairnessRecord,
+    InFlightRecord,
     InitialRecord,
     LocalRecord,
-    Loop,
     ModelSummary,
     NetworkSummary,
     NodeRecord,
     Origin,
     PropertySummary,
-    Quorum,
+    QuorumRecord,
     RequestsSummary,
     StepRecord,
     TraceDocument,
@@ -74,12 +74,12 @@ def trace_document(model: Model, violation: Violation, *, shortest: bool = True)
     return _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
 
 
-def open_document(model: Model, owed: Violation) -> TraceDocument:
+def inconclusive_document(model: Model, owed: Violation) -> TraceDocument:
     """Return a run that leaves the bounds before it satisfies a property of whole runs."""
     return _document(model, owed.trace, "OPEN", owed, shortest=False)
 
 
-def run_document(model: Model, trace: Trace) -> TraceDocument:
+def behaviour_document(model: Model, trace: Trace) -> TraceDocument:
     """Return a run as a trace document without a violation."""
     return _document(model, trace, "RUN", None, shortest=True)
 
@@ -93,7 +93,7 @@ def _document(
     shortest: bool,
 ) -> TraceDocument:
     initial, steps = record(model, trace)
-    end_model, end = last_part(model, trace)
+    end_model, end = gst_suffix(model, trace)
     prop = next((each for each in model.all_properties if shown and each.name == shown.name), None)
     return TraceDocument(
         version=VERSION,
@@ -101,7 +101,7 @@ def _document(
         model=summary_of(model),
         made_by=msgspec.convert(model._origin, Origin) if model._origin else None,
         verdict=verdict,
-        shortest=shortest and trace.loop is None,
+        shortest=shortest and trace.cycle_start is None,
         property=_property(end_model, end, shown, prop) if shown else None,
         properties=msgspec.convert(
             model.all_properties, list[PropertySummary], from_attributes=True
@@ -109,9 +109,9 @@ def _document(
         initial=initial,
         steps=steps,
         evidence=_evidence(end_model, end, prop) if shown else [],
-        loop=None if end.loop is None else _loop(end_model, end, len(trace) - len(end)),
-        bound=trace.steps[-1].cut if trace.steps else None,
-        calm=trace.calm,
+        cycle=None if end.cycle_start is None else _loop(end_model, end, len(trace) - len(end)),
+        bound=trace.steps[-1].pruned_by if trace.steps else None,
+        gst=trace.gst,
     )
 
 
@@ -179,19 +179,19 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
         flight=_flight(model, flight),
         history=to_json(trace.initial.history),
         violates=[prop.name for prop in violated_by_state(model, trace.initial)],
-        witnesses=_first_satisfied(model, trace.initial, missing),
+        examples=_first_satisfied(model, trace.initial, missing),
     )
-    world, steps, phases = trace.initial, list[StepRecord](), [model]
+    state, steps, phases = trace.initial, list[StepRecord](), [model]
     for number, (step, (source, flight)) in enumerate(
         zip(trace.steps, routes, strict=True), start=1
     ):
-        if number - 1 == trace.calm and model.after_gst:
+        if number - 1 == trace.gst and model.after_gst:
             missing += [prop for prop in model.after_gst.properties if prop.kind is Kind.REACHABLE]
             phases.append(model.after_gst)
-        outcome, after = step.outcome, step.world
-        local = world.locals[model.nodes.index(step.node)]
+        outcome, after = step.outcome, step.target
+        local = state.locals[model.nodes.index(step.node)]
         both_up = local.state is not None and outcome.local.state is not None
-        before, world = world, after or world
+        before, state = state, after or state
         steps.append(
             StepRecord(
                 **{**_event(step), "source": to_json(source)},
@@ -204,11 +204,11 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 else [],
                 after=_local(outcome.local) if after else None,
                 flight=_flight(model, flight),
-                history=to_json(world.history),
+                history=to_json(state.history),
                 shows=to_json(visible(observation(model, outcome.local))),
                 quorums=_quorums(model, local, step),
                 violates=_violated(phases, before, step),
-                witnesses=_first_satisfied(model, world, missing),
+                examples=_first_satisfied(model, state, missing),
                 untrusted=source in model.nodes
                 and before.locals[model.nodes.index(source)].status is Status.BYZANTINE,
             )
@@ -228,10 +228,10 @@ def _without_idle_lies(trace: Trace) -> Trace:
     idle = {envelope for each in lying for envelope in each.sent} - honest - arriving
     steps = []
     for step, outcome in zip(trace.steps, outcomes, strict=True):
-        world, done = step.world, outcome.done
-        if world:
-            flight = frozenset(each for each in world.flight if each[0] not in idle)
-            world = replace(world, flight=flight)
+        state, done = step.target, outcome.done
+        if state:
+            flight = frozenset(each for each in state.flight if each[0] not in idle)
+            state = replace(state, flight=flight)
         if outcome in lying:
             used = {(each.source, each.to, each.message) for each in arriving - honest}
             done = tuple(
@@ -240,7 +240,7 @@ def _without_idle_lies(trace: Trace) -> Trace:
                 if isinstance(each, Send | Forward)
                 and (getattr(each, "source", step.node), each.to, each.message) in used
             )
-        steps.append(replace(step, outcome=replace(outcome, done=done), world=world))
+        steps.append(replace(step, outcome=replace(outcome, done=done), target=state))
     return Trace(trace.initial, tuple(steps))
 
 
@@ -252,7 +252,7 @@ def _routes(model: Model, trace: Trace) -> Iterator[tuple[NodeId | None, Flight]
     is known only if the run begins with the first boots.
     """
     flight, forgets = trace.initial.flight, not model.network.senders
-    if forgets and trace.initial == initial_world(model):
+    if forgets and trace.initial == initial_state(model):
         flight = frozenset()
         for node in model.nodes:
             flight = add_messages(model, flight, _signed(node, boot_node(model, node).sent))
@@ -269,11 +269,11 @@ def _routes(model: Model, trace: Trace) -> Iterator[tuple[NodeId | None, Flight]
                     and each.envelope.message == event.envelope.message
                 )
             source = event.envelope.source
-        if step.world and forgets:
+        if step.target and forgets:
             sent = _signed(step.node, step.outcome.sent)
             flight = add_messages(model, consume(model, flight, event, step.outcome), sent)
-        elif step.world:
-            flight = step.world.flight
+        elif step.target:
+            flight = step.target.flight
         yield source, flight
 
 
@@ -281,9 +281,9 @@ def _signed(node: NodeId, envelopes: Iterable[Envelope]) -> tuple[Envelope, ...]
     return tuple(replace(each, source=node) for each in envelopes)
 
 
-def _first_satisfied(model: Model, world: GlobalState, missing: list[Property]) -> list[str]:
-    """Return the ``missing`` properties that ``world`` satisfies, and remove them from the list."""
-    met = [prop for prop in missing if satisfied(model, world, prop)]
+def _first_satisfied(model: Model, state: GlobalState, missing: list[Property]) -> list[str]:
+    """Return the ``missing`` properties that ``state`` satisfies, and remove them from the list."""
+    met = [prop for prop in missing if satisfied(model, state, prop)]
     for prop in met:
         missing.remove(prop)
     return [prop.name for prop in met]
@@ -291,13 +291,13 @@ def _first_satisfied(model: Model, world: GlobalState, missing: list[Property]) 
 
 def _violated(phases: Iterable[Model], before: GlobalState, step: Transition) -> list[str]:
     """Return what a step violates; once the network is calm, more is asked."""
-    if step.world is None:
+    if step.target is None:
         return [RAISED]
     return [
         prop.name
         for model in phases
         for prop in (
-            *violated_by_state(model, step.world),
+            *violated_by_state(model, step.target),
             *violated_by_step(model, before, step),
         )
     ]
@@ -307,15 +307,15 @@ def _local(local: LocalState) -> LocalRecord:
     return LocalRecord(status=local.status, state=to_json(local.state), disk=to_json(local.disk))
 
 
-def _flight(model: Model, flight: Flight) -> list[InFlight]:
+def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
     if model.network.delivery is Delivery.FIFO:
         return [  # the order within a pair is that of the queue
-            InFlight(source=str(pair[0]), to=str(pair[1]), message=to_json(message), copies=1)
+            InFlightRecord(source=str(pair[0]), to=str(pair[1]), message=to_json(message), copies=1)
             for pair, queue in sorted(flight, key=lambda each: sort_key(to_json(each[0])))
             for message in queue
         ]
     found = [
-        InFlight(source=str(source), to=str(to), message=to_json(message), copies=copies)
+        InFlightRecord(source=str(source), to=str(to), message=to_json(message), copies=copies)
         for source, to, message, copies in {(e.source, e.to, e.message, n) for e, n in flight}
     ]
     return sorted(found, key=lambda e: sort_key([e.source, e.to, e.message, e.copies]))
@@ -324,21 +324,21 @@ def _flight(model: Model, flight: Flight) -> list[InFlight]:
 # --- loops -------------------------------------------------------------------------------------
 
 
-def _loop(model: Model, trace: Trace, earlier: int) -> Loop:
+def _loop(model: Model, trace: Trace, earlier: int) -> CycleRecord:
     """Record the loop of a run; ``earlier`` steps were taken before it."""
-    assert trace.loop is not None
-    before = trace.steps[trace.loop - 1].world if trace.loop else trace.initial
-    return Loop(
-        first=earlier + trace.loop + 1,
+    assert trace.cycle_start is not None
+    before = trace.steps[trace.cycle_start - 1].target if trace.cycle_start else trace.initial
+    return CycleRecord(
+        first=earlier + trace.cycle_start + 1,
         raises=before != trace.end,
-        duties=[
-            FairnessConstraint(
+        constraints=[
+            FairnessRecord(
                 **_event(each.step),
                 fairness=each.fairness,
                 taken=each.taken and earlier + each.taken,
-                impossible=None if each.impossible is None else earlier + each.impossible,
+                disabled=None if each.disabled is None else earlier + each.disabled,
             )
-            for each in duties(model, trace)
+            for each in fairness_constraints(model, trace)
         ],
     )
 
@@ -375,7 +375,7 @@ class _Watched:
         return False
 
 
-def _quorums(model: Model, local: LocalState, step: Transition) -> list[Quorum]:
+def _quorums(model: Model, local: LocalState, step: Transition) -> list[QuorumRecord]:
     """Call the handler once more, and record the quorums that it finds."""
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
     protocol = copy.copy(model.protocol)
@@ -386,7 +386,7 @@ def _quorums(model: Model, local: LocalState, step: Transition) -> list[Quorum]:
     for _ in outcomes(watched, step.node, local, step.event):
         break
     return [
-        Quorum(field=name, members=[str(node) for node in model.nodes if node in members])
+        QuorumRecord(field=name, members=[str(node) for node in model.nodes if node in members])
         for name, members in found
     ]
 
@@ -401,17 +401,17 @@ def _quorum_systems(model: Model) -> Iterator[tuple[str, QuorumSystem]]:
 # --- evidence ----------------------------------------------------------------------------------
 
 
-def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[Evidence]:
+def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[EvidenceRecord]:
     """Return what ``prop`` read when it was violated; for an error, the state it was raised in."""
     before, after = _last_two(trace)
     if prop is None:
         node = trace.steps[-1].node
         state = after.locals[model.nodes.index(node)].state
-        return [Evidence(of=str(node), value=to_json(state))]
+        return [EvidenceRecord(of=str(node), value=to_json(state))]
 
-    def read(of: str, old: Hashable, new: Hashable) -> Evidence:
+    def read(of: str, old: Hashable, new: Hashable) -> EvidenceRecord:
         is_step = prop.kind is Kind.STEP
-        return Evidence(of=of, value=to_json(new), before=to_json(old) if is_step else UNSET)
+        return EvidenceRecord(of=of, value=to_json(new), before=to_json(old) if is_step else UNSET)
 
     if prop.kind.is_liveness:
         places = failing_group(model, trace, prop)
@@ -466,5 +466,5 @@ def _violation(
 
 
 def _last_two(trace: Trace) -> tuple[GlobalState, GlobalState]:
-    worlds = [trace.initial, *(each.world for each in trace.steps if each.world)]
-    return worlds[-2:][0], worlds[-1]
+    global_states = [trace.initial, *(each.target for each in trace.steps if each.target)]
+    return global_states[-2:][0], global_states[-1]

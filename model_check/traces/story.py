@@ -19,7 +19,7 @@ from paxiom.model_check.traces.why import why
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class CausalStep:
     """A step and its place among the others; messages are given by their numbers."""
 
     number: int
@@ -36,7 +36,7 @@ class Story:
 
     nodes: tuple[str, ...]
     messages: tuple[Message, ...]
-    moments: tuple[Moment, ...]
+    moments: tuple[CausalStep, ...]
     why: tuple[str, ...]
     ending: str | None  # how the run goes on after its last step
 
@@ -60,7 +60,7 @@ def _story(document: TraceDocument) -> Story:
         nodes=tuple(each.node for each in document.initial.nodes),
         messages=messages,
         moments=tuple(
-            Moment(
+            CausalStep(
                 number=step.number,
                 node=step.node,
                 received=each.received,
@@ -77,7 +77,7 @@ def _story(document: TraceDocument) -> Story:
 
 def ending(document: TraceDocument) -> str | None:
     """Say how a run goes on after its last step, if that is known."""
-    last, loop = len(document.steps), document.loop
+    last, loop = len(document.steps), document.cycle
     if document.bound:
         return f"step {last} leaves the bound {document.bound!r}"
     if loop is None:

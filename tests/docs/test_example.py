@@ -27,7 +27,7 @@ def test_two_phase_commit_holds_and_can_commit(
     result = explore(model)
 
     assert result.verdict is Verdict.HOLDS
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())
     assert result.actions.keys() == {
         "fire timeout",
         "receive aborted",

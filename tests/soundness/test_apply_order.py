@@ -82,14 +82,14 @@ def test_entries_must_be_applied_consecutively(script: Script, verdict: Verdict)
 class WatchesOnlyApply(LogMonitor):
     """Filters out the ghost effect."""
 
-    def watches(self, happening: MonitorEvent) -> bool:
-        return isinstance(happening, Emitted) and isinstance(happening.effect, Apply)
+    def watches(self, event: MonitorEvent) -> bool:
+        return isinstance(event, Emitted) and isinstance(event.effect, Apply)
 
 
 class RecordsNothing(LogMonitor):
     """Sees the ghost effect, and drops it."""
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> History:
+    def record(self, history: Hashable, event: MonitorEvent) -> History:
         return History()
 
 

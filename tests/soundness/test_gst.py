@@ -189,10 +189,10 @@ class Heard(Monitor):
     def initial(self) -> bool:
         return False
 
-    def watches(self, happening: MonitorEvent) -> bool:
-        return isinstance(happening, Received) and happening.message == self.message
+    def watches(self, event: MonitorEvent) -> bool:
+        return isinstance(event, Received) and event.message == self.message
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> bool:
+    def record(self, history: Hashable, event: MonitorEvent) -> bool:
         return True
 
 

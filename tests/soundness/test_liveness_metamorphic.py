@@ -19,7 +19,7 @@ from paxiom import (
 from paxiom.model_check.explore import breadth_first, engine
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.semantics.global_state import initial_world
+from paxiom.model_check.semantics.global_state import initial_state
 from paxiom.spec.property import Kind, Property
 from support.automata import verdict
 from support.random.properties import PHASES
@@ -65,10 +65,12 @@ def models(draw: st.DrawFn) -> Model:
 def violated(model: Model) -> set[str]:
     """Return the names of all violated temporal properties."""
     result = engine.explore(model, max_states=MAX_STATES, workers=1)
-    assume(result.runs and not result.stopped)
-    assert result.runs
+    assume(result.liveness and not result.stopped)
+    assert result.liveness
     return {
-        name for name, each in result.runs.obligations.items() if each.verdict is Verdict.VIOLATED
+        name
+        for name, each in result.liveness.properties.items()
+        if each.verdict is Verdict.VIOLATED
     }
 
 
@@ -134,12 +136,12 @@ def test_loss_before_gst_keeps_every_violation(model: Model, delivery: Delivery)
 
 def _order_types(model: Model) -> set[Hashable]:
     """Return the reachable states of the nodes, with each round replaced by its rank."""
-    search = breadth_first.Search(model, [initial_world(model)])
+    search = breadth_first.BreadthFirstSearch(model, [initial_state(model)])
     search.visit_all(400, None)
     assume(not search.stopped)
     found = set[Hashable]()
-    for world in search.parents:
-        nodes = [local.state for local in world.locals]
+    for state in search.parents:
+        nodes = [local.state for local in state.locals]
         rank = sorted({0, *(n.round for n in nodes), *(n.kept for n in nodes)}).index
         found.add(tuple((rank(n.round), rank(n.kept), n.mark) for n in nodes))
     return found
@@ -152,7 +154,7 @@ def test_unbounded_rounds_cover_bounded_ones(model: Model) -> None:
     model = replace(model, rounds=replace(model.rounds, max_gap=1))
     unbounded = _order_types(model)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(States, "lowered", lambda _, world: world)
+        patch.setattr(States, "lowered", lambda _, state: state)
         patch.setattr(States, "probe", lambda *_: None)
         bounded = _order_types(replace(model, bounds=(Bound("3 rounds", lambda n: n.round <= 3),)))
 

@@ -87,7 +87,7 @@ def test_stopping_and_resuming_changes_nothing(model: Model, rounds: int) -> Non
         result, _ = explore_in_stages(model, Path(directory), rounds)
 
     # A search that stops in the middle of a level reports the first violation that it has found.
-    compared = ("verdict", "length") if expected.violation else ("verdict", "witnesses", "warnings")
+    compared = ("verdict", "length") if expected.violation else ("verdict", "examples", "warnings")
     assert [telling(result)[key] for key in compared] == [
         telling(expected)[key] for key in compared
     ]

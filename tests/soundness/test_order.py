@@ -38,11 +38,11 @@ class FirstSend(Monitor):
     def initial(self) -> Hashable:
         return ""
 
-    def watches(self, happening: object) -> bool:
-        return isinstance(happening, Emitted) and isinstance(happening.effect, Send)
+    def watches(self, event: object) -> bool:
+        return isinstance(event, Emitted) and isinstance(event.effect, Send)
 
-    def record(self, history: Hashable, happening: Any) -> Hashable:
-        first: Hashable = getattr(happening.effect, self.field) if history == "" else history
+    def record(self, history: Hashable, event: Any) -> Hashable:
+        first: Hashable = getattr(event.effect, self.field) if history == "" else history
         return first
 
 

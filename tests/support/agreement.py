@@ -17,9 +17,9 @@ def essence(result: Result) -> dict[str, Any]:
         "transitions": result.transitions,
         "depth": result.depth,
         "actions": result.actions,
-        "cuts": result.cuts,
-        "witnesses": result.witnesses,
-        "dead_ends": result.dead_ends,
+        "pruned": result.pruned,
+        "examples": result.examples,
+        "deadlocks": result.deadlocks,
         "warnings": result.warnings,
         "violated": violation.name if violation else None,
         "length": len(violation.trace) if violation else None,
@@ -49,5 +49,5 @@ def holds(model: Model) -> int:
     result = explore(model, reduce=False)
 
     assert stands(result)
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())
     return result.states

@@ -89,22 +89,22 @@ class Failing(Rumours):
 class FirstCome(ConsensusMonitor):
     """Records only decisions of the first node."""
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> History:
+    def record(self, history: Hashable, event: MonitorEvent) -> History:
         """As the class says."""
         assert isinstance(history, History)
-        if isinstance(happening, Emitted) and happening.node != N1:
+        if isinstance(event, Emitted) and event.node != N1:
             return history
-        return ConsensusMonitor.record(self, history, happening)
+        return ConsensusMonitor.record(self, history, event)
 
 
 class Watchful(ConsensusMonitor):
     """Watches messages leave, and records none."""
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """As the class says."""
-        return isinstance(happening, Emitted) and isinstance(happening.effect, Send)
+        return isinstance(event, Emitted) and isinstance(event.effect, Send)
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> History:
+    def record(self, history: Hashable, event: MonitorEvent) -> History:
         """As the class says."""
         assert isinstance(history, History)
         return history

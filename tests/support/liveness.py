@@ -111,14 +111,14 @@ def is_fair_violation(model: Model, violation: Violation) -> bool:
     """Whether the loop of a run is closed and fair, and never satisfies the property."""
     prop = next(each for each in model.properties if each.name == violation.name)
     trace = violation.trace
-    assert trace.loop is not None
-    worlds = [trace.initial, *(step.world for step in trace.steps if step.world)]
-    loop, taken = worlds[trace.loop :], trace.steps[trace.loop :]
+    assert trace.cycle_start is not None
+    global_states = [trace.initial, *(step.target for step in trace.steps if step.target)]
+    loop, taken = global_states[trace.cycle_start :], trace.steps[trace.cycle_start :]
     possible = [
         {
             (step.node, step.event): how
             for step in successors(model, here)
-            if step.world != here and (how := fairness(model, step.event, step.outcome))
+            if step.target != here and (how := fairness(model, step.event, step.outcome))
         }
         for here in loop
     ]
@@ -128,7 +128,7 @@ def is_fair_violation(model: Model, violation: Violation) -> bool:
         if event not in events and (any(times) if how is Fairness.STRONG else all(times)):
             return False
     if prop.kind is PropertyKind.DEAD_END:
-        return not any(possible) and not satisfied(model, worlds[-1], prop)
+        return not any(possible) and not satisfied(model, global_states[-1], prop)
     if prop.kind is PropertyKind.EVENTUALLY_ALWAYS:
         return loop[0] == loop[-1] and not all(satisfied(model, each, prop) for each in loop)
     return loop[0] == loop[-1]

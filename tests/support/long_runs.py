@@ -6,9 +6,9 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import initial_world, successors
+from paxiom.model_check.semantics.global_state import initial_state, successors
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.model_check.traces.recording import run_document
+from paxiom.model_check.traces.recording import behaviour_document
 from support.traces import as_json
 
 
@@ -42,11 +42,11 @@ class Ring(Protocol[int, Token]):
 def ring(*, nodes: int, steps: int) -> dict[str, Json]:
     """Return the trace of a ring as JSON."""
     model = Model(name="ring", protocol=Ring(node_ids(nodes)), properties=())
-    world = initial = initial_world(model)
+    state = initial = initial_state(model)
     taken = []
     for _ in range(steps):
-        (step,) = successors(model, world)
-        assert step.world is not None
+        (step,) = successors(model, state)
+        assert step.target is not None
         taken.append(step)
-        world = step.world
-    return as_json(run_document(model, Trace(initial, tuple(taken))))
+        state = step.target
+    return as_json(behaviour_document(model, Trace(initial, tuple(taken))))

@@ -42,4 +42,4 @@ def assert_holds(model: Model) -> None:
     result = explore(model)
 
     assert stands(result)
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())

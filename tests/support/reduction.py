@@ -12,11 +12,11 @@ def telling(result: Result) -> dict[str, Any]:
         "verdict": result.verdict,
         "violated": violation.name if violation else None,
         "length": len(violation.trace) if violation else None,
-        "witnesses": result.witnesses,
+        "examples": result.examples,
         "warnings": result.warnings,
     }
 
 
 def coverage(result: Result) -> set[str]:
     """Return the kinds of steps and faults that were taken, and the bounds that cut steps off."""
-    return {kind for action in result.actions for kind in action.split(", ")} | set(result.cuts)
+    return {kind for action in result.actions for kind in action.split(", ")} | set(result.pruned)

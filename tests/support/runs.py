@@ -3,7 +3,7 @@
 from hypothesis import strategies as st
 
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import initial_world, successors
+from paxiom.model_check.semantics.global_state import initial_state, successors
 from paxiom.model_check.semantics.trace import Trace
 from support.random.protocols import random_models
 
@@ -12,14 +12,14 @@ from support.random.protocols import random_models
 def runs(draw: st.DrawFn) -> tuple[Model, Trace]:
     """Draw a run of a random protocol in a random environment."""
     model = draw(random_models(small=False))
-    world = initial = initial_world(model)
+    state = initial = initial_state(model)
     steps = []
     for _ in range(draw(st.integers(0, 12))):
-        possible = [step for step in successors(model, world) if not step.cut]
+        possible = [step for step in successors(model, state) if not step.pruned_by]
         if not possible:
             break
         steps.append(draw(st.sampled_from(possible)))
-        if steps[-1].world is None:
+        if steps[-1].target is None:
             break
-        world = steps[-1].world
+        state = steps[-1].target
     return model, Trace(initial, tuple(steps))

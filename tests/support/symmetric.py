@@ -3,9 +3,9 @@
 from itertools import permutations, product
 
 from paxiom.model_check.explore.renaming import Renaming, key
-from paxiom.model_check.explore.symmetry import rename_world
+from paxiom.model_check.explore.symmetry import rename_state
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import GlobalState, initial_world, successors
+from paxiom.model_check.semantics.global_state import GlobalState, initial_state, successors
 
 
 def renamings(model: Model) -> list[Renaming]:
@@ -29,32 +29,34 @@ def renaming(model: Model, what: str) -> Renaming:
     return found
 
 
-def reachable_worlds(model: Model) -> set[GlobalState]:
+def reachable_states(model: Model) -> set[GlobalState]:
     """Every state, without the engine."""
-    start = initial_world(model)
+    start = initial_state(model)
     seen, frontier = {start}, [start]
     while frontier:
-        found = {each.world for world in frontier for each in successors(model, world)}
-        frontier = [world for world in found if world is not None and world not in seen]
+        found = {each.target for state in frontier for each in successors(model, state)}
+        frontier = [state for state in found if state is not None and state not in seen]
         seen.update(frontier)
     return seen
 
 
-def canonical_orbit_count(model: Model, worlds: set[GlobalState]) -> int:
-    """Classes of ``worlds`` under every renaming, counted by picking them off one by one."""
-    group, left, count = renamings(model), set(worlds), 0
+def canonical_orbit_count(model: Model, global_states: set[GlobalState]) -> int:
+    """Classes of ``global_states`` under every renaming, counted by picking them off one by one."""
+    group, left, count = renamings(model), set(global_states), 0
     while left:
-        world = left.pop()
-        orbit = {rename_world(model, rename, world) for rename in group}
-        assert orbit <= worlds, "a renamed reachable state must be reachable"
+        state = left.pop()
+        orbit = {rename_state(model, rename, state) for rename in group}
+        assert orbit <= global_states, "a renamed reachable state must be reachable"
         left -= orbit
         count += 1
     return count
 
 
-def orbit_count_by_burnside(model: Model, worlds: set[GlobalState]) -> int:
+def orbit_count_by_burnside(model: Model, global_states: set[GlobalState]) -> int:
     """As many orbits as states that a renaming leaves alone, on average over the group."""
     group = renamings(model)
-    fixed = sum(rename_world(model, rename, world) == world for world in worlds for rename in group)
+    fixed = sum(
+        rename_state(model, rename, state) == state for state in global_states for rename in group
+    )
     assert fixed % len(group) == 0
     return fixed // len(group)

@@ -20,5 +20,5 @@ class Counts:
 
 def as_tlc_counts(result: Result) -> Counts:
     """TLC counts the initial state, steps out of bounds, and states of a path, not its steps."""
-    generated = 1 + result.transitions + sum(result.cuts.values())
+    generated = 1 + result.transitions + sum(result.pruned.values())
     return Counts(result.states, generated, result.depth + 1)

@@ -8,12 +8,12 @@ import numpy as np
 
 from paxiom.model_check.explore.engine.kernel import walkers as kernel
 from paxiom.model_check.explore.result import RAISED, Violation
-from paxiom.model_check.explore.walks.walkers import Batch, Counts, Ground, world_of
+from paxiom.model_check.explore.walks.walkers import Batch, Counts, Ground, global_state_of
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    initial_world,
+    initial_state,
     satisfied,
     successors,
     violated_by_step,
@@ -34,25 +34,25 @@ def walked(model: Model, *, walks: int, depth: int, rarity: int = 1) -> list[lis
                 batch.round(pool, 2)
             for number, path in enumerate(paths):
                 if batch.walkers.length[number] == limit:
-                    path.append(world_of(ground, batch.walkers, number))
+                    path.append(global_state_of(ground, batch.walkers, number))
     return paths
 
 
-def possible(model: Model, world: GlobalState) -> list[Transition]:
+def possible(model: Model, state: GlobalState) -> list[Transition]:
     """The steps that a walker may take: those that no bound cuts off."""
-    return [step for step in successors(model, world) if not step.cut]
+    return [step for step in successors(model, state) if not step.pruned_by]
 
 
 def chances(model: Model, depth: int) -> dict[GlobalState, float]:
     """How likely each state is after ``depth`` uniformly chosen steps, or at an end before."""
-    now = {initial_world(model): 1.0}
+    now = {initial_state(model): 1.0}
     for _ in range(depth):
         following: dict[GlobalState, float] = {}
-        for world, chance in now.items():
-            worlds = [step.world for step in possible(model, world)] or [world]
-            for after in worlds:
+        for state, chance in now.items():
+            global_states = [step.target for step in possible(model, state)] or [state]
+            for after in global_states:
                 assert after is not None, "no handler raises"
-                following[after] = following.get(after, 0.0) + chance / len(worlds)
+                following[after] = following.get(after, 0.0) + chance / len(global_states)
         now = following
     return now
 
@@ -68,22 +68,22 @@ def assert_uniform(model: Model, depth: int) -> None:
     expected = chances(model, depth)
 
     assert set(ends) <= set(expected)
-    for world, chance in expected.items():
+    for state, chance in expected.items():
         deviation = sqrt(walks * chance * (1 - chance))
-        assert abs(ends[world] - walks * chance) <= 5 * deviation + 1e-6
+        assert abs(ends[state] - walks * chance) <= 5 * deviation + 1e-6
 
 
 def is_shown(model: Model, violation: Violation) -> bool:
     """Whether the trace is a run of ``model`` that ends by violating the property."""
-    world, steps = initial_world(model), violation.trace.steps
-    before = world
+    state, steps = initial_state(model), violation.trace.steps
+    before = state
     for step in steps:
-        if step not in possible(model, world):
+        if step not in possible(model, state):
             return False
-        before, world = world, step.world or world
+        before, state = state, step.target or state
     if violation.name == RAISED:
         return steps[-1].outcome.error is not None
     prop = next(each for each in model.properties if each.name == violation.name)
     if steps and prop in violated_by_step(model, before, steps[-1]):
         return True
-    return not satisfied(model, world, prop)
+    return not satisfied(model, state, prop)

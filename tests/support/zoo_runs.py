@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.explore.rerun import Step, rerun, steps_of
+from paxiom.model_check.explore.rerun import ScheduledStep, rerun, steps_of
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.traces.files import dumps
@@ -42,10 +42,12 @@ def counterexample(number: str) -> Violation:
 
 
 @cache
-def schedules() -> dict[str, list[Step]]:
+def schedules() -> dict[str, list[ScheduledStep]]:
     """The steps that lead to each bug, by its number."""
     kept = json.loads(KEPT.read_text())
-    return {number: [Step(**step) for step in each["steps"]] for number, each in kept.items()}
+    return {
+        number: [ScheduledStep(**step) for step in each["steps"]] for number, each in kept.items()
+    }
 
 
 @cache

@@ -16,17 +16,17 @@ from typing import Final
 from paxiom.model_check.analyses.chain.quorums import prove_one
 from paxiom.model_check.analyses.chain.records import (
     Axiom,
+    ChainLink,
     ChainRecord,
     ChainVerdict,
-    Link,
-    Verdict,
+    ProofVerdict,
     worst,
 )
 from paxiom.model_check.analyses.chain.specs import prove_spec
 from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.explore.progress import Counting
 from paxiom.model_check.explore.result import INTERRUPTED, Result
-from paxiom.model_check.explore.result import Verdict as Searched
+from paxiom.model_check.explore.result import ProofVerdict as Searched
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.facts import EXPECTED
 from paxiom.model_check.refinement.refinement import required, some
@@ -50,14 +50,14 @@ SEARCHES: Final = {
     Searched.UNREACHED: ChainVerdict.FAILED,
 }
 LINKS: Final = {  # from verdicts on proofs
-    Verdict.PROVED: ChainVerdict.HOLDS,
-    Verdict.NOT_TIGHT: ChainVerdict.HOLDS,
-    Verdict.UNKNOWN: ChainVerdict.INCOMPLETE,
-    Verdict.INTERRUPTED: ChainVerdict.INTERRUPTED,
+    ProofVerdict.PROVED: ChainVerdict.HOLDS,
+    ProofVerdict.NOT_TIGHT: ChainVerdict.HOLDS,
+    ProofVerdict.UNKNOWN: ChainVerdict.INCOMPLETE,
+    ProofVerdict.INTERRUPTED: ChainVerdict.INTERRUPTED,
 }
 
 
-def chain_of(name: str, system: System, links: list[Link]) -> ChainRecord:
+def chain_of(name: str, system: System, links: list[ChainLink]) -> ChainRecord:
     """Make a chain of its links; it is as good as the worst of them."""
     verdict = worst(each.verdict for each in links)
     if verdict is ChainVerdict.ASSUMED:
@@ -74,13 +74,13 @@ def missing_properties(model: Model, system: System) -> list[str]:
     return [each for each in required(system) if each not in names]
 
 
-def refinement_link(model: Model, result: Result) -> Link:
+def refinement_link(model: Model, result: Result) -> ChainLink:
     """Return the link for the ``result`` of searching a ``model`` that refines a spec."""
     assert model._refines is not None
     code, system = type(model.protocol).__name__, model._refines.system
     link = properties_link(model, result)
     broken = link.broken
-    unseen = [each for each in system.relations if not result.witnesses.get(some(each))]
+    unseen = [each for each in system.relations if not result.examples.get(some(each))]
     if result.verdict is Searched.UNREACHED and unseen:
         broken = (
             f"No {' and no '.join(unseen)} was ever seen: these bounds are too small, or {code} "
@@ -89,7 +89,7 @@ def refinement_link(model: Model, result: Result) -> Link:
     return _refinement(code, system, link.scope, link.verdict, broken, link.search)
 
 
-def properties_link(model: Model, result: Result) -> Link:
+def properties_link(model: Model, result: Result) -> ChainLink:
     """Return the link for the ``result`` of checking the properties of ``model``."""
     record = record_of(model, result)
     verdict = SEARCHES.get(result.verdict, ChainVerdict.INCOMPLETE)
@@ -97,11 +97,11 @@ def properties_link(model: Model, result: Result) -> Link:
     if result.violation and record.trace and (prop := record.trace.property):
         broken = " ".join(filter(None, (prop.sentence, prop.explanation)))
     elif result.verdict is Searched.UNREACHED:
-        unreached = (name for name, reached in result.witnesses.items() if not reached)
+        unreached = (name for name, reached in result.examples.items() if not reached)
         broken = f"Never reached: {', '.join(unreached)}."
     names = ", ".join(each.name for each in model.all_properties)
     visited = "the states visited" if result.stopped else "every reachable state"
-    return Link(
+    return ChainLink(
         title="the model's own properties hold",
         claim=f"{type(model.protocol).__name__} satisfies {names}.",
         scope=f"{visited} within these bounds",
@@ -113,7 +113,7 @@ def properties_link(model: Model, result: Result) -> Link:
     )
 
 
-def no_instance_link(name: str, system: System, message: str) -> Link:
+def no_instance_link(name: str, system: System, message: str) -> ChainLink:
     """Return the broken link of a model that is not an instance of the spec."""
     scope = "none: the model is not an instance of the spec"
     return _refinement(name, system, scope, ChainVerdict.FAILED, message)
@@ -126,8 +126,8 @@ def _refinement(
     verdict: ChainVerdict,
     broken: str,
     search: ResultRecord | None = None,
-) -> Link:
-    return Link(
+) -> ChainLink:
+    return ChainLink(
         title="the code refines the spec",
         claim=f"Every step of {code} is an action of the spec {system.name} or changes nothing in "
         "it, and every state satisfies the invariants that link 2 proves.",
@@ -147,12 +147,12 @@ def _refinement(
 # --- 2 to 4: proofs of the spec, its axioms and refinement ---------------------------------------
 
 
-def proved_links(scope: Scope, how: Options, watch: Counting) -> Iterator[Link]:
+def proved_links(scope: Scope, how: Options, watch: Counting) -> Iterator[ChainLink]:
     """Prove link after link, until one is interrupted."""
     system = scope.system
     proofs = prove_spec(system.name, system, how, watch)
     safety = "; ".join(f"{name}: {text(formula)}" for name, formula in system.safety.items())
-    yield Link(
+    yield ChainLink(
         title="the spec is safe",
         claim=f"In every state that {system.name} reaches, {safety}",
         scope=_any_number(system),
@@ -174,7 +174,7 @@ def _any_number(system: System) -> str:
     return f"any number of each of {', '.join(sort.__name__ for sort in system.sorts)}"
 
 
-def _axioms_link(scope: Scope, watch: Counting, *, second: bool) -> Link:
+def _axioms_link(scope: Scope, watch: Counting, *, second: bool) -> ChainLink:
     """Check that each axiom is an instance of its theorem, and prove that theorem."""
     system = scope.system
     began, count = time.perf_counter(), watch("quorums", "axioms")
@@ -186,7 +186,7 @@ def _axioms_link(scope: Scope, watch: Counting, *, second: bool) -> Link:
             count(len(axioms))
     except KeyboardInterrupt:
         rest = ChainVerdict.INTERRUPTED
-    return Link(
+    return ChainLink(
         title="the axioms of the spec hold",
         claim=f"The axioms of {system.name} hold for the quorums of the code.",
         scope="any number of nodes",
@@ -234,10 +234,10 @@ def _abstraction_of(system: System) -> Abstraction | None:
 
 def _abstraction_link(
     system: System, abstraction: Abstraction, how: Options, watch: Counting
-) -> Link:
+) -> ChainLink:
     name = abstraction.abstract.name
     proofs = prove_spec(name, system, how, watch, abstraction=abstraction)
-    return Link(
+    return ChainLink(
         title=f"the spec refines {name}",
         claim=f"{system.name} starts where {name} does, and each of its steps is a step of {name} "
         "or changes nothing in it.",

@@ -6,9 +6,9 @@ from typing import Final
 
 from paxiom.model_check.analyses.chain.records import (
     LooserRule,
+    ProofVerdict,
     QuorumProofs,
     Theorem,
-    Verdict,
     worst,
 )
 from paxiom.model_check.analyses.chain.specs import SECOND
@@ -33,7 +33,7 @@ def prove_quorums(
             count(len(found))
     except KeyboardInterrupt:
         complete = False
-    rest = Verdict.PROVED if complete else Verdict.INTERRUPTED
+    rest = ProofVerdict.PROVED if complete else ProofVerdict.INTERRUPTED
     return QuorumProofs(
         name=QUORUM,
         verdict=worst([rest, *(each.verdict for each in found)]),
@@ -50,17 +50,17 @@ def prove_one(statement: Statement, *, second: bool) -> Theorem:
     proof = prove(statement, second=second)
     looser = [_loosened(statement, place) for place in range(len(statement.hypotheses))]
     outcomes = {each.outcome for each in looser}
-    verdict = worst({Verdict(proof.outcome), SECOND[proof.second] or Verdict.PROVED})
-    if verdict is not Verdict.REFUTED and Verdict.PROVED in outcomes:
-        verdict = Verdict.NOT_TIGHT
-    elif Verdict.UNKNOWN in outcomes:
-        verdict = worst([verdict, Verdict.UNKNOWN])
+    verdict = worst({ProofVerdict(proof.outcome), SECOND[proof.second] or ProofVerdict.PROVED})
+    if verdict is not ProofVerdict.REFUTED and ProofVerdict.PROVED in outcomes:
+        verdict = ProofVerdict.NOT_TIGHT
+    elif ProofVerdict.UNKNOWN in outcomes:
+        verdict = worst([verdict, ProofVerdict.UNKNOWN])
     return Theorem(
         name=statement.name,
         sentence=statement.sentence,
         statement=str(statement),
         source=statement.source,
-        outcome=Verdict(proof.outcome),
+        outcome=ProofVerdict(proof.outcome),
         verdict=verdict,
         second=SECOND[proof.second],
         seconds=round(proof.seconds, 3),
@@ -75,7 +75,7 @@ def _loosened(statement: Statement, place: int) -> LooserRule:
     return LooserRule(
         rule=shown(statement.hypotheses[place]),
         loosened=shown(looser.hypotheses[place]),
-        outcome=Verdict(proof.outcome),
+        outcome=ProofVerdict(proof.outcome),
         counterexample=str(proof.counterexample or ""),
     )
 

@@ -13,7 +13,7 @@ from paxiom.model_check.analyses.record import ResultRecord
 from paxiom.model_check.traces.format import VERSION, own_version
 
 
-class Verdict(StrEnum):
+class ProofVerdict(StrEnum):
     """The verdict on a proof, a spec or a theorem, worst first."""
 
     REFUTED = "refuted"
@@ -35,7 +35,7 @@ class ChainVerdict(StrEnum):
     HOLDS = "HOLDS"
 
 
-AnyVerdict = TypeVar("AnyVerdict", Verdict, ChainVerdict)
+AnyVerdict = TypeVar("AnyVerdict", ProofVerdict, ChainVerdict)
 
 
 def worst(verdicts: Iterable[AnyVerdict]) -> AnyVerdict:
@@ -46,12 +46,12 @@ def worst(verdicts: Iterable[AnyVerdict]) -> AnyVerdict:
 # --- specs -------------------------------------------------------------------------------------
 
 
-class Proof(Struct, frozen=True, kw_only=True):
+class ProofRecord(Struct, frozen=True, kw_only=True):
     """The outcome of proving one obligation."""
 
     name: str
-    verdict: Verdict
-    second: Verdict | None  # of cvc5, if it was used
+    verdict: ProofVerdict
+    second: ProofVerdict | None  # of cvc5, if it was used
     seconds: float
     resources: int  # units of Z3's rlimit
     seeds: int  # further seeds with which it was proved
@@ -62,10 +62,10 @@ class Proof(Struct, frozen=True, kw_only=True):
     @property
     def holds(self) -> bool:
         """Whether every solver that was used proves it."""
-        return self.verdict is Verdict.PROVED and self.second in (None, Verdict.PROVED)
+        return self.verdict is ProofVerdict.PROVED and self.second in (None, ProofVerdict.PROVED)
 
 
-class Check(Struct, frozen=True, kw_only=True):
+class VacuityRecord(Struct, frozen=True, kw_only=True):
     """Something that must be possible, or the proofs are vacuous."""
 
     name: str
@@ -73,7 +73,7 @@ class Check(Struct, frozen=True, kw_only=True):
     trace: list[str]
 
 
-class Omission(Struct, frozen=True, kw_only=True):
+class OmissionRecord(Struct, frozen=True, kw_only=True):
     """A guard, axiom or invariant that was omitted, and the first proof that this breaks."""
 
     kind: str
@@ -88,16 +88,16 @@ class SpecProofs(Struct, frozen=True, kw_only=True):
     """All that is known about a spec."""
 
     name: str
-    verdict: Verdict
+    verdict: ProofVerdict
     obligations: int
     proved: int
     seconds: float
     seeds: int
     second: bool  # whether cvc5 was used
     complete: bool  # not interrupted
-    proofs: list[Proof]
-    checks: list[Check] = []
-    audit: list[Omission] = []
+    proofs: list[ProofRecord]
+    checks: list[VacuityRecord] = []
+    audit: list[OmissionRecord] = []
 
 
 # --- quorums -----------------------------------------------------------------------------------
@@ -108,7 +108,7 @@ class LooserRule(Struct, frozen=True, kw_only=True):
 
     rule: str
     loosened: str
-    outcome: Verdict
+    outcome: ProofVerdict
     counterexample: str
 
 
@@ -119,9 +119,9 @@ class Theorem(Struct, frozen=True, kw_only=True):
     sentence: str
     statement: str
     source: str
-    outcome: Verdict  # of Z3
-    verdict: Verdict  # on it and its looser rules
-    second: Verdict | None  # of cvc5, if it was used
+    outcome: ProofVerdict  # of Z3
+    verdict: ProofVerdict  # on it and its looser rules
+    second: ProofVerdict | None  # of cvc5, if it was used
     seconds: float
     counterexample: str
     looser: list[LooserRule]
@@ -129,14 +129,14 @@ class Theorem(Struct, frozen=True, kw_only=True):
     @property
     def tight(self) -> bool:
         """Whether each looser rule has a counterexample."""
-        return all(each.outcome is Verdict.REFUTED for each in self.looser)
+        return all(each.outcome is ProofVerdict.REFUTED for each in self.looser)
 
 
 class QuorumProofs(Struct, frozen=True, kw_only=True):
     """The theorems that were tried, out of ``expected``."""
 
     name: str
-    verdict: Verdict
+    verdict: ProofVerdict
     expected: int
     seconds: float
     second: bool
@@ -168,7 +168,7 @@ class Axiom(Struct, frozen=True, kw_only=True):
     verdict: ChainVerdict
 
 
-class Link(Struct, frozen=True, kw_only=True):
+class ChainLink(Struct, frozen=True, kw_only=True):
     """A claim, what it assumes, and the evidence for or against it."""
 
     title: str
@@ -193,7 +193,7 @@ class ChainRecord(Struct, frozen=True, kw_only=True):
     name: str
     spec: str
     verdict: ChainVerdict
-    links: list[Link]
+    links: list[ChainLink]
 
     @property
     def warnings(self) -> list[str]:

@@ -4,7 +4,13 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeVar
 
-from paxiom.model_check.analyses.chain.records import Check, Omission, Proof, SpecProofs, Verdict
+from paxiom.model_check.analyses.chain.records import (
+    OmissionRecord,
+    ProofRecord,
+    ProofVerdict,
+    SpecProofs,
+    VacuityRecord,
+)
 from paxiom.model_check.explore.progress import Counting
 from paxiom.proofs import audit as auditing
 from paxiom.proofs import prove as proving
@@ -19,11 +25,11 @@ from paxiom.spec.logic.system import System
 
 Item = TypeVar("Item")
 
-SECOND: Mapping[Answer | None, Verdict | None] = {
+SECOND: Mapping[Answer | None, ProofVerdict | None] = {
     None: None,
-    Answer.UNSAT: Verdict.PROVED,
-    Answer.SAT: Verdict.REFUTED,
-    Answer.UNKNOWN: Verdict.UNKNOWN,
+    Answer.UNSAT: ProofVerdict.PROVED,
+    Answer.SAT: ProofVerdict.REFUTED,
+    Answer.UNKNOWN: ProofVerdict.UNKNOWN,
 }
 POSSIBLE = {Answer.SAT: True, Answer.UNSAT: False, Answer.UNKNOWN: None}
 
@@ -42,9 +48,9 @@ def prove_spec(
     ``audit`` also finds out what the proofs need, if all of them hold. After Ctrl-C, return what is
     known.
     """
-    proofs: list[Proof] = []
-    checks: list[Check] = []
-    omissions: list[Omission] = []
+    proofs: list[ProofRecord] = []
+    checks: list[VacuityRecord] = []
+    omissions: list[OmissionRecord] = []
     began, workers = time.perf_counter(), how.workers
     if abstraction:
         wanted = tuple(abstraction_obligations(system, abstraction))
@@ -66,7 +72,7 @@ def prove_spec(
         name=name,
         verdict=_verdict(proofs, checks, omissions, complete=complete),
         obligations=len(wanted),
-        proved=sum(each.verdict is Verdict.PROVED for each in proofs),
+        proved=sum(each.verdict is ProofVerdict.PROVED for each in proofs),
         seconds=round(time.perf_counter() - began, 3),
         seeds=how.seeds,
         second=how.second,
@@ -85,32 +91,32 @@ def _collect(items: Iterable[Item], found: list[Item], count: Callable[[int], No
 
 
 def _verdict(
-    proofs: Sequence[Proof],
-    checks: Sequence[Check],
-    omissions: Sequence[Omission],
+    proofs: Sequence[ProofRecord],
+    checks: Sequence[VacuityRecord],
+    omissions: Sequence[OmissionRecord],
     *,
     complete: bool,
-) -> Verdict:
+) -> ProofVerdict:
     outcomes = {each.verdict for each in proofs} | {each.second for each in proofs}
     possible = {each.possible for each in checks}
     undeclared = {each.needed for each in omissions if not each.as_declared}
-    if Verdict.REFUTED in outcomes:
-        return Verdict.REFUTED
+    if ProofVerdict.REFUTED in outcomes:
+        return ProofVerdict.REFUTED
     if False in possible:
-        return Verdict.VACUOUS
+        return ProofVerdict.VACUOUS
     if undeclared - {None}:
-        return Verdict.AUDIT_DIFFERS
+        return ProofVerdict.AUDIT_DIFFERS
     if not complete:
-        return Verdict.INTERRUPTED
-    unknown = Verdict.UNKNOWN in outcomes or None in possible | undeclared
-    return Verdict.UNKNOWN if unknown else Verdict.PROVED
+        return ProofVerdict.INTERRUPTED
+    unknown = ProofVerdict.UNKNOWN in outcomes or None in possible | undeclared
+    return ProofVerdict.UNKNOWN if unknown else ProofVerdict.PROVED
 
 
-def _proof(proof: proving.Proof) -> Proof:
+def _proof(proof: proving.Proof) -> ProofRecord:
     found = proof.counterexample
-    return Proof(
+    return ProofRecord(
         name=proof.obligation.name,
-        verdict=Verdict(proof.outcome),
+        verdict=ProofVerdict(proof.outcome),
         second=SECOND[proof.second],
         seconds=round(proof.seconds, 3),
         resources=proof.resources,
@@ -121,13 +127,13 @@ def _proof(proof: proving.Proof) -> Proof:
     )
 
 
-def _check(check: vacuity.Check) -> Check:
+def _check(check: vacuity.Check) -> VacuityRecord:
     trace = list(check.trace.lines()) if check.trace else []
-    return Check(name=check.name, possible=POSSIBLE[check.answer], trace=trace)
+    return VacuityRecord(name=check.name, possible=POSSIBLE[check.answer], trace=trace)
 
 
-def _omission(omission: auditing.Omission) -> Omission:
-    return Omission(
+def _omission(omission: auditing.Omission) -> OmissionRecord:
+    return OmissionRecord(
         kind=omission.kind,
         name=omission.name,
         formula=omission.formula,

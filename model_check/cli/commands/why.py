@@ -8,7 +8,7 @@ from rich.text import Text
 from paxiom.model_check.analyses import rules
 from paxiom.model_check.analyses.point_of_no_return import no_return
 from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.analyses.replay import second_run
+from paxiom.model_check.analyses.replay import compare_replay
 from paxiom.model_check.cli.commands.bugs import show_bug
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import NoSearch, Quiet, TraceOptions
@@ -70,7 +70,7 @@ def _explain_deviation(
         save_run(run, None, str)
         show(lambda width: [Text(), *result_lines(record, width)])
         return exit_code(result.verdict.value, result.stopped) or VIOLATED
-    second = second_run(original, trace)
+    second = compare_replay(original, trace)
     late = no_return(model, result.violation)
     traces = (
         Shown(title=model.name, document=trace),

@@ -18,7 +18,7 @@ from paxiom.model_check.explore.coverage import covered
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, WHOLE_RUNS, prepare
 from paxiom.model_check.explore.engine.limits import Limits, Watch
-from paxiom.model_check.explore.engine.liveness import judge_runs
+from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import folder, rarely_collecting
 from paxiom.model_check.explore.engine.peers import Peers
 from paxiom.model_check.explore.engine.search import Finding, Search, new_search
@@ -110,15 +110,15 @@ def explore(
                     search.stopped = watcher.over_memory(graph_size(search.store))
                 if model.is_temporal and not (search.findings or search.stopped):
                     watcher.limits, watcher.phase = replace(limits, states=None), "judging"
-                    runs, violation = judge_runs(search, watcher)
+                    runs, violation = check_liveness(search, watcher)
                 if search.stopped and saved and not search.has_lost:
                     search.stopped = _save(search, saved) or search.stopped
-                count, nearest = (0, None) if violation else search.dead_ends()
+                count, nearest = (0, None) if violation else search.deadlocks()
             run = None
             if deadlock and nearest is not None:
                 run = trace_of(search, Finding(0, nearest))
             result = _result(search, watcher, compiled, runs, violation)
-            result = replace(result, dead_ends=count, dead_end=run)
+            result = replace(result, deadlocks=count, dead_end=run)
             if not model.after_gst or result.violation or result.stopped:
                 return result
             return _once_calm(search, result, limits)
@@ -251,23 +251,23 @@ def _result(
     parts = search.peers.share(_Counts.of(search))
     actions = np.sum([each.actions for each in parts], axis=0)
     cuts = np.sum([each.cuts for each in parts], axis=0)
-    witnesses = {name: any(each.witnesses[name] for each in parts) for name in parts[0].witnesses}
+    examples = {name: any(each.examples[name] for each in parts) for name in parts[0].examples}
     if tables.reduced:
         for counts, more in zip((actions, cuts), tables.situations(), strict=True):
             counts[: len(more)] += more
     return Result(
         model=model.name,
         explorer="engine",
-        verdict=verdict_of(violation, search.stopped, witnesses, runs),
+        verdict=verdict_of(violation, search.stopped, examples, runs),
         states=store.count,
         transitions=search.transitions,
         depth=search.deepest,
         violation=violation,
         stopped=search.stopped if not violation else None,
-        witnesses=witnesses,
-        runs=runs,
+        examples=examples,
+        liveness=runs,
         actions=_named(tables.actions, actions),
-        cuts={
+        pruned={
             name: int(cuts[number]) for number, name in enumerate(model.bound_names) if cuts[number]
         },
         reduced=tables.reduced,
@@ -294,7 +294,7 @@ class _Counts:
 
     actions: NDArray[np.int64]
     cuts: NDArray[np.int64]
-    witnesses: dict[str, bool]
+    examples: dict[str, bool]
     workers: int
     memory: int
     disk: int
@@ -306,7 +306,7 @@ class _Counts:
         return cls(
             actions=search.actions.sum(axis=0),
             cuts=search.cuts.sum(axis=0),
-            witnesses=search.judge.witnesses,
+            examples=search.judge.examples,
             workers=search.workers,
             memory=search.store.memory,
             disk=search.store.disk,

@@ -62,7 +62,7 @@ class Judge:
 
     def __init__(self, tables: Tables) -> None:
         self.tables, self.model = tables, tables.model
-        self.witnesses = {
+        self.examples = {
             prop.name: False for prop in self.model.properties if prop.kind is Kind.REACHABLE
         }
         ranks = defaultdict[Subject, list[int]](list)
@@ -166,13 +166,13 @@ class Judge:
 
     def _fails(self, rank: int, seen: tuple[int | Down, ...], history: int) -> bool:
         prop = self.model.properties[rank]
-        if prop.kind is Kind.REACHABLE and self.witnesses[prop.name]:
+        if prop.kind is Kind.REACHABLE and self.examples[prop.name]:
             return False
         results = [
             self.tables.evaluations.evaluate(rank, arguments)
             for arguments in prop.subject.arguments(seen, history)
         ]
         if prop.kind is Kind.REACHABLE:
-            self.witnesses[prop.name] = any(results)
+            self.examples[prop.name] = any(results)
             return False
         return not all(results)

@@ -20,7 +20,7 @@ from paxiom.model_check.explore.engine.state_graph import (
     Space,
     StoppedError,
 )
-from paxiom.model_check.explore.engine.tracing import world_of
+from paxiom.model_check.explore.engine.tracing import global_state_of
 from paxiom.model_check.explore.liveness.check import (
     Labels,
     concluded,
@@ -32,15 +32,15 @@ from paxiom.model_check.explore.liveness.check import (
     trace_of,
     worst,
 )
-from paxiom.model_check.explore.liveness.graph import Answer, Run
+from paxiom.model_check.explore.liveness.graph import Behaviour, GraphResult
 from paxiom.model_check.explore.result import LivenessResult, Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.semantics.global_state import GlobalState, initial_world, observation
+from paxiom.model_check.semantics.global_state import GlobalState, initial_state, observation
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
 
-def judge_runs(
+def check_liveness(
     search: Search, interrupted: Callable[[], str | None]
 ) -> tuple[LivenessResult, Violation | None]:
     """Judge the properties of whole runs, given all states within the bounds.
@@ -48,7 +48,7 @@ def judge_runs(
     If ``interrupted`` returns a reason to stop, ``search`` keeps it, and all but the violations
     found by then is INCOMPLETE.
     """
-    unknown = Answer(Verdict.INCOMPLETE, 0)
+    unknown = GraphResult(Verdict.INCOMPLETE, 0)
     answers = dict.fromkeys(search.model.is_temporal, unknown)
     judge, lasting = _Judge(search, interrupted), True
     try:
@@ -72,7 +72,7 @@ class _Judge:
         self.interrupted = interrupted
         self.count_cut = int(search.cuts.sum())  # steps that bounds cut off
         self.states = States(self.model)
-        self.states.begin(initial_world(self.model))
+        self.states.begin(initial_state(self.model))
         self.beyond: list[GlobalState] = []  # states beyond the bounds, numbered from OUTSIDE on
         self.shown = tables.shown[tables.c.local]  # of each component
         self.cuts = cache(self._cuts)
@@ -115,12 +115,12 @@ class _Judge:
         scc.list_cuts(c, int(self.model.network.capacity is not None), after, cuts)
         return cuts
 
-    def answer(self, prop: Property) -> Answer:
+    def answer(self, prop: Property) -> GraphResult:
         """Ask about each group of nodes that ``prop`` is about; return the worst answer."""
         groups = groups_of(self.model, prop)
         return worst([self._answer(prop, group) for group in groups])
 
-    def _answer(self, prop: Property, group: tuple[int, ...]) -> Answer:
+    def _answer(self, prop: Property, group: tuple[int, ...]) -> GraphResult:
         known = self._known(prop, group, self.space)
         match prop.kind:
             case Kind.EVENTUALLY:
@@ -179,30 +179,30 @@ class _Judge:
 
     # Runs.
 
-    def world(self, state: int) -> GlobalState:
+    def global_state(self, state: int) -> GlobalState:
         """Return a state by its number."""
         if state > OUTSIDE:
             return self.beyond[state - OUTSIDE - 1]
-        return world_of(self.tables, self.search.store.ids(self.space.number(state)))
+        return global_state_of(self.tables, self.search.store.ids(self.space.number(state)))
 
-    def _leaving(self, run: Run, prop: Property, group: tuple[int, ...]) -> Run:
+    def _leaving(self, run: Behaviour, prop: Property, group: tuple[int, ...]) -> Behaviour:
         """Choose the last step of a run that leaves the bounds while something is owed."""
 
-        def labels(world: GlobalState) -> Labels:
-            seen = tuple(observation(self.model, world.locals[at]) for at in group)
-            return labels_of(prop, seen, world.history)
+        def labels(global_state: GlobalState) -> Labels:
+            seen = tuple(observation(self.model, global_state.locals[at]) for at in group)
+            return labels_of(prop, seen, global_state.history)
 
         state = run.stem[-1][0]
         steps = [
             (step, after)
-            for step, after in steps_from(self.states, self.world(state))
-            if step.cut and (prop.kind is Kind.EVENTUALLY_ALWAYS or not labels(after).goal)
+            for step, after in steps_from(self.states, self.global_state(state))
+            if step.pruned_by and (prop.kind is Kind.EVENTUALLY_ALWAYS or not labels(after).goal)
         ]
         step, after = next((each for each in steps if labels(each[1]).start), steps[0])
         self.beyond.append(after)
         last = state, kind_of(self.model, step)
         return replace(run, stem=(*run.stem[:-1], last), end=OUTSIDE + len(self.beyond))
 
-    def trace(self, run: Run) -> Trace:
+    def trace(self, run: Behaviour) -> Trace:
         """Take the steps of a run through the real handlers."""
-        return trace_of(self.states, self.world, run)
+        return trace_of(self.states, self.global_state, run)

@@ -416,7 +416,7 @@ class Search:
         ranks = self.tables.violated_by_row(self.store.ids(state), slot, row)
         return [Finding(rank, state, (slot, row)) for rank in ranks]
 
-    def dead_ends(self) -> tuple[int, int | None]:
+    def deadlocks(self) -> tuple[int, int | None]:
         """Count the states without a next step, and return the nearest, if all are expanded."""
         if self.findings or self.stopped or self.tables.reduced:
             return 0, None
@@ -427,7 +427,7 @@ class Search:
         def task(shard: int) -> None:
             words, count = store.shards[shard].words, store.shards[shard].count
             ids = np.empty(store.slots, np.uint32)
-            found[shard] = packed.dead_ends(
+            found[shard] = packed.deadlocks(
                 tables.c, store.slots, store.layout, store.width, words, count, free, ids
             )
 

@@ -14,7 +14,7 @@ from paxiom.model_check.explore.engine.kernel import maps, scc
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS
 from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.store import Store
-from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind, Run, shortest
+from paxiom.model_check.explore.liveness.graph import Behaviour, Graph, GraphResult, Kind, shortest
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
 
@@ -303,7 +303,7 @@ class Walked:
     """What a walk has found."""
 
     marks: Marks
-    owed: int  # states visited that are not EXEMPT
+    pending: int  # states visited that are not EXEMPT
 
     def having(self, bits: int) -> Flags:
         """Tell which of the states visited have any of these marks."""
@@ -332,60 +332,60 @@ class _Component:
 # --- properties --------------------------------------------------------------------------------
 
 
-def leads_to(space: Space, known: Known) -> Answer:
+def leads_to(space: Space, known: Known) -> GraphResult:
     """Check that after each START, every fair behaviour reaches a GOAL or stays EXEMPT.
 
     A run that leaves the bounds ends OUTSIDE; the kind of its last step is still to be chosen.
     """
     walked = space.walk(known)
     if (lasting := walked.having(FAIR) & (known & EXEMPT == 0)).any():
-        return Answer(Verdict.VIOLATED, walked.owed, _loop(space, known, walked, lasting))
+        return GraphResult(Verdict.VIOLATED, walked.pending, _loop(space, known, walked, lasting))
     if (exits := known & STARTS_BEYOND != 0).any():
-        return Answer(Verdict.INCONCLUSIVE, walked.owed, _exit(space, exits))
+        return GraphResult(Verdict.INCONCLUSIVE, walked.pending, _exit(space, exits))
     if (exits := walked.having(DONE) & (known & MISSES != 0)).any():
         region = _Region(space, known)
         state = next(region.nearest(exits))
-        run = Run((*region.path_to(state), (state, None)), None, OUTSIDE)
-        return Answer(Verdict.INCONCLUSIVE, walked.owed, run)
-    return Answer(Verdict.HOLDS, walked.owed)
+        run = Behaviour((*region.path_to(state), (state, None)), None, OUTSIDE)
+        return GraphResult(Verdict.INCONCLUSIVE, walked.pending, run)
+    return GraphResult(Verdict.HOLDS, walked.pending)
 
 
-def eventually_always(space: Space, known: Known) -> Answer:
+def eventually_always(space: Space, known: Known) -> GraphResult:
     """Answer whether every fair run stays within GOAL from some state on."""
     owing = known & (GOAL | EXEMPT) == 0
     owed = int(np.count_nonzero(owing))
     everywhere = np.full(space.count, START, np.uint8)
     walked = space.walk(everywhere)
     if (lasting := walked.having(FAIR) & owing).any():
-        return Answer(Verdict.VIOLATED, owed, _loop(space, everywhere, walked, lasting))
+        return GraphResult(Verdict.VIOLATED, owed, _loop(space, everywhere, walked, lasting))
     if (exits := known & (HITS | MISSES) != 0).any():
-        return Answer(Verdict.INCONCLUSIVE, owed, _exit(space, exits))
-    return Answer(Verdict.HOLDS, owed)
+        return GraphResult(Verdict.INCONCLUSIVE, owed, _exit(space, exits))
+    return GraphResult(Verdict.HOLDS, owed)
 
 
-def stays_reachable(space: Space, known: Known) -> Answer:
+def stays_reachable(space: Space, known: Known) -> GraphResult:
     """Check that a GOAL is reachable from every START."""
     walked = space.walk(known)
     sure, perhaps = walked.having(TO_GOAL), walked.having(TO_GOAL | BEYOND)
     for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.INCONCLUSIVE, sure)):
         if (stuck := (known & (GOAL | START) == START) & ~leading).any():
             state = _first(space, stuck)
-            run = Run(space.path_to(state), None, state)
+            run = Behaviour(space.path_to(state), None, state)
             if verdict is Verdict.INCONCLUSIVE and (exits := known & STARTS_BEYOND != 0).any():
                 run = min(run, _exit(space, exits), key=len)
-            return Answer(verdict, walked.owed, run)
+            return GraphResult(verdict, walked.pending, run)
     if (exits := known & STARTS_BEYOND != 0).any():
-        return Answer(Verdict.INCONCLUSIVE, walked.owed, _exit(space, exits))
-    return Answer(Verdict.HOLDS, walked.owed)
+        return GraphResult(Verdict.INCONCLUSIVE, walked.pending, _exit(space, exits))
+    return GraphResult(Verdict.HOLDS, walked.pending)
 
 
-def at_terminal_states(space: Space, known: Known, terminal: Flags) -> Answer:
+def at_terminal_states(space: Space, known: Known, terminal: Flags) -> GraphResult:
     """Check that every ``terminal`` state is a GOAL or EXEMPT."""
     count = int(np.count_nonzero(terminal))
     if (deadlocks := terminal & (known & (GOAL | EXEMPT) == 0)).any():
         state = _first(space, deadlocks)
-        return Answer(Verdict.VIOLATED, count, Run(space.path_to(state), (), state))
-    return Answer(Verdict.HOLDS, count)
+        return GraphResult(Verdict.VIOLATED, count, Behaviour(space.path_to(state), (), state))
+    return GraphResult(Verdict.HOLDS, count)
 
 
 def _back_from(state: int, before: Marks) -> list[int]:
@@ -401,10 +401,10 @@ def _first(space: Space, wanted: Flags) -> int:
     return next(int(states[0]) for states in space.nearest(wanted) if len(states))
 
 
-def _exit(space: Space, exits: Flags) -> Run:
+def _exit(space: Space, exits: Flags) -> Behaviour:
     """Return a shortest run that leaves the bounds from one of ``exits``."""
     state = _first(space, exits)
-    return Run((*space.path_to(state), (state, None)), None, OUTSIDE)
+    return Behaviour((*space.path_to(state), (state, None)), None, OUTSIDE)
 
 
 class _Region:
@@ -431,7 +431,7 @@ class _Region:
         return self._space.path_to(states[0]) + self._space.path(states)
 
 
-def _loop(space: Space, known: Known, walked: Walked, lasting: Flags) -> Run:
+def _loop(space: Space, known: Known, walked: Walked, lasting: Flags) -> Behaviour:
     """Return a short run that ends in a fair loop from a state that is ``lasting``."""
     region = _Region(space, known)
     starts: Iterator[tuple[int, Container[int]]] = (

@@ -19,8 +19,8 @@ from paxiom.model_check.semantics.global_state import (
     Flight,
     GlobalState,
     Transition,
-    calmed,
-    is_gone,
+    is_discarded,
+    state_at_gst,
     violated_by_step,
 )
 from paxiom.model_check.semantics.trace import Trace, replay
@@ -44,22 +44,22 @@ def trace_of(search: Search, finding: Finding) -> Trace:
 def _reaches(search: Search, state: int) -> Callable[[GlobalState, Transition], bool]:
     wanted = search.ids(state)
     return lambda _, step: (
-        step.world is not None
-        and np.array_equal(_representative(search.tables, step.world), wanted)
+        step.target is not None
+        and np.array_equal(_representative(search.tables, step.target), wanted)
     )
 
 
-def _representative(tables: Tables, world: GlobalState) -> NDArray[np.uint32]:
+def _representative(tables: Tables, state: GlobalState) -> NDArray[np.uint32]:
     """Return the component indices of the representative of a global state."""
     if tables.model.network.delivery is Delivery.FIFO:
         waiting = [
             Envelope(source, to, message)
-            for (source, to), queue in world.flight
+            for (source, to), queue in state.flight
             for message in queue
         ]
     else:
-        waiting = [envelope for envelope, copies in world.flight for _ in range(copies)]
-    ids = tables.ids_of((*world.locals, world.history, world.budgets), waiting)
+        waiting = [envelope for envelope, copies in state.flight for _ in range(copies)]
+    ids = tables.ids_of((*state.locals, state.history, state.budgets), waiting)
     return tables.representative(ids)
 
 
@@ -67,7 +67,7 @@ def _violates(search: Search, rank: int) -> Callable[[GlobalState, Transition], 
     if rank < 0:
         return lambda _, step: step.outcome.error is not None
     prop = search.model.properties[rank]
-    return lambda world, step: prop in violated_by_step(search.model, world, step)
+    return lambda state, step: prop in violated_by_step(search.model, state, step)
 
 
 def states_once_calm(search: Search) -> Iterator[tuple[GlobalState, int]]:
@@ -91,7 +91,7 @@ def states_once_calm(search: Search) -> Iterator[tuple[GlobalState, int]]:
                 found[key] = state
     nearest_first = sorted(found.values(), key=lambda state: (store.depth_of(state), state))
     for state in nearest_first:
-        yield calmed(search.model, world_of(tables, store.ids(state))), state
+        yield state_at_gst(search.model, global_state_of(tables, store.ids(state))), state
 
 
 def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:
@@ -103,13 +103,13 @@ def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:
         inbox = [tables.envelopes[each] for each in c.pool[c.box_at[box] : c.box_at[box + 1]]]
         local = tables.locals[number][1]
         if calm.keeps_all and isinstance(local, LocalState):
-            inbox = [each for each in inbox if not is_gone(calm, local, each)]
+            inbox = [each for each in inbox if not is_discarded(calm, local, each)]
         needed = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
         found[place] = numbers.setdefault((number, needed), len(numbers))
     return found
 
 
-def world_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
+def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
     c, places = tables.c, ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
     boxes = c.box[places[: tables.history_slot]]

@@ -7,8 +7,8 @@ from itertools import permutations
 from typing import NamedTuple
 
 from paxiom.model_check.explore.liveness import graph as graphs
-from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind, Run, fair_components
-from paxiom.model_check.explore.result import LivenessResult, Obligation, Verdict, Violation
+from paxiom.model_check.explore.liveness.graph import Behaviour, Graph, GraphResult, Kind, fair_sccs
+from paxiom.model_check.explore.result import LivenessResult, TemporalResult, Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
 from paxiom.model_check.semantics.environment import Deliver, Fire
@@ -32,30 +32,34 @@ WORST_FIRST = (Verdict.VIOLATED, Verdict.INCONCLUSIVE, Verdict.HOLDS)
 Group = tuple[int, ...]  # positions of nodes
 
 
-def judge_runs(
+def check_liveness(
     states: States, visited: Iterable[GlobalState]
 ) -> tuple[LivenessResult | None, Violation | None]:
     """Judge the properties of whole runs, given all states within the bounds."""
     model = states.model
     if not model.is_temporal:
         return None, None
-    worlds = [*visited]
-    graph = graph_of(states, worlds)
+    global_states = [*visited]
+    graph = graph_of(states, global_states)
     answers = [
-        (prop, worst(answers_to(model, graph, worlds, prop).values())) for prop in model.is_temporal
+        (prop, worst(check_groups(model, graph, global_states, prop).values()))
+        for prop in model.is_temporal
     ]
-    lasting = any(True for _ in fair_components(graph, graph.reached.keys()))
-    world = worlds.__getitem__
-    return concluded(answers, lambda run: trace_of(states, world, run), lasting=lasting)
+    lasting = any(True for _ in fair_sccs(graph, graph.reached.keys()))
+    state = global_states.__getitem__
+    return concluded(answers, lambda run: trace_of(states, state, run), lasting=lasting)
 
 
 def concluded(
-    answers: Iterable[tuple[Property, Answer]], trace: Callable[[Run], Trace], *, lasting: bool
+    answers: Iterable[tuple[Property, GraphResult]],
+    trace: Callable[[Behaviour], Trace],
+    *,
+    lasting: bool,
 ) -> tuple[LivenessResult, Violation | None]:
     """Return what the answers say, with the first violation and the first exit from the bounds."""
     obligations, runs = {}, dict[Verdict, tuple[Property, Trace]]()
     for prop, answer in answers:
-        obligations[prop.name] = Obligation(answer.verdict, answer.owed)
+        obligations[prop.name] = TemporalResult(answer.verdict, answer.pending)
         if answer.run is not None and answer.verdict not in runs:
             runs[answer.verdict] = prop, trace(answer.run)
     violated, left = runs.get(Verdict.VIOLATED), runs.get(Verdict.INCONCLUSIVE)
@@ -64,21 +68,21 @@ def concluded(
     )
 
 
-def graph_of(states: States, worlds: list[GlobalState]) -> Graph:
-    """Return the steps from ``worlds`` on; appends all states that follow, even just beyond."""
-    numbers = {world: number for number, world in enumerate(worlds)}
+def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
+    """Return the steps from ``global_states`` on; appends all states that follow, even just beyond."""
+    numbers = {state: number for number, state in enumerate(global_states)}
     steps: list[list[tuple[int, Kind]]] = []
     fair: dict[Kind, Fairness] = {}
     raising = set[tuple[int, Kind]]()
     beyond, passive = set[int](), set[Kind]()
-    for number, here in enumerate(worlds):  # grows during the loop
+    for number, here in enumerate(global_states):  # grows during the loop
         steps.append([])
         for step, after in steps_from(states, here) if number not in beyond else ():
-            there = states.lowered(after) if step.cut else states.renamed(after)
+            there = states.lowered(after) if step.pruned_by else states.renamed(after)
             if there not in numbers:
                 numbers[there] = len(numbers)
-                worlds.append(there)
-                if step.cut:
+                global_states.append(there)
+                if step.pruned_by:
                     beyond.add(numbers[there])
             kind = kind_of(states.model, step)
             steps[-1].append((numbers[there], kind))
@@ -100,13 +104,13 @@ def corruptions(model: Model) -> set[Kind]:
     return {(node, BYZANTINE.label) for node in nodes}
 
 
-def steps_from(states: States, world: GlobalState) -> Iterator[tuple[Transition, GlobalState]]:
-    """Yield all steps from ``world`` with the states after them, even beyond the bounds."""
-    for step in states.successors(world):
-        if step.cut:
-            yield step, beyond_bounds(states.model, world, step)
-        elif step.world:
-            yield step, step.world
+def steps_from(states: States, state: GlobalState) -> Iterator[tuple[Transition, GlobalState]]:
+    """Yield all steps from ``state`` with the states after them, even beyond the bounds."""
+    for step in states.successors(state):
+        if step.pruned_by:
+            yield step, beyond_bounds(states.model, state, step)
+        elif step.target:
+            yield step, step.target
 
 
 def kind_of(model: Model, step: Transition) -> Kind:
@@ -125,23 +129,24 @@ def kind_of(model: Model, step: Transition) -> Kind:
     return step.node, step.event, step.outcome.fault, fairness(model, step.event, step.outcome)
 
 
-def trace_of(states: States, world: Callable[[int], GlobalState], run: Run) -> Trace:
+def trace_of(states: States, global_state: Callable[[int], GlobalState], run: Behaviour) -> Trace:
     """Take the steps of ``run`` through the real handlers, and its loop again and again."""
-    model, loop = states.model, run.loop or ()
+    model, loop = states.model, run.cycle or ()
     taken = (*run.stem, *loop * LAPS)
     ends = [*(state for state, _ in taken), run.end][1:]
-    here = start = states.starts[world(taken[0][0] if taken else run.end)]
+    here = start = states.starts[global_state(taken[0][0] if taken else run.end)]
     steps = []
     for (_, kind), end in zip(taken, ends, strict=True):
         step, here = next(
             (step, after)
             for step, after in steps_from(states, here)
             if kind_of(model, step) == kind
-            and world(end) == (states.lowered(after) if step.cut else states.renamed(after))
+            and global_state(end)
+            == (states.lowered(after) if step.pruned_by else states.renamed(after))
         )
-        steps.append(replace(step, world=here))
+        steps.append(replace(step, target=here))
     shown = steps[: len(run.stem) + len(loop)]
-    return Trace(start, tuple(shown), None if run.loop is None else len(run.stem))
+    return Trace(start, tuple(shown), None if run.cycle is None else len(run.stem))
 
 
 def groups_of(model: Model, prop: Property) -> list[Group]:
@@ -152,16 +157,19 @@ def groups_of(model: Model, prop: Property) -> list[Group]:
     return prop.subject.groups(count)
 
 
-def answers_to(
-    model: Model, graph: Graph, worlds: Sequence[GlobalState], prop: Property
-) -> dict[Group, Answer]:
+def check_groups(
+    model: Model, graph: Graph, global_states: Sequence[GlobalState], prop: Property
+) -> dict[Group, GraphResult]:
     """Check ``prop`` for each group of nodes."""
-    seen = [tuple(observation(model, local) for local in world.locals) for world in worlds]
+    seen = [
+        tuple(observation(model, local) for local in global_state.locals)
+        for global_state in global_states
+    ]
     label, found = cache(partial(labels_of, prop)), {}
     for group in groups_of(model, prop):
         labels = [
-            label(tuple(nodes[at] for at in group), world.history)
-            for nodes, world in zip(seen, worlds, strict=True)
+            label(tuple(nodes[at] for at in group), global_state.history)
+            for nodes, global_state in zip(seen, global_states, strict=True)
         ]
         goal = {state for state, each in enumerate(labels) if each.goal}
         start = {state for state, each in enumerate(labels) if each.start}
@@ -180,12 +188,12 @@ def answers_to(
     return found
 
 
-def worst(answers: Iterable[Answer]) -> Answer:
+def worst(answers: Iterable[GraphResult]) -> GraphResult:
     """Return the first of the worst answers, preferring one that is not vacuous."""
     return min(
         answers,
-        key=lambda each: (WORST_FIRST.index(each.verdict), not each.owed),
-        default=Answer(Verdict.HOLDS, 0),
+        key=lambda each: (WORST_FIRST.index(each.verdict), not each.pending),
+        default=GraphResult(Verdict.HOLDS, 0),
     )
 
 

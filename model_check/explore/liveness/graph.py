@@ -15,7 +15,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
 
 Kind = Hashable  # of a step: what happens at which node
-MOST_STARTS = 100  # of loops, nearest to the initial states, from which the shortest run is chosen
+MAX_STARTS = 100  # of loops, nearest to the initial states, from which the shortest run is chosen
 
 
 @dataclass(frozen=True)
@@ -58,27 +58,27 @@ class Graph:
 
 
 @dataclass(frozen=True)
-class Run:
+class Behaviour:
     """An infinite run: a stem, and a loop that is repeated for ever.
 
     Each step is (state before, kind). With an empty loop, the run stays in ``end``.
     """
 
     stem: tuple[tuple[int, Kind], ...]
-    loop: tuple[tuple[int, Kind], ...] | None  # None: the run leaves the bounds instead
+    cycle: tuple[tuple[int, Kind], ...] | None  # None: the run leaves the bounds instead
     end: int  # the state after the last step
 
     def __len__(self) -> int:
-        return len(self.stem) + len(self.loop or ())
+        return len(self.stem) + len(self.cycle or ())
 
 
 @dataclass(frozen=True)
-class Answer:
+class GraphResult:
     """What the runs of a graph say about a property."""
 
     verdict: Verdict
-    owed: int  # states within the bounds that do not satisfy it yet
-    run: Run | None = (
+    pending: int  # states within the bounds that do not satisfy it yet
+    run: Behaviour | None = (
         None  # that violates the property, or leaves the bounds before it is satisfied
     )
 
@@ -123,7 +123,7 @@ def path(before: Paths, state: int) -> tuple[tuple[int, Kind], ...]:
 # --- fair runs ---------------------------------------------------------------------------------
 
 
-def components(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
+def sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
     """Yield the strongly connected components of ``region`` (Tarjan 1972, without recursion)."""
     index: dict[int, int] = {}
     low: dict[int, int] = {}
@@ -159,7 +159,7 @@ def components(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
                     yield component
 
 
-def fair_components(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
+def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
     """Yield the sets of states within ``region`` that a fair run can visit again and again.
 
     If a fair kind is possible everywhere in a component and never taken within it, no part of the
@@ -168,7 +168,7 @@ def fair_components(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]
     """
     waiting = [set(region) - graph.beyond]
     while waiting:
-        for component in components(graph, waiting.pop()):
+        for component in sccs(graph, waiting.pop()):
             possible = {state: graph.possible(state) for state in component}
             taken = {kind for s in component for to, kind in graph.changes(s) if to in component}
             if set.intersection(*possible.values()) - taken:
@@ -192,23 +192,23 @@ def leads_to(
     start: AbstractSet[int],
     goal: AbstractSet[int],
     exempt: AbstractSet[int] = frozenset(),
-) -> Answer:
+) -> GraphResult:
     """Check that after ``start``, every fair behaviour reaches ``goal`` or stays in ``exempt``."""
     rest = graph.reached.keys() - goal
     owing = paths(graph, sorted(rest & start), rest, follows=lambda kind: kind not in graph.setup)
-    return _judged(graph, owing, owing.keys() - exempt, fair_components(graph, owing.keys()))
+    return _judged(graph, owing, owing.keys() - exempt, fair_sccs(graph, owing.keys()))
 
 
-def eventually_always(graph: Graph, goal: AbstractSet[int]) -> Answer:
+def eventually_always(graph: Graph, goal: AbstractSet[int]) -> GraphResult:
     """Answer whether every fair run stays within ``goal`` from some state on."""
     owing = graph.reached.keys() - goal
-    lasting = fair_components(graph, graph.reached.keys())
+    lasting = fair_sccs(graph, graph.reached.keys())
     return _judged(graph, graph.reached, owing, lasting)
 
 
 def stays_reachable(
     graph: Graph, goal: AbstractSet[int], exempt: AbstractSet[int] = frozenset()
-) -> Answer:
+) -> GraphResult:
     """Check that ``goal`` is reachable without passive steps from every state not ``exempt``."""
     owing = graph.reached.keys() - goal - graph.beyond - exempt
     surely = leading_to(graph, goal & graph.reached.keys(), graph.passive)
@@ -216,9 +216,9 @@ def stays_reachable(
     for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.INCONCLUSIVE, surely)):
         for state in graph.reached:
             if state not in leading and state not in exempt:
-                run = Run(path(graph.reached, state), None, state)
-                return Answer(verdict, len(owing), run)
-    return Answer(Verdict.HOLDS, len(owing))
+                run = Behaviour(path(graph.reached, state), None, state)
+                return GraphResult(verdict, len(owing), run)
+    return GraphResult(Verdict.HOLDS, len(owing))
 
 
 def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Kind] = ()) -> set[int]:
@@ -237,7 +237,7 @@ def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Kind] = 
     return found
 
 
-def at_terminal_states(graph: Graph, goal: AbstractSet[int]) -> Answer:
+def at_terminal_states(graph: Graph, goal: AbstractSet[int]) -> GraphResult:
     """Check that every state whose only steps are passive is in ``goal``."""
     ends = [
         s
@@ -246,25 +246,27 @@ def at_terminal_states(graph: Graph, goal: AbstractSet[int]) -> Answer:
     ]
     for state in ends:
         if state not in goal:
-            return Answer(Verdict.VIOLATED, len(ends), Run(path(graph.reached, state), (), state))
-    return Answer(Verdict.HOLDS, len(ends))
+            return GraphResult(
+                Verdict.VIOLATED, len(ends), Behaviour(path(graph.reached, state), (), state)
+            )
+    return GraphResult(Verdict.HOLDS, len(ends))
 
 
 def _judged(
     graph: Graph, region: Paths, owing: AbstractSet[int], lasting: Iterable[set[int]]
-) -> Answer:
+) -> GraphResult:
     """Return the answer, which is no if a fair run comes back to a state of ``owing`` for ever.
 
     It then does so within one of the ``lasting`` components of ``region``.
     """
     run = _shortest(graph, region, owing, lasting)
     if run is not None:
-        return Answer(Verdict.VIOLATED, len(owing - graph.beyond), run)
+        return GraphResult(Verdict.VIOLATED, len(owing - graph.beyond), run)
     for state in region:
         if state in graph.beyond:
-            run = Run(_stem(graph, region, state), None, state)
-            return Answer(Verdict.INCONCLUSIVE, len(owing - graph.beyond), run)
-    return Answer(Verdict.HOLDS, len(owing))
+            run = Behaviour(_stem(graph, region, state), None, state)
+            return GraphResult(Verdict.INCONCLUSIVE, len(owing - graph.beyond), run)
+    return GraphResult(Verdict.HOLDS, len(owing))
 
 
 # --- the run that is shown ---------------------------------------------------------------------
@@ -278,7 +280,7 @@ def _stem(graph: Graph, region: Paths, state: int) -> tuple[tuple[int, Kind], ..
 
 def _shortest(
     graph: Graph, region: Paths, owing: AbstractSet[int], lasting: Iterable[set[int]]
-) -> Run | None:
+) -> Behaviour | None:
     """Return a short run that ends in a fair loop from a state of ``owing``, if there is one."""
     places = {state: component for component in lasting for state in component & owing}
     starts = ((state, places[state]) for state in region if state in places)
@@ -289,14 +291,14 @@ def shortest(
     graph: Graph,
     starts: Iterable[tuple[int, Container[int]]],
     stem: Callable[[int], tuple[tuple[int, Kind], ...]],
-) -> Run | None:
+) -> Behaviour | None:
     """Return a short run that ends in a fair loop, given where loops may start, nearest first.
 
     With each state comes its component.
     """
     runs = (
-        Run(stem(state), fair_loop(graph, component, state), state)
-        for state, component in islice(starts, MOST_STARTS)
+        Behaviour(stem(state), fair_cycle(graph, component, state), state)
+        for state, component in islice(starts, MAX_STARTS)
     )
     return min(runs, key=len, default=None)
 
@@ -333,7 +335,7 @@ class _Walk:
         self.out, self.far = (*self.out, *path(before, state), (state, kind)), to
 
 
-def fair_loop(graph: Graph, component: Container[int], start: int) -> tuple[tuple[int, Kind], ...]:
+def fair_cycle(graph: Graph, component: Container[int], start: int) -> tuple[tuple[int, Kind], ...]:
     """Return a short fair loop from ``start``: it takes detours until it owes no step."""
     walk = _Walk(graph, component, start)
     while True:

@@ -6,16 +6,16 @@ from dataclasses import dataclass
 from paxiom.model_check.explore.liveness.check import (
     LAPS,
     Group,
-    answers_to,
+    check_groups,
     kind_of,
     steps_from,
     worst,
 )
-from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind
+from paxiom.model_check.explore.liveness.graph import Graph, GraphResult, Kind
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
-from paxiom.model_check.semantics.environment import Ask, Fire, Recover
+from paxiom.model_check.semantics.environment import ClientRequest, Fire, Recover
 from paxiom.model_check.semantics.fairness import Fairness, fairness
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
@@ -27,26 +27,28 @@ class FairnessConstraint:
     """A kind of step that is possible in a loop, or a timer that was before.
 
     The loop takes it at step number ``taken``, counted from 1, or need not, since it is not
-    possible after step ``impossible``. If neither is known, a fair run does not repeat the loop.
+    possible after step ``disabled``. If neither is known, a fair run does not repeat the loop.
     """
 
     step: Transition
     fairness: Fairness | None  # None: it may happen, and need not
     taken: int | None = None
-    impossible: int | None = None
+    disabled: int | None = None
 
     @property
     def is_pending(self) -> bool:
         """Whether a fair run would have to take it."""
-        return self.fairness is not None and self.taken is None and self.impossible is None
+        return self.fairness is not None and self.taken is None and self.disabled is None
 
 
 def closes(model: Model, trace: Trace) -> bool:
     """Whether the steps of a loop can be taken again and again, always to the same states."""
-    states, steps = States(model), trace.steps[trace.loop :]
-    worlds = [states.renamed(world) for world in _worlds(trace)]
+    states, steps = States(model), trace.steps[trace.cycle_start :]
+    global_states = [states.renamed(state) for state in _global_states(trace)]
     here: GlobalState | None = trace.end
-    for step, end in [*zip(steps, worlds[len(worlds) - len(steps) :], strict=True)] * (LAPS - 1):
+    for step, end in [
+        *zip(steps, global_states[len(global_states) - len(steps) :], strict=True)
+    ] * (LAPS - 1):
         assert here is not None
         here = next(
             (
@@ -58,32 +60,32 @@ def closes(model: Model, trace: Trace) -> bool:
         )
         if here is None:
             return False
-    return worlds[trace.loop or 0] == worlds[-1]
+    return global_states[trace.cycle_start or 0] == global_states[-1]
 
 
-def duties(model: Model, trace: Trace) -> list[FairnessConstraint]:
+def fairness_constraints(model: Model, trace: Trace) -> list[FairnessConstraint]:
     """Return what fairness asks of a loop: first what it does, in its order."""
-    return sorted(_duties(model, trace), key=lambda each: each.taken or len(trace) + 1)
+    return sorted(_constraints(model, trace), key=lambda each: each.taken or len(trace) + 1)
 
 
-def _duties(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
-    assert trace.loop is not None
-    states, worlds, first = States(model), _worlds(trace), trace.loop
-    repeated = worlds[first:-1] or worlds[-1:]
-    possible = [_possible(states, world) for world in repeated]
+def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
+    assert trace.cycle_start is not None
+    states, global_states, first = States(model), _global_states(trace), trace.cycle_start
+    repeated = global_states[first:-1] or global_states[-1:]
+    possible = [_possible(states, state) for state in repeated]
     taken = {
         kind_of(model, step): (number, step)
         for number, step in enumerate(trace.steps[first:], start=first + 1)
     }
     earlier = {
         kind: step
-        for world in worlds[:first]
-        for kind, step in _possible(states, world).items()
+        for state in global_states[:first]
+        for kind, step in _possible(states, state).items()
         if isinstance(step.event, Fire)
     }
     for kind, step in {**earlier, **{k: s for each in possible for k, s in each.items()}}.items():
         how = fairness(model, step.event, step.outcome)
-        if how is None and not isinstance(step.event, Ask | Recover):
+        if how is None and not isinstance(step.event, ClientRequest | Recover):
             continue  # faults and losses are not missed
         if kind in taken:
             number, step = taken[kind]  # noqa: PLW2901 - as it was taken
@@ -91,8 +93,12 @@ def _duties(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
             continue
         without = [at for at, each in enumerate(possible) if kind not in each]
         needed = len(possible) if how is Fairness.STRONG else 1
-        after = first + (without[0] or len(worlds) - 1 - first) if len(without) >= needed else None
-        yield FairnessConstraint(step, how, impossible=after)
+        after = (
+            first + (without[0] or len(global_states) - 1 - first)
+            if len(without) >= needed
+            else None
+        )
+        yield FairnessConstraint(step, how, disabled=after)
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
@@ -107,27 +113,27 @@ def failing_group(model: Model, trace: Trace, prop: Property) -> Group:
     return next(group for group, answer in answers.items() if answer is failure)
 
 
-def _answers(model: Model, trace: Trace, prop: Property) -> dict[Group, Answer]:
-    worlds, loop = _worlds(trace), trace.loop
-    last = len(worlds) - 1
+def _answers(model: Model, trace: Trace, prop: Property) -> dict[Group, GraphResult]:
+    global_states, loop = _global_states(trace), trace.cycle_start
+    last = len(global_states) - 1
     back = [] if loop in (None, last) else [(loop + 1, "next")]
     steps = [*([(number + 1, "next")] for number in range(last)), back]
     beyond = frozenset({last} if loop is None else ())
     setup = (at for at, step in enumerate(trace.steps, 1) if step.outcome.fault == BYZANTINE)
     graph = Graph(steps, {"next": Fairness.WEAK}, beyond, initial=(max(setup, default=0),))
-    return answers_to(model, graph, worlds, prop)
+    return check_groups(model, graph, global_states, prop)
 
 
-def _worlds(trace: Trace) -> list[GlobalState]:
+def _global_states(trace: Trace) -> list[GlobalState]:
     """Return the initial state, and that after each step."""
-    return [trace.initial, *(step.world for step in trace.steps if step.world)]
+    return [trace.initial, *(step.target for step in trace.steps if step.target)]
 
 
-def _possible(states: States, world: GlobalState) -> dict[Kind, Transition]:
-    """Return a step of each kind that changes ``world``."""
-    here = states.renamed(world)
+def _possible(states: States, state: GlobalState) -> dict[Kind, Transition]:
+    """Return a step of each kind that changes ``state``."""
+    here = states.renamed(state)
     return {
         kind_of(states.model, step): step
-        for step, after in steps_from(states, world)
-        if step.cut or states.renamed(after) != here
+        for step, after in steps_from(states, state)
+        if step.pruned_by or states.renamed(after) != here
     }

@@ -21,8 +21,8 @@ from paxiom.model_check.explore.engine.tables.native import TablesFullError
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shortened
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
-from paxiom.model_check.explore.simulation import Simulation
-from paxiom.model_check.explore.walks.walkers import Batch, Counts, Found, Ground, worlds_of
+from paxiom.model_check.explore.simulation import SimulationResult
+from paxiom.model_check.explore.walks.walkers import Batch, Counts, Found, Ground, global_states_of
 from paxiom.model_check.model.model import MOST, Model, refuse_whole_runs
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -72,7 +72,7 @@ def simulate(
     workers: int | None = None,
     max_seconds: float | None = None,
     on_progress: Callable[[Progress], None] | None = None,
-) -> Simulation:
+) -> SimulationResult:
     """Walk through ``model`` at random, ``walks`` times, up to ``depth`` steps each time.
 
     Each step is chosen among all possible ones: every outcome of every event, as the explorers
@@ -182,17 +182,17 @@ class Simulator:
         """Turn a walk into a trace that is as short as possible."""
         if self.on_progress:
             self.on_progress(Progress("tracing"))
-        model, worlds = self.model, worlds_of(self.ground, found.key, found.length)
-        for local in worlds[-1].locals:  # the walk may have ended because observe= raises
+        model, global_states = self.model, global_states_of(self.ground, found.key, found.length)
+        for local in global_states[-1].locals:  # the walk may have ended because observe= raises
             observation(model, local)
-        path = _direct(worlds[:-1] if found.by_step else worlds)
-        goals = [_reaches(world) for world in path[1:]]
+        path = _direct(global_states[:-1] if found.by_step else global_states)
+        goals = [_reaches(state) for state in path[1:]]
         if found.by_step:
-            goals.append(_violates(model, worlds[-1]))
+            goals.append(_violates(model, global_states[-1]))
         trace = replay(model, goals)
         prop = None if found.by_step else model.properties[found.rank]
-        if found.by_step and trace.steps[-1].world:
-            before = trace.steps[-2].world if len(trace) > 1 else trace.initial
+        if found.by_step and trace.steps[-1].target:
+            before = trace.steps[-2].target if len(trace) > 1 else trace.initial
             assert before is not None
             prop = violated_by_step(model, before, trace.steps[-1])[0]
         return shortened(model, Violation.of(prop, trace))
@@ -200,16 +200,16 @@ class Simulator:
     def _why_incomplete(self) -> str | None:
         if self.ended < self.limits.walks:
             return self.stopped
-        missed = [repr(name) for name, seen in self.ground.judge.witnesses.items() if not seen]
+        missed = [repr(name) for name, seen in self.ground.judge.examples.items() if not seen]
         return f"no walk reached {', '.join(missed)}" if missed else None
 
-    def result(self, compiled: float) -> Simulation:
+    def result(self, compiled: float) -> SimulationResult:
         """Return the result."""
         limits, tables = self.limits, self.ground.tables
         states, exact = self.counts.distinct()
         stopped = self._why_incomplete()
         verdict = Verdict.INCOMPLETE if stopped else Verdict.PASSED
-        return Simulation(
+        return SimulationResult(
             model=self.model.name,
             explorer="simulation",
             verdict=Verdict.VIOLATED if self.violation else verdict,
@@ -224,9 +224,9 @@ class Simulator:
             limit=limits.depth,
             seed=limits.seed,
             rarity=limits.rarity,
-            witnesses=dict(self.ground.judge.witnesses),
+            examples=dict(self.ground.judge.examples),
             actions=dict(self.counts.actions),
-            cuts=self.counts.cuts,
+            pruned=self.counts.cuts,
             workers=self.workers,
             seconds=self.seconds,
             compile_seconds=compiled,
@@ -241,22 +241,22 @@ Goal = Callable[[GlobalState, Transition], bool]
 
 
 def _reaches(goal: GlobalState) -> Goal:
-    return lambda _, step: step.world == goal
+    return lambda _, step: step.target == goal
 
 
 def _violates(model: Model, goal: GlobalState) -> Goal:
     """Return the goal of raising, or of reaching ``goal`` while violating a step property."""
-    return lambda world, step: (
+    return lambda state, step: (
         step.outcome.error is not None
-        or (step.world == goal and bool(violated_by_step(model, world, step)))
+        or (step.target == goal and bool(violated_by_step(model, state, step)))
     )
 
 
-def _direct(worlds: list[GlobalState]) -> list[GlobalState]:
+def _direct(global_states: list[GlobalState]) -> list[GlobalState]:
     """Remove the detours that lead back to where they began."""
     path: dict[GlobalState, None] = {}  # in the order of the walk
-    for world in worlds:
-        while world in path:
+    for state in global_states:
+        while state in path:
             path.popitem()
-        path[world] = None
+        path[state] = None
     return list(path)

@@ -92,7 +92,7 @@ class Ground:
     def reset(self) -> "Ground":
         """Return a ground with empty tables that keeps what was found out about the model."""
         fresh = Ground(self.tables.model, self.rarity, self.locals.known, self._envelopes.known)
-        fresh.judge.witnesses.update(self.judge.witnesses)
+        fresh.judge.examples.update(self.judge.examples)
         fresh.tables.handler_calls += self.tables.handler_calls
         return fresh
 
@@ -349,22 +349,22 @@ class Batch:
         self.ground.resolve(np.concatenate(questions), np.concatenate(operations), stop)
 
 
-def worlds_of(ground: Ground, key: int, length: int) -> list[GlobalState]:
+def global_states_of(ground: Ground, key: int, length: int) -> list[GlobalState]:
     """Return the states on the walk with this key, up to this length; all must be known already."""
     counts = Counts(ground.tables.model, 1)
     batch = Batch(ground, counts, np.array([key], np.uint64), 0)
-    worlds = []
+    global_states = []
     with ThreadPoolExecutor(1) as pool:
         for limit in range(length + 1):
             batch.limit = limit
             batch.walkers.status[0] = kernel.WALKING
             while batch.walkers.length[0] < limit:
                 batch.round(pool, 1)
-            worlds.append(world_of(ground, batch.walkers, 0))
-    return worlds
+            global_states.append(global_state_of(ground, batch.walkers, 0))
+    return global_states
 
 
-def world_of(ground: Ground, walkers: kernel.Walkers, walker: int) -> GlobalState:
+def global_state_of(ground: Ground, walkers: kernel.Walkers, walker: int) -> GlobalState:
     """Return the global state of a walker."""
     tables = ground.tables
     *nodes, history, budgets = walkers.ids[walker].tolist()

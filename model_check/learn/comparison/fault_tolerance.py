@@ -129,7 +129,7 @@ def _asking_for_decisions(entry: Entry, model: Model) -> Model:
 
 def _is_stuck(entry: Entry, model: Model, trace: Trace) -> bool:
     """Whether nothing is decided in any state that follows the trace, within bounds."""
-    last = trace.steps[-1].world if trace.steps else trace.initial
+    last = trace.steps[-1].target if trace.steps else trace.initial
     assert last is not None, "a state is violated, not a step"
     undecided = replace(model, monitor=Decisions(entry.done), properties=(nothing_is_decided,))
     start = replace(last, history=False)
@@ -146,11 +146,11 @@ class Decisions(Monitor):
         """Begin without a decision."""
         return False
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch announcements of decisions."""
-        return isinstance(happening, Emitted) and isinstance(happening.effect, self.announces)
+        return isinstance(event, Emitted) and isinstance(event.effect, self.announces)
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> bool:
+    def record(self, history: Hashable, event: MonitorEvent) -> bool:
         """Record a decision."""
         return True
 

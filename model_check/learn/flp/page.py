@@ -36,7 +36,7 @@ def map_data(found: Map) -> dict[str, Json]:
             "depth": len(path(found.graph.reached, state)),
             "nodes": [
                 f"round {each.state.round}: {says(each.state)}"
-                for each in found.worlds[state].locals
+                for each in found.global_states[state].locals
             ],
             "steps": [
                 {"to": places[to], "text": sentence(found, state, kind, to)}
@@ -53,7 +53,7 @@ def map_data(found: Map) -> dict[str, Json]:
 def _ahead(found: Map) -> dict[int, int]:
     """Return the place of the step to take next in each state."""
     steps, run = found.graph.steps, found.endless_run()
-    loop = run.loop if run and run.loop else ()
+    loop = run.cycle if run and run.cycle else ()
     ahead = {state: [each for _, each in steps[state]].index(kind) for state, kind in loop}
     for region, goal in ((found.bivalent, ahead.keys()), (found.undecided, found.decided)):
         near = set(goal)

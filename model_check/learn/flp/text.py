@@ -6,7 +6,7 @@ from typing import Any
 from rich.text import Text
 
 from paxiom.impl.ben_or import Awaited, Node, Proposal, Report
-from paxiom.model_check.explore.liveness.graph import Run
+from paxiom.model_check.explore.liveness.graph import Behaviour
 from paxiom.model_check.learn.flp.valency import Map, mover
 from paxiom.model_check.semantics.global_state import link_of
 from paxiom.model_check.view.text.layout import HEAD, row, rows, table
@@ -22,10 +22,14 @@ def says(node: Node) -> str:
 
 def sentence(found: Map, state: int, kind: Any, to: int) -> str:
     """Describe the delivery that leads from one state to another."""
-    messages = [each.message for each, _ in found.worlds[state].flight if link_of(each) == kind]
+    messages = [
+        each.message for each, _ in found.global_states[state].flight if link_of(each) == kind
+    ]
     message: Report | Proposal = min(messages, key=lambda each: each.round)
     verb = VERBS[Awaited.REPORTS if isinstance(message, Report) else Awaited.PROPOSALS]
-    (node,) = (each.state for each in found.worlds[to].locals if each.state.id == mover(kind))
+    (node,) = (
+        each.state for each in found.global_states[to].locals if each.state.id == mover(kind)
+    )
     does = f"decides {node.decided}" if node.decided else says(node)
     return f"{node.id} hears that {kind[0]} {verb} {message.value or 'nothing'}, and {does}"
 
@@ -55,13 +59,13 @@ def flp_lines(maps: list[Map], with_coin: Map, width: int) -> Iterator[Text]:
     yield from rows(facts.items(), width)
 
 
-def _endless_lines(found: Map, run: Run, width: int) -> Iterator[Text]:
+def _endless_lines(found: Map, run: Behaviour, width: int) -> Iterator[Text]:
     """Print a run that never decides, and why there is always one."""
-    steps = run.stem + (run.loop or ())
+    steps = run.stem + (run.cycle or ())
     ends = [*(state for state, _ in steps[1:]), run.end]
     yield Text()
     yield Text("Every message arrives, and nobody ever decides", HEAD)
-    begins = (f"{each.state.id} {says(each.state)}" for each in found.worlds[0].locals)
+    begins = (f"{each.state.id} {says(each.state)}" for each in found.global_states[0].locals)
     yield from row("start", ", ".join(begins), width)
     for number, ((state, kind), to) in enumerate(zip(steps, ends, strict=True), start=1):
         yield from row(str(number), sentence(found, state, kind, to), width)

@@ -20,12 +20,12 @@ from paxiom.impl.ben_or import VALUES, Awaited, BenOr, Node, Proposal, Report, W
 from paxiom.impl.names import NodeId, Value
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.check import graph_of
-from paxiom.model_check.explore.liveness.graph import Graph, Run
+from paxiom.model_check.explore.liveness.graph import Behaviour, Graph
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import Bound, Model, UnboundedRounds
 from paxiom.model_check.protocols.ben_or.model import ben_or
-from paxiom.model_check.semantics.environment import Ask, Fire
-from paxiom.model_check.semantics.global_state import GlobalState, initial_world, steps_at
+from paxiom.model_check.semantics.environment import ClientRequest, Fire
+from paxiom.model_check.semantics.global_state import GlobalState, initial_state, steps_at
 
 Inputs = tuple[Value, ...]
 ZERO, ONE = VALUES
@@ -40,18 +40,18 @@ class Map:
     """
 
     inputs: Inputs
-    worlds: Sequence[GlobalState]
+    global_states: Sequence[GlobalState]
     graph: Graph
 
     @property
     def nodes(self) -> list[NodeId]:
         """The three nodes."""
-        return [local.state.id for local in self.worlds[0].locals]
+        return [local.state.id for local in self.global_states[0].locals]
 
     @cached_property
     def decisions(self) -> list[set[Value]]:
         """The values decided in each state."""
-        found = [{local.state.decided for local in world.locals} for world in self.worlds]
+        found = [{local.state.decided for local in state.locals} for state in self.global_states]
         return [{value for value in VALUES if value in decided} for decided in found]
 
     @cached_property
@@ -67,7 +67,7 @@ class Map:
     @cached_property
     def undecided(self) -> frozenset[int]:
         """The other states whose steps are known."""
-        return frozenset(range(len(self.worlds))) - self.decided - self.graph.beyond
+        return frozenset(range(len(self.global_states))) - self.decided - self.graph.beyond
 
     @cached_property
     def possible(self) -> list[tuple[Value, ...]]:
@@ -80,7 +80,7 @@ class Map:
         }
         return [
             tuple(value for value in VALUES if state in leading[value])
-            for state in range(len(self.worlds))
+            for state in range(len(self.global_states))
         ]
 
     @cached_property
@@ -110,7 +110,7 @@ class Map:
         steps = [[step for step in steps if mover(step[1]) != node] for steps in self.graph.steps]
         return replace(self.graph, steps=steps, initial=tuple(range(len(steps))))
 
-    def endless_run(self) -> Run | None:
+    def endless_run(self) -> Behaviour | None:
         """Return a shortest fair run that never decides, if there is one."""
         return graphs.leads_to(self.graph, self.undecided, self.decided).run
 
@@ -141,7 +141,7 @@ def despite_luck(graph: Graph, region: AbstractSet[int]) -> list[set[int]]:
     """
     outside = len(graph.steps)
     while True:
-        found = list(graphs.fair_components(graph, region))
+        found = list(graphs.fair_sccs(graph, region))
         place = {state: number for number, states in enumerate(found) for state in states}
         steps = list(graph.steps)
         for state, number in place.items():
@@ -170,13 +170,15 @@ def is_toss(kind: Any) -> bool:
 def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, apart: int = 2) -> Map:
     """Visit all states up to the first decision in which no node is more than ``apart`` ahead."""
     model = until_decided(protocol, apart=apart)
-    start = initial_world(model)
+    start = initial_state(model)
     for position, value in enumerate(inputs):
         steps = steps_at(model, start, position)
-        start = next(step.world for step in steps if step.world and step.event == Ask(value))
+        start = next(
+            step.target for step in steps if step.target and step.event == ClientRequest(value)
+        )
     states = States(replace(model, requests=None))
-    worlds = [states.begin(start)]
-    return Map(inputs, worlds, graph_of(states, worlds))
+    global_states = [states.begin(start)]
+    return Map(inputs, global_states, graph_of(states, global_states))
 
 
 def until_decided(protocol: type[BenOr], *, apart: int) -> Model:

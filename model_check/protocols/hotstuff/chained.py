@@ -65,19 +65,19 @@ class Execute(Effect):
 class ExecutionMonitor(LogMonitor):
     """Unpacks Execute: the replicas share a node, but each has its own state machine."""
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch Execute, the only effect."""
-        return isinstance(happening, Emitted)
+        return isinstance(event, Emitted)
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> History:
+    def record(self, history: Hashable, event: MonitorEvent) -> History:
         """Record the effects of one replica."""
         assert isinstance(history, History)
-        assert isinstance(happening, Emitted)
-        if not isinstance(happening.effect, Execute):
-            return super().record(history, happening)
-        applied, effects = happening.effect.applied, happening.effect.effects
+        assert isinstance(event, Emitted)
+        if not isinstance(event.effect, Execute):
+            return super().record(history, event)
+        applied, effects = event.effect.applied, event.effect.effects
         for effect in (*effects, *out_of_order(applied, effects)):
-            history = super().record(history, Emitted(happening.node, effect))
+            history = super().record(history, Emitted(event.node, effect))
         return history
 
 

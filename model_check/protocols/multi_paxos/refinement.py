@@ -33,9 +33,9 @@ from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 class MultiPaxosFacts(RoundFacts):
     """Records the tuples of the spec's relations."""
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch messages, persisted votes, applied commands and replies."""
-        match happening:
+        match event:
             case Emitted(effect=Send() | Apply() | Reply()):
                 return True
             case Emitted(effect=Persist(Stable(acceptor=Acceptor(votes=votes)))):
@@ -43,12 +43,12 @@ class MultiPaxosFacts(RoundFacts):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
+    def record(self, history: Hashable, event: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
-        assert isinstance(happening, Emitted)
-        node, number = happening.node, self.number
-        match happening.effect:
+        assert isinstance(event, Emitted)
+        node, number = event.node, self.number
+        match event.effect:
             case Send(_, Prepare(ballot)):
                 return history | self.prepared(ballot)
             case Send(_, Promise(ballot)):
@@ -64,7 +64,7 @@ class MultiPaxosFacts(RoundFacts):
                 return history | {Fact("decision", (slot, at, command))}
             case Reply(value) if value is not None:  # None: a write is done, or nothing to read
                 decided = {fact.terms[-1] for fact in history if fact.relation == "decision"}
-                return history if value in decided else history | unknown(happening.effect)
+                return history if value in decided else history | unknown(event.effect)
             case _:
                 return history
 

@@ -27,9 +27,9 @@ from paxiom.spec.abstract.paxos import FlexiblePaxos
 class PaxosFacts(RoundFacts):
     """Records the tuples of the spec's relations."""
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch messages, persisted votes and decisions."""
-        match happening:
+        match event:
             case Emitted(effect=Send() | Decide()):
                 return True
             case Emitted(effect=Persist(Stable(acceptor=Acceptor(accepted=Cast())))):
@@ -37,12 +37,12 @@ class PaxosFacts(RoundFacts):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
+    def record(self, history: Hashable, event: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
-        assert isinstance(happening, Emitted)
-        node, number = happening.node, self.number
-        match happening.effect:
+        assert isinstance(event, Emitted)
+        node, number = event.node, self.number
+        match event.effect:
             case Send(_, Prepare(ballot)):
                 return history | self.prepared(ballot)
             case Send(_, Promise(ballot)):

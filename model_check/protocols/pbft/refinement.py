@@ -39,9 +39,9 @@ class PbftFacts(Monitor):
         """Return the initial facts: there are none."""
         return frozenset()
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch votes, view changes, executed requests and replies."""
-        match happening:
+        match event:
             case Emitted(effect=Send(_, PrePrepare() | Prepare() | Commit())):
                 return True
             case Emitted(effect=Send(_, ViewChange() | NewView()) | Apply() | Reply() | Restore()):
@@ -49,13 +49,13 @@ class PbftFacts(Monitor):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
+    def record(self, history: Hashable, event: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
-        facts, node = history, happening.node
+        facts, node = history, event.node
         if node not in self.honest:
             return facts
-        match happening:
+        match event:
             case Emitted(effect=Send(_, PrePrepare(view, slot, value))):
                 return facts | {Fact("prepare", (node, view, slot, value))}
             case Emitted(effect=Send(_, Prepare(view, slot, value))):

@@ -41,9 +41,9 @@ Numbered = dict[int, Entry]  # a log, by index
 class RaftMonitor(Monitor):
     """Watches the steps that specs of Raft speak of."""
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch persisted state, votes, acknowledgements, leaders and applied entries."""
-        match happening:
+        match event:
             case Emitted(effect=Persist(Stable()) | Lead() | Apply()):
                 return True
             case Emitted(
@@ -66,12 +66,12 @@ class RaftFacts(RaftMonitor):
         """Return the initial facts: all nodes are in term 0."""
         return frozenset(Fact("seen", (node, 0)) for node in self.nodes)
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
+    def record(self, history: Hashable, event: MonitorEvent) -> Facts:
         """Add new facts; a log may also lose entries."""
         assert isinstance(history, frozenset)
-        assert isinstance(happening, Emitted)
-        facts, node = history, happening.node
-        match happening.effect:
+        assert isinstance(event, Emitted)
+        facts, node = history, event.node
+        match event.effect:
             case Persist(Stable() as stable):
                 return self.stored(facts | moved(node, stable.term), node, stable)
             case Lead(term):

@@ -49,9 +49,9 @@ class ViewFacts(Monitor):
         """Return the initial facts: all replicas are normal in view 0."""
         return beginning(self.nodes)
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch persisted views, prepared and executed requests, and received logs."""
-        match happening:
+        match event:
             case Received(message=StartView() | NewState()) | Emitted(effect=Apply() | Reply()):
                 return True
             case Emitted(effect=Persist(Stable(view=view))):
@@ -61,11 +61,11 @@ class ViewFacts(Monitor):
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
+    def record(self, history: Hashable, event: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
-        facts, node = history, happening.node
-        match happening:
+        facts, node = history, event.node
+        match event:
             case Received(message=StartView(view)):
                 return joined(facts, node, view)
             case Received(message=NewState(view, op, log)):

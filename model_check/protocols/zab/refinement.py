@@ -46,22 +46,22 @@ class EpochFacts(Monitor):
         """Return the initial facts: all nodes have joined epoch 0, whose history is empty."""
         return beginning(self.nodes)
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch persisted state and delivered transactions."""
-        match happening:
+        match event:
             case Emitted(effect=Persist(Stable()) | Apply()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
+    def record(self, history: Hashable, event: MonitorEvent) -> Facts:
         """Add new facts."""
         assert isinstance(history, frozenset)
-        assert isinstance(happening, Emitted)
+        assert isinstance(event, Emitted)
         facts = history
-        match happening.effect:
+        match event.effect:
             case Persist(Stable() as stable):
-                return self.stored(facts, happening.node, stable)
+                return self.stored(facts, event.node, stable)
             case Apply(index, transaction, epoch):
                 view = self.view(facts, epoch)
                 entry = Fact("entry", (view, index, transaction))

@@ -51,14 +51,14 @@ class Clients(Monitor):
         """Return no answers."""
         return Told(self.byzantine)
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch what clients are told."""
-        return isinstance(happening, Emitted) and isinstance(happening.effect, Reply)
+        return isinstance(event, Emitted) and isinstance(event.effect, Reply)
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Told:
+    def record(self, history: Hashable, event: MonitorEvent) -> Told:
         """Count an answer, unless its request has completed."""
         assert isinstance(history, Told)
-        match happening:
+        match event:
             case Emitted(node, Reply(Answer() | LocalCommit() as answer)):
                 return self.count(history, node, answer)
             case _:

@@ -20,10 +20,10 @@ def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | Non
     prop = next((each for each in session.model.properties if each.name == goal), None)
     if prop is None and goal != RAISED:
         raise GoalError(f"{session.model.name} has no property {goal!r}")
-    world = session.end(start)
-    if world is None:
+    state = session.end(start)
+    if state is None:
         return "the run ends here", None
-    result = nearest(session.model, prop, world)
+    result = nearest(session.model, prop, state)
     if result.violation:
         outcome = RAISED if result.violation.name == RAISED else "found"
         return outcome, session.path_of(start, result.violation.trace.steps)

@@ -14,11 +14,11 @@ from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    initial_world,
+    initial_state,
     successors,
 )
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.model_check.traces.recording import record, run_document
+from paxiom.model_check.traces.recording import behaviour_document, record
 from paxiom.model_check.view.page.page import Shown, page_data, parts_of
 from paxiom.model_check.view.text.trace import headline
 
@@ -36,53 +36,57 @@ class Session:
 
     def __init__(self, model: Model) -> None:
         self.model = model
-        self.initial = initial_world(model)
-        self._successors = lru_cache(CACHED)(lambda world: tuple(successors(model, world)))
+        self.initial = initial_state(model)
+        self._successors = lru_cache(CACHED)(lambda state: tuple(successors(model, state)))
 
     def trace(self, path: Path) -> Trace:
         """Take the steps of a path."""
-        world, steps = self.initial, list[Transition]()
+        state, steps = self.initial, list[Transition]()
         if len(path) > PATH_MAX:
             raise PathError(f"a path has at most {PATH_MAX:,} steps, not {len(path):,}")
         for number, place in enumerate(path, start=1):
-            possible = self._successors(world)
+            possible = self._successors(state)
             step = possible[place] if 0 <= place < len(possible) else None
-            if step is None or step.cut or (steps and steps[-1].world is None):
+            if step is None or step.pruned_by or (steps and steps[-1].target is None):
                 raise PathError(f"step {number} of this path is not possible in {self.model.name}")
             steps.append(step)
-            world = step.world or world
+            state = step.target or state
         return Trace(self.initial, tuple(steps))
 
     def end(self, path: Path) -> GlobalState | None:
         """Return the state at the end of a path; None after a handler has raised."""
         steps = self.trace(path).steps
-        return steps[-1].world if steps else self.initial
+        return steps[-1].target if steps else self.initial
 
     def shown(self, path: Path) -> dict[str, Json]:
         """Return the run along a path as page data."""
-        document = run_document(self.model, self.trace(path))
+        document = behaviour_document(self.model, self.trace(path))
         return page_data([Shown(title=self.model.name, document=document)])
 
     def choices(self, path: Path) -> list[Json]:
-        """Return the steps that can follow a path; ``cut`` names the bound that excludes one."""
-        world = self.end(path)
-        if world is None:
+        """Return the steps that can follow a path; ``pruned_by`` names the bound that excludes one."""
+        state = self.end(path)
+        if state is None:
             return []
         return [
-            self._choice(world, place, step) for place, step in enumerate(self._successors(world))
+            self._choice(state, place, step) for place, step in enumerate(self._successors(state))
         ]
 
-    def _choice(self, world: GlobalState, place: int, step: Transition) -> dict[str, Json]:
-        _, (recorded,) = record(self.model, Trace(world, (step,)))
-        more = {"headline": parts_of(headline(recorded)), "place": place, "cut": step.cut}
+    def _choice(self, state: GlobalState, place: int, step: Transition) -> dict[str, Json]:
+        _, (recorded,) = record(self.model, Trace(state, (step,)))
+        more = {
+            "headline": parts_of(headline(recorded)),
+            "place": place,
+            "pruned_by": step.pruned_by,
+        }
         found: dict[str, Json] = msgspec.to_builtins(recorded) | more
-        return found | {"violates": []} if step.cut else found
+        return found | {"violates": []} if step.pruned_by else found
 
     def path_of(self, start: Path, steps: Sequence[Transition]) -> list[int]:
         """Return the path that continues ``start`` by ``steps``."""
-        world, path = self.end(start), list(start)
+        state, path = self.end(start), list(start)
         for step in steps:
-            assert world is not None, "nothing follows a handler that raises"
-            path.append(self._successors(world).index(step))
-            world = step.world
+            assert state is not None, "nothing follows a handler that raises"
+            path.append(self._successors(state).index(step))
+            state = step.target
         return path

@@ -17,7 +17,7 @@ import msgspec
 
 from paxiom.model_check.model.json_values import Json, plain, short
 from paxiom.model_check.model.model import Delivery
-from paxiom.model_check.traces.format import InFlight, LocalRecord, TraceDocument
+from paxiom.model_check.traces.format import InFlightRecord, LocalRecord, TraceDocument
 from paxiom.model_check.traces.story import ending
 from paxiom.model_check.view.text.trace import headline
 
@@ -34,7 +34,9 @@ def to_itf(trace: TraceDocument) -> dict[str, Json]:
     nodes: dict[str, LocalRecord] = {each.node: each for each in trace.initial.nodes}
     in_order = trace.model.network.delivery is Delivery.FIFO
 
-    def state(index: int, action: str, flight: list[InFlight], history: Json) -> dict[str, Json]:
+    def state(
+        index: int, action: str, flight: list[InFlightRecord], history: Json
+    ) -> dict[str, Json]:
         messages = [_record(msgspec.to_builtins(each)) for each in flight]
         return {
             "#meta": {"index": index},
@@ -49,7 +51,7 @@ def to_itf(trace: TraceDocument) -> dict[str, Json]:
         if step.after:
             nodes[step.node] = step.after
         states.append(state(step.number, headline(step).plain, step.flight, step.history))
-    loop = trace.loop
+    loop = trace.cycle
     return {
         "#meta": {
             "format": "ITF",

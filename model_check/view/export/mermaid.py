@@ -80,7 +80,7 @@ def _label(step: StepRecord) -> str:
             return short(step.message)
         case {"$": "Lose"}:
             return f"lost: {short(step.message)}"
-        case {"$": "Ask", "command": command}:
+        case {"$": "ClientRequest", "command": command}:
             return f"request {short(command)}"
         case {"$": "Fire", "timer": timer}:
             return f"timer {short(timer)}"

@@ -21,7 +21,7 @@ def to_pytest(trace: TraceDocument) -> bytes:
     """Return a test that replays ``trace``; a model in a user's file is named in the test."""
     if trace.property is None:
         raise UserError("this run violates nothing, so there is nothing to test for")
-    if trace.property.kind.is_temporal and trace.loop is None:
+    if trace.property.kind.is_temporal and trace.cycle is None:
         raise UserError(
             f"{trace.property.name!r} is about all that can follow this run, and a test would only "
             "repeat the run: check the whole model under pytest, as in docs/how-to/ci.md"

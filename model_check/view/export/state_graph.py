@@ -17,7 +17,7 @@ from paxiom.model_check.model.model import Model, Status, UserError
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    initial_world,
+    initial_state,
     observation,
     successors,
     violated_by_state,
@@ -32,25 +32,25 @@ ALERT = "#b00020"
 
 def state_graph(model: Model, most: int = MOST_STATES) -> nx.MultiDiGraph:
     """Return all states of ``model``, at most ``most``; its bounds apply, its symmetry does not."""
-    start = initial_world(model)
+    start = initial_state(model)
     numbers, graph, waiting = {start: 0}, nx.MultiDiGraph(name=plain(model.name)), [start]
     graph.add_node(0, depth=0, **_attributes(model, start))
     for number, here in enumerate(waiting):  # grows during the loop
         for step in successors(model, here):
-            if step.cut:
+            if step.pruned_by:
                 continue
-            if step.world is None:
+            if step.target is None:
                 goal: int | str = f"{number} raises {graph.out_degree(number)}"
                 graph.add_node(goal, violates=RAISED)
-            elif step.world in numbers:
-                goal = numbers[step.world]
+            elif step.target in numbers:
+                goal = numbers[step.target]
             elif len(numbers) == most:
                 raise UserError(_too_many(model, most))
             else:
-                goal = numbers[step.world] = len(numbers)
+                goal = numbers[step.target] = len(numbers)
                 depth = graph.nodes[number]["depth"] + 1
-                graph.add_node(goal, depth=depth, **_attributes(model, step.world))
-                waiting.append(step.world)
+                graph.add_node(goal, depth=depth, **_attributes(model, step.target))
+                waiting.append(step.target)
             graph.add_edge(number, goal, **_labels(model, here, step))
     return graph
 
@@ -62,17 +62,17 @@ def _too_many(model: Model, most: int) -> str:
     )
 
 
-def _attributes(model: Model, world: GlobalState) -> dict[str, str]:
+def _attributes(model: Model, state: GlobalState) -> dict[str, str]:
     """Return what is known of a state: observations, history, violations."""
     found = {}
-    for node, local in zip(model.nodes, world.locals, strict=True):
+    for node, local in zip(model.nodes, state.locals, strict=True):
         is_up = local.status is Status.UP
         found[plain(node)] = (
             short(to_json(visible(observation(model, local)))) if is_up else local.status.value
         )
-    if world.history is not None:
-        found["history"] = short(to_json(world.history))
-    violated = ", ".join(plain(prop.name) for prop in violated_by_state(model, world))
+    if state.history is not None:
+        found["history"] = short(to_json(state.history))
+    violated = ", ".join(plain(prop.name) for prop in violated_by_state(model, state))
     return {"violates": violated, **found}
 
 

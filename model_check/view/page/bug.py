@@ -1,7 +1,7 @@
 """The page of a mutant: its run beside the same schedule with the rule in place."""
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
-from paxiom.model_check.analyses.replay import SecondRun
+from paxiom.model_check.analyses.replay import ReplayComparison
 from paxiom.model_check.model.source import text_of_rule
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
@@ -9,7 +9,7 @@ from paxiom.model_check.view.page.page import Shown, page, page_data
 
 
 def page_of_bug(
-    bug: Bug, second: SecondRun, trace: TraceDocument, late: PointOfNoReturn | None = None
+    bug: Bug, second: ReplayComparison, trace: TraceDocument, late: PointOfNoReturn | None = None
 ) -> str:
     """Return the page of a bug; ``second`` is the run with the rule."""
     traces = (

@@ -147,7 +147,7 @@ export const chips = ({ effects, violates, witnesses }) => [
   effects
     .filter(({ $ }) => $ !== "Send" && $ !== "Persist")
     .map((each) => h("span", { class: "chip effect" }, short(each))),
-  witnesses.map((each) => h("span", { class: "chip seen" }, `✓ ${plain(each)}`)),
+  examples.map((each) => h("span", { class: "chip seen" }, `✓ ${plain(each)}`)),
   violates.map((each) => h("span", { class: "chip bad" }, `✗ ${plain(each)}`)),
 ];
 

@@ -5,7 +5,7 @@ import { $, h, put, section } from "./dom.js";
 import { Viewer } from "./viewer.js";
 import { plain } from "./values.js";
 
-const ORDER = ["Ask", "Fire", "Deliver", "Recover", "Fail", "Lose"]; // of the choices
+const ORDER = ["ClientRequest", "Fire", "Deliver", "Recover", "Fail", "Lose"]; // of the choices
 
 /** Send a request to the server; a refusal is an error with its reason. */
 async function ask(name, question) {
@@ -105,9 +105,9 @@ class Explorer extends Viewer {
     const found = this.choicesHere();
     if (!found) return h("p", { class: "hint" }, "…");
     if (!found.length) return h("p", { class: "hint" }, "nothing: the run ends here");
-    const cut = found.filter((each) => each.cut);
+    const cut = found.filter((each) => each.pruned_by);
     return [
-      found.filter((each) => !each.cut).map((each) => this.choice(each)),
+      found.filter((each) => !each.pruned_by).map((each) => this.choice(each)),
       cut.length > 0 &&
         section(
           "cut",
@@ -125,13 +125,13 @@ class Explorer extends Viewer {
         type: "button",
         id: `choice-${step.place}`,
         class: isTaken ? "choice taken" : "choice",
-        disabled: step.cut !== null,
+        disabled: step.pruned_by !== null,
         click: () => this.take(step.place),
       },
       headlineOf(step),
       chips(step),
       step.error !== null && h("span", { class: "chip bad" }, plain(step.error)),
-      step.cut && h("span", { class: "chip" }, `outside ${plain(step.cut)}`),
+      step.pruned_by && h("span", { class: "chip" }, `outside ${plain(step.pruned_by)}`),
     );
   }
 

@@ -7,7 +7,7 @@ trace contains is shown and never run.
 
 The data is embedded as JSON; ``paxiom explore`` serves the same::
 
-    {"traces": [{"title", "document", "story", "headlines", "duties", "taken"}, ...],  # one or two
+    {"traces": [{"title", "document", "story", "headlines", "constraints", "taken"}, ...],  # one or two
      "parts_at": step | null, "parts_why": "..." | null,   # where the two differ
      "no_return": step | null, "no_return_note": "..." | null}
 """
@@ -58,9 +58,9 @@ class Shown:
             "document": msgspec.to_builtins(self.document),
             "story": msgspec.to_builtins(story(self.document)),
             "headlines": [parts_of(headline(step)) for step in self.document.steps],
-            "duties": [
+            "constraints": [
                 [parts_of(event_text(each)), why_fair(each)]
-                for each in (self.document.loop.duties if self.document.loop else ())
+                for each in (self.document.cycle.constraints if self.document.cycle else ())
             ],
             "taken": None if self.taken is None else list(self.taken),
         }

@@ -24,7 +24,7 @@ export function panelOf(run, step, { other, extra }) {
     section("nodes", "Nodes", cards(run, step)),
     run.document.properties.length > 0 &&
       section("props", "Properties", propertyTable(run.properties(step))),
-    run.document.loop && section("fair", "Why this run is fair", dutyTable(run)),
+    run.document.cycle && section("fair", "Why this run is fair", fairnessTable(run)),
     section("flight", `In flight: ${copies}`, flightList(flight)),
     history !== null && section("history", "Recorded history", valueOf(history)),
   ];
@@ -35,13 +35,13 @@ function stepHead(run, step) {
   const number = h("span", { class: "number" }, step);
   if (!moment)
     return h("header", { class: "step" }, h("h2", {}, number, "not possible in this run"));
-  const { violates, witnesses, error, changes, quorums, causes, matters } = moment;
+  const { violates, examples, error, changes, quorums, causes, matters } = moment;
   return h(
     "header",
     { class: "step" },
     h("h2", {}, number, headlineOf(moment)),
     violates.map((name) => h("p", { class: "violated" }, `✗ violates ${plain(name)}`)),
-    witnesses.map((name) => h("p", { class: "witnessed" }, `✓ first state with ${plain(name)}`)),
+    examples.map((name) => h("p", { class: "witnessed" }, `✓ first state with ${plain(name)}`)),
     error && h("p", { class: "violated" }, plain(error)),
     changes.length > 0 && h("ul", { class: "tree" }, changes.map(drawnChange)),
     h("ul", { class: "tree" }, effectsOf(moment)),
@@ -195,13 +195,13 @@ function propertyTable(properties) {
 }
 
 /** What must happen in a loop, and where it does, or why not. */
-function dutyTable({ duties }) {
-  if (!duties.length)
+function fairnessTable({ constraints }) {
+  if (!constraints.length)
     return h("p", { class: "hint" }, "no message can arrive, and no timer can fire");
   return table(
-    "duties",
+    "constraints",
     [],
-    duties.map(([headline, reason]) => [headlineOf({ headline }), h("td", {}, linked(reason))]),
+    constraints.map(([headline, reason]) => [headlineOf({ headline }), h("td", {}, linked(reason))]),
   );
 }
 

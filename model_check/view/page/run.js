@@ -7,9 +7,9 @@ import { isObject } from "./values.js";
  * that repeats the schedule of another has no moment where it could not take the step.
  */
 export class Run {
-  constructor({ title, document, story, headlines, duties, taken }) {
+  constructor({ title, document, story, headlines, constraints, taken }) {
     const scheduled = (number) => (number && taken ? taken[number - 1] : number);
-    Object.assign(this, { title, document, duties, ending: story.ending });
+    Object.assign(this, { title, document, constraints, ending: story.ending });
     this.nodes = document.initial.nodes.map(({ node }) => node);
     let locals = new Map(document.initial.nodes.map((each) => [each.node, each]));
     const start = { number: 0, headline: [["initial state", ""]], matters: true, causes: [] };
@@ -33,7 +33,7 @@ export class Run {
       ends: message.ends.map(({ step, how }) => ({ step: scheduled(step), how })),
     }));
     this.last = this.moments.length - 1;
-    const first = document.loop?.first;
+    const first = document.cycle?.first;
     /** The first step that is repeated for ever, or null. */
     this.repeats = first <= document.steps.length ? scheduled(first) : null;
     this.persists = this.moments.some((each) =>
@@ -70,7 +70,7 @@ export class Run {
   properties(number) {
     const until = this.until(number);
     return this.document.properties.map((property) => {
-      const kind = property.kind === "reachable" ? "witnesses" : "violates";
+      const kind = property.kind === "reachable" ? "examples" : "violates";
       const found = until.filter((each) => each[kind].includes(property.name));
       return { ...property, steps: found.map((each) => each.number) };
     });

@@ -19,7 +19,7 @@ from paxiom.model_check.analyses.record import ResultRecord
 from paxiom.model_check.model.json_values import Json, plain, read_json
 from paxiom.model_check.view.reports.suites import Case, Outcome, ReportError
 
-FOUND = ("states", "transitions", "depth", "local_states", "actions", "cuts")
+FOUND = ("states", "transitions", "depth", "local_states", "actions", "pruned")
 BLESS = "--update-baseline (with pytest: --paxiom-update-baseline)"
 SAME_CLAIM = "The claim is the same, so the protocol or its model has changed."
 OTHER_CLAIM = "The claim has changed, so these are the counts of a different search."

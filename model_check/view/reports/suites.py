@@ -11,12 +11,12 @@ from enum import Enum
 from paxiom.model_check.analyses.chain.records import (
     ChainRecord,
     ChainVerdict,
+    ProofVerdict,
     QuorumProofs,
     SpecProofs,
-    Verdict,
 )
-from paxiom.model_check.analyses.record import Counts, ResultRecord
-from paxiom.model_check.explore.result import Verdict as Searched
+from paxiom.model_check.analyses.record import ResultRecord, SearchCounts
+from paxiom.model_check.explore.result import ProofVerdict as Searched
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.source import Place
 from paxiom.model_check.view.text.chain import link_lines
@@ -117,7 +117,7 @@ def suite_of(name: str, result: ResultRecord, place: Place | None = None) -> Sui
 def _facts(result: ResultRecord, place: Place | None) -> dict[str, str]:
     """Describe the model, and what the search has counted."""
     facts = {"model": result.model.name, "verdict": result.verdict.value}
-    counts = {name: getattr(result, name) for name in Counts.__struct_fields__}
+    counts = {name: getattr(result, name) for name in SearchCounts.__struct_fields__}
     facts |= {name: str(each) for name, each in counts.items() if isinstance(each, int | str)}
     for label, text in checked(result):
         known = facts.get(f"{label}") if label in {"bound", "scope"} else None
@@ -132,9 +132,9 @@ def _facts(result: ResultRecord, place: Place | None) -> dict[str, str]:
 # --- proofs and chains -------------------------------------------------------------------------
 
 PROOFS = {
-    Verdict.PROVED: Outcome.PASSED,
-    Verdict.UNKNOWN: Outcome.UNKNOWN,
-    Verdict.INTERRUPTED: Outcome.UNKNOWN,
+    ProofVerdict.PROVED: Outcome.PASSED,
+    ProofVerdict.UNKNOWN: Outcome.UNKNOWN,
+    ProofVerdict.INTERRUPTED: Outcome.UNKNOWN,
 }  # everything else failed
 YES_OR_NO = {True: Outcome.PASSED, False: Outcome.FAILED, None: Outcome.UNKNOWN}
 LINKS = {ChainVerdict.HOLDS: Outcome.PASSED, ChainVerdict.FAILED: Outcome.FAILED}
@@ -155,7 +155,7 @@ def suite_of_spec(spec: SpecProofs) -> Suite:
 
 def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
     for proof in spec.proofs:
-        agreed = proof.holds or proof.verdict is not Verdict.PROVED
+        agreed = proof.holds or proof.verdict is not ProofVerdict.PROVED
         verdict = proof.verdict if agreed or proof.second is None else proof.second
         yield Case(
             name=proof.name,
@@ -182,15 +182,15 @@ def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
 
 def suite_of_quorums(quorums: QuorumProofs) -> Suite:
     """Make a suite of the theorems about quorums."""
-    proved = sum(each.verdict is Verdict.PROVED for each in quorums.theorems)
+    proved = sum(each.verdict is ProofVerdict.PROVED for each in quorums.theorems)
     cases = [
         Case(
             name=each.name,
             outcome=PROOFS.get(each.verdict, Outcome.FAILED),
-            verdict=each.outcome if each.verdict is Verdict.PROVED else each.verdict,
+            verdict=each.outcome if each.verdict is ProofVerdict.PROVED else each.verdict,
             sentence=each.sentence,
             detail=""
-            if each.verdict is Verdict.PROVED
+            if each.verdict is ProofVerdict.PROVED
             else as_text(theorem_lines(each, WIDTH_PIPED)),
             seconds=each.seconds,
         )

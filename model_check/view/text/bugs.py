@@ -15,17 +15,17 @@ from paxiom.model_check.analyses.bug_search import (
     options,
 )
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
-from paxiom.model_check.analyses.replay import SecondRun
+from paxiom.model_check.analyses.replay import ReplayComparison
 from paxiom.model_check.analyses.rules import Rule, rule_of, rules
 from paxiom.model_check.explore.result import RAISED, Verdict
 from paxiom.model_check.model.json_values import Json, plain
 from paxiom.model_check.model.source import overridden
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.view.text.compare_replay import departure_lines
 from paxiom.model_check.view.text.layout import count, duration, hang, row
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.model_check.view.text.result import result_lines
-from paxiom.model_check.view.text.second_run import departure_lines
 from paxiom.model_check.view.text.trace import DEFAULT, View, rule_text, trace_lines
 
 HEAD = "bold"
@@ -128,7 +128,11 @@ def found_lines(found: BugSearch, width: int, view: View = DEFAULT) -> list[Text
 
 
 def run_lines(
-    trace: TraceDocument, second: SecondRun, late: PointOfNoReturn | None, width: int, view: View
+    trace: TraceDocument,
+    second: ReplayComparison,
+    late: PointOfNoReturn | None,
+    width: int,
+    view: View,
 ) -> Iterator[Text]:
     """Show a run, its first difference from the run with the rule, and the point of no return."""
     yield from trace_lines(trace, width, replace(view, rule=False))

@@ -6,11 +6,11 @@ from rich.text import Text
 
 from paxiom.model_check.analyses.chain.records import (
     Axiom,
+    ChainLink,
     ChainRecord,
     ChainVerdict,
-    Link,
+    ProofVerdict,
     SpecProofs,
-    Verdict,
 )
 from paxiom.model_check.analyses.record import ResultRecord
 from paxiom.model_check.model.json_values import plain
@@ -43,7 +43,7 @@ def _styled(verdict: ChainVerdict) -> tuple[str, str]:
     return verdict, STYLES.get(verdict, UNDECIDED)
 
 
-def link_lines(link: Link, width: int, view: View = DEFAULT) -> Iterator[Text]:
+def link_lines(link: ChainLink, width: int, view: View = DEFAULT) -> Iterator[Text]:
     """Print what a link claims and assumes, and what shows that it is broken."""
     yield from rows(_rows(link), width)
     if link.search and link.search.trace:
@@ -53,7 +53,7 @@ def link_lines(link: Link, width: int, view: View = DEFAULT) -> Iterator[Text]:
         yield from spec_details(link.proofs, width)
 
 
-def _rows(link: Link) -> Iterator[Row]:
+def _rows(link: ChainLink) -> Iterator[Row]:
     yield "claim", link.claim
     yield "scope", link.scope
     if link.search:
@@ -82,7 +82,7 @@ def _search(search: ResultRecord) -> Iterator[Row]:
 
 
 def _proofs(spec: SpecProofs) -> Iterator[Row]:
-    agreed = sum(each.second is Verdict.PROVED for each in spec.proofs)
+    agreed = sum(each.second is ProofVerdict.PROVED for each in spec.proofs)
     by_cvc5 = f", {agreed} by cvc5" if spec.second else "; cvc5 was not used"
     yield "proved", f"{spec.proved} of {count(spec.obligations, 'obligation')} by Z3{by_cvc5}"
     if spec.checks:

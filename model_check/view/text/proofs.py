@@ -5,12 +5,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from rich.text import Text
 
 from paxiom.model_check.analyses.chain.records import (
-    Omission,
-    Proof,
+    OmissionRecord,
+    ProofRecord,
+    ProofVerdict,
     QuorumProofs,
     SpecProofs,
     Theorem,
-    Verdict,
 )
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import BAD, DIM, HEAD, count, duration, hang, row, table
@@ -42,7 +42,7 @@ def specs_lines(specs: Sequence[SpecProofs], width: int) -> Iterator[Text]:
     """Print a table of specs, what failed, and what is assumed."""
     heads = ("spec", "obligations", "proved", "time", "EPR", "cvc5", "checks", "slowest")
     cells = [*map(_cells, specs), *([_total(specs)] if len(specs) > 1 else [])]
-    yield from table(heads, cells, [*(each.verdict is Verdict.PROVED for each in specs), True])
+    yield from table(heads, cells, [*(each.verdict is ProofVerdict.PROVED for each in specs), True])
     for spec in specs:
         yield from spec_details(spec, width)
     yield Text()
@@ -78,7 +78,7 @@ def _total(specs: Sequence[SpecProofs]) -> tuple[str, ...]:
 
 
 def _agreed(specs: Sequence[SpecProofs]) -> str:
-    agreed = sum(proof.second is Verdict.PROVED for spec in specs for proof in spec.proofs)
+    agreed = sum(proof.second is ProofVerdict.PROVED for spec in specs for proof in spec.proofs)
     return f"{agreed}" if specs[0].second else "-"
 
 
@@ -90,8 +90,8 @@ def _passed(specs: Sequence[SpecProofs]) -> str:
 def spec_details(spec: SpecProofs, width: int) -> Iterator[Text]:
     """Print what is wrong with a spec, and the result of an audit."""
     lines = list(_details(spec, width))
-    if lines or spec.verdict is not Verdict.PROVED:
-        style = HEAD if spec.verdict is Verdict.PROVED else BAD
+    if lines or spec.verdict is not ProofVerdict.PROVED:
+        style = HEAD if spec.verdict is ProofVerdict.PROVED else BAD
         yield Text()
         yield Text.assemble((plain(spec.name), HEAD), "  ", (spec.verdict.upper(), style))
     yield from lines
@@ -119,14 +119,14 @@ def _details(spec: SpecProofs, width: int) -> Iterator[Text]:
         yield from _omission(omission, width)
 
 
-def failure_lines(proof: Proof, width: int) -> Iterator[Text]:
+def failure_lines(proof: ProofRecord, width: int) -> Iterator[Text]:
     """Print why an obligation is not proved, if it is not."""
-    if proof.verdict is Verdict.PROVED:
+    if proof.verdict is ProofVerdict.PROVED:
         if not proof.holds:
             yield from row("cvc5", f"says {proof.second} of {proof.name}", width)
         return
     yield Text()
-    if proof.verdict is Verdict.UNKNOWN:
+    if proof.verdict is ProofVerdict.UNKNOWN:
         yield from row("unknown", f"{proof.name}: {proof.reason or 'no reason'}", width)
         return
     yield from row("refuted", proof.name, width)
@@ -137,7 +137,7 @@ def failure_lines(proof: Proof, width: int) -> Iterator[Text]:
         yield from row(label, line, width)
 
 
-def _omission(omission: Omission, width: int) -> Iterator[Text]:
+def _omission(omission: OmissionRecord, width: int) -> Iterator[Text]:
     name = f"{omission.kind} {omission.name}: {omission.formula}"
     if omission.needed is None:
         yield from row("unknown", f"whether it is needed: {name}", width)
@@ -154,19 +154,19 @@ def _omission(omission: Omission, width: int) -> Iterator[Text]:
 def quorums_lines(quorums: QuorumProofs, width: int, *, details: bool) -> Iterator[Text]:
     """Print numbers; with ``details``, each theorem, else only what failed."""
     theorems = quorums.theorems
-    agreed = sum(each.second is Verdict.PROVED for each in theorems)
+    agreed = sum(each.second is ProofVerdict.PROVED for each in theorems)
     cells = (
         "for every n",
         f"{quorums.expected}",
-        f"{sum(each.outcome is Verdict.PROVED for each in theorems)}",
+        f"{sum(each.outcome is ProofVerdict.PROVED for each in theorems)}",
         f"{sum(each.tight for each in theorems)}",
         f"{agreed}" if quorums.second else "-",
         duration(quorums.seconds),
     )
     heads = ("quorums", "theorems", "proved", "tight", "cvc5", "time")
-    yield from table(heads, [cells], [quorums.verdict is Verdict.PROVED])
+    yield from table(heads, [cells], [quorums.verdict is ProofVerdict.PROVED])
     for each in theorems:
-        if details or each.verdict is not Verdict.PROVED:
+        if details or each.verdict is not ProofVerdict.PROVED:
             yield Text()
             yield from theorem_lines(each, width)
     if not quorums.complete:
@@ -178,18 +178,18 @@ def quorums_lines(quorums: QuorumProofs, width: int, *, details: bool) -> Iterat
 
 def theorem_lines(theorem: Theorem, width: int) -> Iterator[Text]:
     """Print a theorem, and for each of its rules why nothing looser is enough."""
-    style = HEAD if theorem.verdict is Verdict.PROVED else BAD
+    style = HEAD if theorem.verdict is ProofVerdict.PROVED else BAD
     head = Text.assemble((theorem.outcome.upper(), style), "  ")
     yield from hang(head, Text(theorem.name, HEAD), width)
     yield from row("", theorem.sentence, width)
     yield from row("says", theorem.statement, width)
     if theorem.counterexample:
         yield from row("but", theorem.counterexample, width)
-    if theorem.second not in (None, Verdict.PROVED):
+    if theorem.second not in (None, ProofVerdict.PROVED):
         yield from row("cvc5", f"says {theorem.second}", width)
     yield from row("source", theorem.source, width)
     for each in theorem.looser:
-        if each.outcome is Verdict.REFUTED:
+        if each.outcome is ProofVerdict.REFUTED:
             found = f"{each.loosened} is not enough: {each.counterexample}"
             yield from row("tight", found, width)
         else:

@@ -134,7 +134,7 @@ def _environment(result: ResultRecord) -> Iterator[Row]:
         nodes = ("each of " if len(requests.nodes) > 1 else "") + _names(requests.nodes)
         yield "requests", f"{nodes}: {each} for {_names(requests.commands, 'or')}"
     for name in model.bounds:
-        steps = result.cuts.get(name, 0)
+        steps = result.pruned.get(name, 0)
         effect = f"cut off {count(steps, 'step')}" if steps else "cut nothing off"
         effect = "cut steps off" if steps and result.reduced else effect
         yield "bound", f"{name} ({effect})"
@@ -220,11 +220,11 @@ def _search(result: ResultRecord) -> Iterator[Row]:
             yield "reduced to", f"{count(states, noun)}, {_extent(result)}"
         else:
             yield f"{noun}s", f"{states:,}, {_extent(result)}"
-        if calm := result.calm_states:
+        if calm := result.states_after_gst:
             yield "once calm", count(calm, "state")
         if reason := result.unreduced_reason:
             yield "not reduced", reason
-        if ends := result.dead_ends:
+        if ends := result.deadlocks:
             yield "dead ends", f"{count(ends, noun)} without a next step; --deadlock shows one"
         elif result.reduced:
             yield "dead ends", "not counted; --deadlock looks for one"

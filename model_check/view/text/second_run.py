@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from rich.text import Text
 
-from paxiom.model_check.analyses.replay import SecondRun
+from paxiom.model_check.analyses.replay import ReplayComparison
 from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.view.text.layout import hang
@@ -14,7 +14,7 @@ DIFFERENCES_MAX = 3  # named of a step
 
 
 def departure_lines(
-    where: str, recorded: TraceDocument, second: SecondRun, width: int
+    where: str, recorded: TraceDocument, second: ReplayComparison, width: int
 ) -> Iterator[Text]:
     """Describe the first difference; ``where`` says what is special about the second run."""
     line = Text(f"{where}, ", "bold")

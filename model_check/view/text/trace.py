@@ -13,16 +13,16 @@ from paxiom.model_check.model.model import Status
 from paxiom.model_check.semantics.fairness import Fairness
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import (
+    CycleRecord,
     EventRecord,
-    FairnessConstraint,
-    InFlight,
-    Loop,
+    FairnessRecord,
+    InFlightRecord,
     StepRecord,
     TraceDocument,
     ViolatedProperty,
 )
 from paxiom.model_check.traces.messages import discards
-from paxiom.model_check.traces.story import Moment, Story, story
+from paxiom.model_check.traces.story import CausalStep, Story, story
 from paxiom.model_check.view.text.lanes import UNICODE, Glyphs, Lanes
 from paxiom.model_check.view.text.layout import count, hang, packed, rows
 from paxiom.spec.property import Kind
@@ -74,9 +74,9 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
     if document.property:
         yield Text()
         yield from _explanation(document, document.property, run, width, view)
-    if document.loop and document.property and document.property.kind is not Kind.DEAD_END:
+    if document.cycle and document.property and document.property.kind is not Kind.DEAD_END:
         yield Text()
-        yield from _duties(document.loop, width)
+        yield from _constraints(document.cycle, width)
     if view.rule and document.made_by and (bug := document.made_by.bug):
         yield Text()
         yield Text(f"Without {plain(bug.rule)}, as in {plain(bug.number)}: {plain(bug.place)}")
@@ -124,15 +124,15 @@ def _notes(document: TraceDocument, run: Story) -> dict[int, Text]:
     """Return what to say between steps: before the one with each number, or at the end."""
     notes: dict[int, str] = {}
     if document.verdict == "RUN":  # what it shows; a counterexample is not about that
-        shown = (each for each in document.steps if each.witnesses)
-        notes |= {each.number + 1: ", ".join(each.witnesses) for each in shown}
-    if document.calm is not None:
-        at = document.calm + 1
+        shown = (each for each in document.steps if each.examples)
+        notes |= {each.number + 1: ", ".join(each.examples) for each in shown}
+    if document.gst is not None:
+        at = document.gst + 1
         before = f"{notes[at]}; " if at in notes else ""
         notes[at] = f"{before}from here on the network is calm"
     if run.ending:
         end = len(document.steps) + 1
-        at = document.loop.first if document.loop else end
+        at = document.cycle.first if document.cycle else end
         before = f"{notes[at]}; " if at in notes else ""
         notes[at] = f"{before}{run.ending}{':' if at < end else ''}"
     return {number: Text(plain(note), "bold") for number, note in notes.items()}
@@ -185,7 +185,7 @@ def _omitted(numbers: list[int]) -> Text:
     return Text(f"{which} not matter here (--detail all)", DIM)
 
 
-def _step_lines(step: StepRecord, moment: Moment, run: Story, room: int) -> Iterator[Text]:
+def _step_lines(step: StepRecord, moment: CausalStep, run: Story, room: int) -> Iterator[Text]:
     """Describe a step, its changes, and those of its messages that do not simply arrive."""
     sent = run.messages[moment.received - 1].sent[0] if moment.received else 0
     earlier = sent not in (0, moment.number - 1) and not step.untrusted
@@ -201,7 +201,7 @@ def _step_lines(step: StepRecord, moment: Moment, run: Story, room: int) -> Iter
         yield Text.assemble(("violates ", BAD), (plain(name), BAD))
 
 
-def _undelivered(moment: Moment, run: Story) -> Iterator[Text]:
+def _undelivered(moment: CausalStep, run: Story) -> Iterator[Text]:
     """Describe messages that do not arrive, or arrive more than once."""
     messages = [run.messages[number - 1] for number in moment.sent]
     odd = [each for each in messages if each.sent[0] == moment.number and each.fate != "delivered"]
@@ -215,7 +215,7 @@ def _undelivered(moment: Moment, run: Story) -> Iterator[Text]:
         yield Text.assemble((body, "bold"), (f" to {receivers} {what}", DIM))
 
 
-def _in_flight(flying: InFlight) -> str:
+def _in_flight(flying: InFlightRecord) -> str:
     return f"{short(flying.message)} from {plain(flying.source)} to {plain(flying.to)}"
 
 
@@ -245,7 +245,7 @@ def event_text(step: EventRecord) -> Text:
     node = (plain(step.node), WHO)
     message = (short(step.message), "bold")
     match step.event:
-        case {"$": "Ask", "command": command}:
+        case {"$": "ClientRequest", "command": command}:
             return Text.assemble(node, " receives client request ", (short(command), "bold"))
         case {"$": "Deliver"}:
             sender = "itself" if step.source == step.node else short(step.source)
@@ -389,23 +389,23 @@ def _what_is_wrong(document: TraceDocument, prop: ViolatedProperty) -> str:
             return f"What breaks the property, {where}"
 
 
-def _duties(loop: Loop, width: int) -> Iterator[Text]:
+def _constraints(loop: CycleRecord, width: int) -> Iterator[Text]:
     """Say why a run is fair: of each step that may have to happen, that it does, or why not."""
     yield from hang("", "This run is fair: it leaves out no step that must happen", width)
-    if not loop.duties:
+    if not loop.constraints:
         yield Text("  No message has to arrive, and no timer can fire.")
-    yield from rows([(why_fair(each), event_text(each)) for each in loop.duties], width)
+    yield from rows([(why_fair(each), event_text(each)) for each in loop.constraints], width)
 
 
-def why_fair(duty: FairnessConstraint) -> str:
+def why_fair(constraint: FairnessRecord) -> str:
     """Say why a fair run owes no other step like this one."""
-    if duty.taken:
-        return f"step {duty.taken}"
-    if duty.fairness is None:
+    if constraint.taken:
+        return f"step {constraint.taken}"
+    if constraint.fairness is None:
         return "may happen, and need not"
-    if duty.fairness is Fairness.STRONG:
+    if constraint.fairness is Fairness.STRONG:
         return "not possible any more"
-    return f"not possible after step {duty.impossible}"
+    return f"not possible after step {constraint.disabled}"
 
 
 def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:

@@ -2,18 +2,18 @@
 
 import pytest
 
-from paxiom.model_check.analyses.example_trace import tour
+from paxiom.model_check.analyses.example_trace import example_trace
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.partition import raft_partition
-from paxiom.model_check.traces.recording import run_document
+from paxiom.model_check.traces.recording import behaviour_document
 from support.command import Run, refused
 
 
 def seen(model: Model) -> dict[str, int]:
     """What a tour shows, and after which step."""
-    steps = run_document(model, tour(model).trace).steps
-    return {name: step.number for step in steps for name in step.witnesses}
+    steps = behaviour_document(model, example_trace(model).trace).steps
+    return {name: step.number for step in steps for name in step.examples}
 
 
 def test_each_part_of_a_tour_is_a_shortest_run() -> None:
@@ -25,7 +25,7 @@ def test_a_tour_goes_on_when_the_network_is_calm() -> None:
     """Three servers: a write, an election and a write; a heartbeat to the two others."""
     model = raft_partition(nodes=3, partition_size=1, liveness=True)
 
-    assert tour(model).trace.calm == 7
+    assert example_trace(model).trace.gst == 7
     assert list(seen(model).items()) == [
         ("a write is stuck", 1),
         ("two leaders", 4),

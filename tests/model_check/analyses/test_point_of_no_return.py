@@ -155,8 +155,8 @@ def test_on_a_random_protocol_it_is_as_defined(model: Model, steps: int) -> None
     if edges is None:
         return
     event("compared")
-    run = [violation.trace.initial, *(step.world for step in violation.trace.steps[:-1])]
-    doomed = [at for at, world in enumerate(run) if is_doomed(edges, world)]
+    run = [violation.trace.initial, *(step.target for step in violation.trace.steps[:-1])]
+    doomed = [at for at, state in enumerate(run) if is_doomed(edges, state)]
     assert no_return(model, violation).step == min(doomed, default=len(run))
 
 
@@ -165,15 +165,15 @@ def everything(model: Model, violation: Violation) -> dict[Hashable, set[Hashabl
     found: dict[Hashable, set[Hashable]] = {BAD: set()}
     new = [violation.trace.initial]
     while new:
-        world = new.pop()
-        found[world] = set()
-        for step in successors(model, world):
-            if step.cut is None:
-                fell = violation_at_end(model, world, Trace(world, (step,)), violation.name)
-                found[world].add(BAD if fell else step.world)
-                if not fell and step.world and step.world not in found:
-                    found[step.world] = set()
-                    new.append(step.world)
+        state = new.pop()
+        found[state] = set()
+        for step in successors(model, state):
+            if step.pruned_by is None:
+                fell = violation_at_end(model, state, Trace(state, (step,)), violation.name)
+                found[state].add(BAD if fell else step.target)
+                if not fell and step.target and step.target not in found:
+                    found[step.target] = set()
+                    new.append(step.target)
         if len(found) > STATES_MAX:
             return None
     return found

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from hypothesis import assume, given
 
-from paxiom.model_check.analyses.replay import SecondRun, compared, replay, replayed
+from paxiom.model_check.analyses.replay import ReplayComparison, compared, replay, replayed
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
@@ -229,7 +229,7 @@ def test_what_goes_wrong_in_a_users_file_names_its_line(paxiom: Run, mine: str) 
 # --- where a run departs -------------------------------------------------------------------------
 
 
-def beside(model: Model, document: dict[str, Any]) -> SecondRun:
+def beside(model: Model, document: dict[str, Any]) -> ReplayComparison:
     free = unbounded(model, len(document["steps"]))
     return compared(free, read(document), replayed(free, read(document)))
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from paxiom.model_check.analyses.replay import SecondRun, second_run, with_the_rule
+from paxiom.model_check.analyses.replay import ReplayComparison, compare_replay, with_the_rule
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.view.text.compare_replay import departure_lines
 from paxiom.model_check.view.text.layout import as_text
-from paxiom.model_check.view.text.second_run import departure_lines
 from support.traces import read
 from support.zoo_runs import SAMPLE, zoo_run
 
@@ -20,7 +20,7 @@ SHORT = [
 ]
 
 
-def described(recorded: TraceDocument, second: SecondRun) -> str:
+def described(recorded: TraceDocument, second: ReplayComparison) -> str:
     lines = departure_lines("With the rule in place", recorded, second, 80)
     return " ".join(as_text(lines).split())
 
@@ -70,7 +70,7 @@ def test_what_the_rule_does_instead_is_described(number: str, sentence: str) -> 
 
 def test_a_run_beside_itself_never_parts() -> None:
     first = read(zoo_run("R11"))
-    second = second_run(zoo.bug("R11").broken(), first)
+    second = compare_replay(zoo.bug("R11").broken(), first)
 
     assert second.departs_at is None
     assert second.document.steps == first.steps

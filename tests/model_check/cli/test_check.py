@@ -16,7 +16,7 @@ from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets import search as run
 from support.command import COMMAND, ENDLESS, SMALL, STUBBORN, Run, refused, spawn, write
 
-COUNTS = ("verdict", "states", "transitions", "depth", "actions", "cuts")
+COUNTS = ("verdict", "states", "transitions", "depth", "actions", "pruned")
 
 
 def drain(terminal: int, seen: list[bytes]) -> None:
@@ -160,7 +160,7 @@ def test_json_has_the_counts_of_the_search(paxiom: Run) -> None:
     assert result["transitions"] == expected.transitions
     assert result["depth"] == expected.depth
     assert result["actions"] == expected.actions
-    assert result["cuts"] == expected.cuts
+    assert result["pruned"] == expected.pruned
     assert result["trace"] is None
 
 

@@ -322,7 +322,7 @@ def test_resuming_evaluates_state_properties_again(saved: Path, model: Model) ->
         and fresh.violation
         and len(resumed.violation.trace) == len(fresh.violation.trace)
     )
-    assert resumed.witnesses == fresh.witnesses or resumed.violation
+    assert resumed.examples == fresh.examples or resumed.violation
 
 
 @pytest.mark.parametrize(

@@ -269,7 +269,7 @@ def test_dead_ends_are_counted_and_one_is_shown(explore: Explore) -> None:
     """Greeted, nobody has anything left to do."""
     result = explore(modelled(Greeter()), deadlock=True)
 
-    assert result.dead_ends == 1
+    assert result.deadlocks == 1
     assert result.dead_end is not None
     assert [step.outcome.action for step in result.dead_end.steps] == [
         "fire speak",
@@ -282,7 +282,7 @@ def test_a_state_whose_steps_are_cut_off_is_not_a_dead_end(explore: Explore) -> 
     bound = Bound("nobody is greeted", lambda state: state != "greeted")
     result = explore(modelled(Greeter(), bounds=(bound,)))
 
-    assert (result.dead_ends, result.dead_end) == (0, None)
+    assert (result.deadlocks, result.dead_end) == (0, None)
 
 
 # --- searches without end ----------------------------------------------------------------------

@@ -11,7 +11,7 @@ from paxiom.model_check.explore.engine.tables import interning
 from paxiom.model_check.model.model import Model
 from support.agreement import essence, exhausted
 from support.random.protocols import random_models
-from support.symmetric import canonical_orbit_count, reachable_worlds
+from support.symmetric import canonical_orbit_count, reachable_states
 
 MOST_STATES = 2_000
 
@@ -19,7 +19,7 @@ MOST_STATES = 2_000
 @pytest.mark.thorough
 @given(random_models())
 def test_engine_and_reference_agree(model: Model) -> None:
-    """States, transitions, depth, actions, cuts, witnesses, verdict, property, length."""
+    """States, transitions, depth, actions, cuts, examples, verdict, property, length."""
     oracle = reference.explore(model, max_states=MOST_STATES)
     assume(exhausted(oracle))
 
@@ -42,9 +42,9 @@ def test_symmetry_visits_one_state_of_each_orbit(model: Model) -> None:
     assert essence(by_colours) == essence(result)
     assert result.verdict is oracle.verdict
     assert result.depth == oracle.depth
-    assert result.witnesses == oracle.witnesses
+    assert result.examples == oracle.examples
     if oracle.violation:
         assert result.violation is not None
         assert len(result.violation.trace) == len(oracle.violation.trace)
     else:
-        assert result.states == canonical_orbit_count(model, reachable_worlds(model))
+        assert result.states == canonical_orbit_count(model, reachable_states(model))

@@ -112,7 +112,7 @@ def test_a_rule_without_which_nothing_is_decided(
     assert result.verdict is Verdict.VIOLATED
     assert result.violation is not None
     trace = result.violation.trace
-    assert trace.calm is not None
+    assert trace.gst is not None
     assert result.violation.name in {each.name for each in make(**bounds).all_properties[-1:]}
 
 
@@ -127,7 +127,7 @@ def test_raft_needs_its_way_to_commit_old_entries() -> None:
 
 
 def _summary(found: Result) -> tuple[object, ...]:
-    return found.verdict, found.calm_states, found.runs
+    return found.verdict, found.states_after_gst, found.liveness
 
 
 @pytest.mark.thorough

@@ -32,7 +32,7 @@ def test_two_phase_commit_with_three_resource_managers_as_tlc_counts_it(explore:
     assert result.states == 288
     assert result.transitions + 1 == 1_146
     assert result.depth + 1 == 11
-    assert result.witnesses == {"all commit": True, "all abort": True}
+    assert result.examples == {"all commit": True, "all abort": True}
 
 
 @pytest.mark.thorough
@@ -107,7 +107,7 @@ def test_a_register_of_stateright(explore: Explore, model: Model, states: int) -
 
     assert stands(result)
     assert result.states == states
-    assert result.witnesses == {"some value is read": True}
+    assert result.examples == {"some value is read": True}
 
 
 @both_explorers
@@ -182,8 +182,8 @@ def test_ping_and_pong(explore: Explore, highest: int, network: Network, states:
 
     assert stands(result)
     assert result.states == states
-    assert result.witnesses == {"can reach max": True}
-    assert result.cuts[f"count <= {highest}"] > 0
+    assert result.examples == {"can reach max": True}
+    assert result.pruned[f"count <= {highest}"] > 0
 
 
 @both_explorers
@@ -218,4 +218,4 @@ def test_orders_of_arrival(explore: Explore, delivery: Delivery, orders: set[str
     """Stateright 0.31.0, src/actor/model.rs, handles_ordered_network_flag."""
     result = explore(mailing(("2", "1"), frozenset({"2", "1"}), Network(delivery=delivery)))
 
-    assert {order for order, seen in result.witnesses.items() if seen} == orders
+    assert {order for order, seen in result.examples.items() if seen} == orders

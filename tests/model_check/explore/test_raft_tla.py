@@ -113,7 +113,7 @@ def test_two_servers_as_tlc_counts_them(explore: Explore) -> None:
 
     assert stands(result)
     assert as_tlc_counts(result) == SMALLEST
-    assert result.witnesses == {"some server leads": True, "all servers commit": True}
+    assert result.examples == {"some server leads": True, "all servers commit": True}
 
 
 @pytest.mark.thorough

@@ -25,7 +25,7 @@ from paxiom.model_check.model.model import (
     show_nothing,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.model_check.semantics.global_state import initial_world
+from paxiom.model_check.semantics.global_state import initial_state
 from paxiom.spec.properties.consensus import History, validity
 from paxiom.spec.property import Kind, Property, Subject, step
 from support.agreement import exhausted
@@ -70,7 +70,7 @@ class Spy:
 
 
 def assert_nothing_is_lost(model: Model) -> None:
-    """Compare observations, changes, verdict, property, length, witnesses, coverage."""
+    """Compare observations, changes, verdict, property, length, examples, coverage."""
     spies = Spy(), Spy()
     whole = reference.explore(spies[0].watch(model), max_states=MOST_STATES)
     if not exhausted(whole):
@@ -109,7 +109,7 @@ def on(network: Network, model: Model) -> Model:
     assume(not model.faults.byzantine)
     model = replace(model, network=network)
     try:
-        initial_world(model)
+        initial_state(model)
     except ModelError:  # it begins with more
         reject()
     return model

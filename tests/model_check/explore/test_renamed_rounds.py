@@ -22,7 +22,7 @@ from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
 from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
-from paxiom.model_check.semantics.global_state import GlobalState, initial_world, satisfied
+from paxiom.model_check.semantics.global_state import GlobalState, initial_state, satisfied
 from support.random.rounds import counting_models
 
 MODELS: dict[str, Callable[[], Model]] = {
@@ -33,15 +33,15 @@ MODELS: dict[str, Callable[[], Model]] = {
 }
 
 
-def judged(model: Model, world: GlobalState) -> list[bool]:
+def judged(model: Model, state: GlobalState) -> list[bool]:
     """Ask each property about a state."""
-    return [satisfied(model, world, prop) for prop in model.properties]
+    return [satisfied(model, state, prop) for prop in model.properties]
 
 
 class Trusting(States):
     """States that are renamed without a check that it makes no difference."""
 
-    def _require_same(self, world: GlobalState, renamed: GlobalState) -> None: ...
+    def _require_same(self, state: GlobalState, renamed: GlobalState) -> None: ...
 
 
 def first_difference(
@@ -49,22 +49,25 @@ def first_difference(
 ) -> int | None:
     """Take random steps without renaming, and the same between renamed states."""
     chance, states = random.Random(seed), kind(model)  # noqa: S311 - reproducible
-    real = initial_world(model)
+    real = initial_state(model)
     stand_in = states.renamed(real)
     for number in range(steps):
         after = [
-            [(s.node, s.outcome.action, s.cut, s.world and states.renamed(s.world)) for s in taken]
+            [
+                (s.node, s.outcome.action, s.pruned_by, s.target and states.renamed(s.target))
+                for s in taken
+            ]
             for taken in (states.successors(real), states.successors(stand_in))
         ]
         same = states.renamed(real) == stand_in and Counter(after[0]) == Counter(after[1])
         if not same or judged(model, real) != judged(model, stand_in):
             return number
-        possible = [step for step in states.successors(real) if step.world]
+        possible = [step for step in states.successors(real) if step.target]
         if not possible:
             break
         step = chance.choice(possible)
-        assert step.world
-        real, stand_in = step.world, states.renamed(step.world)
+        assert step.target
+        real, stand_in = step.target, states.renamed(step.target)
     return None
 
 
@@ -88,23 +91,23 @@ def test_random_protocols_cannot_tell_which_rounds_they_are_in(model: Model, see
 class ClosesEveryGap(Trusting):
     """Keeps nothing but the order, so that a round started later may tie with another."""
 
-    def _lowest(self, world: GlobalState) -> int | None:
+    def _lowest(self, state: GlobalState) -> int | None:
         return None
 
 
 class LooksAtTheHighest(Trusting):
     """Closes gaps in which a node that lags behind may still start a round."""
 
-    def _lowest(self, world: GlobalState) -> int | None:
-        last = [self.model.rounds.current(each.state) for each in world.locals if self.model.rounds]
+    def _lowest(self, state: GlobalState) -> int | None:
+        last = [self.model.rounds.current(each.state) for each in state.locals if self.model.rounds]
         return max(each or 0 for each in last)
 
 
 class ForgetsWhatIsInFlight(Trusting):
     """Leaves messages out, as if they had arrived."""
 
-    def _with_low_rounds(self, world: GlobalState) -> GlobalState:
-        return super()._with_low_rounds(replace(world, flight=frozenset()))
+    def _with_low_rounds(self, state: GlobalState) -> GlobalState:
+        return super()._with_low_rounds(replace(state, flight=frozenset()))
 
 
 @pytest.mark.parametrize("mistake", [ClosesEveryGap, LooksAtTheHighest, ForgetsWhatIsInFlight])

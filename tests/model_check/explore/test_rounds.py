@@ -24,7 +24,7 @@ def loop_of(result: Result) -> list[str]:
     assert result.verdict is Verdict.VIOLATED
     assert result.violation is not None
     trace = result.violation.trace
-    return [f"{step.node} {step.outcome.action}" for step in trace.steps[trace.loop :]]
+    return [f"{step.node} {step.outcome.action}" for step in trace.steps[trace.cycle_start :]]
 
 
 @pytest.mark.thorough(after=1)

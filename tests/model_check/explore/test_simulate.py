@@ -14,7 +14,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.explore.simulation import Simulation
+from paxiom.model_check.explore.simulation import SimulationResult
 from paxiom.model_check.explore.walks import simulate as simulator
 from paxiom.model_check.explore.walks import walkers as walking
 from paxiom.model_check.explore.walks.simulate import simulate
@@ -72,7 +72,7 @@ def counting(protocol: Counting, **settings: Any) -> Model:
     return Model(name="counting", protocol=protocol, **told | settings)
 
 
-def essence(result: Simulation) -> Simulation:
+def essence(result: SimulationResult) -> SimulationResult:
     """All but what may vary."""
     return replace(result, seconds=0.0, compile_seconds=0.0, workers=0)
 
@@ -94,7 +94,7 @@ def test_walks_take_steps_of_the_reference(network: Network, faults: Faults) -> 
     for path in paths:
         assert path[0] == paths[0][0]
         for before, after in itertools.pairwise(path):
-            assert after in {step.world for step in possible(model, before)}
+            assert after in {step.target for step in possible(model, before)}
 
 
 @pytest.mark.thorough
@@ -168,8 +168,8 @@ def test_many_walks_cover_everything_that_the_explorer_covers(
     assert result.exact
     assert result.states == oracle.states
     assert set(result.actions) == set(oracle.actions)
-    assert result.witnesses == oracle.witnesses
-    assert set(result.cuts) == set(oracle.cuts)
+    assert result.examples == oracle.examples
+    assert set(result.pruned) == set(oracle.pruned)
     assert sum(result.actions.values()) == result.transitions
 
 
@@ -192,9 +192,9 @@ def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> N
         assert result.exact
         assert result.states <= oracle.states
         assert set(result.actions) <= set(oracle.actions)
-        assert set(result.cuts) <= set(oracle.cuts)
-        assert {name for name, seen in result.witnesses.items() if seen} <= {
-            name for name, seen in oracle.witnesses.items() if seen
+        assert set(result.pruned) <= set(oracle.pruned)
+        assert {name for name, seen in result.examples.items() if seen} <= {
+            name for name, seen in oracle.examples.items() if seen
         }
 
 
@@ -282,9 +282,9 @@ def test_detours_are_removed() -> None:
     result = simulate(model, walks=64, depth=500)
 
     assert result.violation is not None
-    worlds = [result.violation.trace.initial]
-    worlds += [each.world for each in result.violation.trace.steps if each.world]
-    assert len(set(worlds)) == len(worlds)
+    global_states = [result.violation.trace.initial]
+    global_states += [each.target for each in result.violation.trace.steps if each.target]
+    assert len(set(global_states)) == len(global_states)
     assert is_shown(model, result.violation)
 
 
@@ -306,9 +306,9 @@ def test_completed_walks_are_counted() -> None:
     stuck = simulate(counting(Counting(4)), walks=100, depth=50)
     cut = simulate(bounded, walks=100, depth=50)
 
-    assert (stuck.walks, stuck.stuck, stuck.cuts) == (100, 100, {})
+    assert (stuck.walks, stuck.stuck, stuck.pruned) == (100, 100, {})
     assert (cut.walks, cut.stuck) == (100, 100)
-    assert 200 <= cut.cuts["small"] <= 300  # both steps from 3, and one from 2 if it came by
+    assert 200 <= cut.pruned["small"] <= 300  # both steps from 3, and one from 2 if it came by
 
 
 # --- the same each time ------------------------------------------------------------------------
@@ -364,7 +364,7 @@ def test_clearing_the_tables_changes_no_count(monkeypatch: pytest.MonkeyPatch) -
     assert forgotten.handler_calls > 2 * kept.handler_calls
     assert forgotten.states == kept.states == reference.explore(model).states
     assert forgotten.local_states == kept.local_states
-    assert forgotten.witnesses == kept.witnesses
+    assert forgotten.examples == kept.examples
     assert forgotten.actions.keys() == kept.actions.keys()
 
 
@@ -407,4 +407,4 @@ def test_paxos_passes_where_its_mutants_fail() -> None:
     result = simulate(paxos(ballots=2, faults=CRASH), walks=60_000)
 
     assert result.verdict is Verdict.PASSED
-    assert result.witnesses == {"some decision": True}
+    assert result.examples == {"some decision": True}

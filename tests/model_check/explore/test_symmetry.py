@@ -11,14 +11,14 @@ from hypothesis import strategies as st
 from paxiom.impl.names import Label, NodeId, node_ids, values
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.symmetry import Symmetry, move, rename_world, walk
+from paxiom.model_check.explore.symmetry import Symmetry, move, rename_state, walk
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network, Status
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import Envelope, LocalState
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
-    initial_world,
+    initial_state,
     satisfied,
     successors,
 )
@@ -29,7 +29,7 @@ from support.rumours import Gossip, Rumour, Rumours, Tell, rumours
 from support.symmetric import (
     canonical_orbit_count,
     orbit_count_by_burnside,
-    reachable_worlds,
+    reachable_states,
     renaming,
     renamings,
 )
@@ -68,7 +68,7 @@ def test_items_per_node_are_permuted_with_the_nodes() -> None:
 
 def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
     budgets = Budgets(frozenset({(N2, 1)}))
-    world = GlobalState(
+    state = GlobalState(
         (
             LocalState(Status.UP, Gossip(N1, A, frozenset({N2})), A),
             LocalState(Status.UP, Gossip(N2)),
@@ -80,7 +80,7 @@ def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
 
     swap = renaming(rumours(2), "n1 to n2, n2 to n1, a to b and b to a")
 
-    assert rename_world(rumours(2), swap, world) == GlobalState(
+    assert rename_state(rumours(2), swap, state) == GlobalState(
         (
             LocalState(Status.UP, Gossip(N1)),
             LocalState(Status.UP, Gossip(N2, B, frozenset({N1})), B),
@@ -105,24 +105,24 @@ some_faults = st.builds(
 @given(st.data(), networks, some_faults)
 def test_steps_commute_with_renaming(data: st.DataObject, network: Network, faults: Faults) -> None:
     model = rumours(3, network=network, faults=faults)
-    world = initial_world(model)
+    state = initial_state(model)
     for _ in range(data.draw(st.integers(0, 12), "steps")):
-        choices = [each.world for each in successors(model, world) if each.world]
-        world = choices[data.draw(st.integers(0, len(choices) - 1), "choice")] if choices else world
+        choices = [each.target for each in successors(model, state) if each.target]
+        state = choices[data.draw(st.integers(0, len(choices) - 1), "choice")] if choices else state
     rename = renamings(model)[data.draw(st.integers(1, 11), "renaming")]
 
     def after(start: GlobalState) -> Counter[tuple[NodeId, GlobalState | None]]:
-        return Counter((each.node, each.world) for each in successors(model, start))
+        return Counter((each.node, each.target) for each in successors(model, start))
 
-    there = rename_world(model, rename, world)
+    there = rename_state(model, rename, state)
 
     assert after(there) == Counter(
-        (rename(node), rename_world(model, rename, each))
-        for node, each in after(world).elements()
+        (rename(node), rename_state(model, rename, each))
+        for node, each in after(state).elements()
         if each
     )
     assert [satisfied(model, there, prop) for prop in model.properties] == [
-        satisfied(model, world, prop) for prop in model.properties
+        satisfied(model, state, prop) for prop in model.properties
     ]
 
 
@@ -146,11 +146,11 @@ def test_independent_choices_have_as_many_orbits_as_multisets(
     For 3 nodes the unordered counts (of a, of b) are 00, 01, 02, 03, 11, 12.
     """
     model = replace(rumours(nodes, protocol=Switches), properties=())
-    worlds = reachable_worlds(model)
+    global_states = reachable_states(model)
 
-    assert len(worlds) == states
-    assert canonical_orbit_count(model, worlds) == orbits
-    assert orbit_count_by_burnside(model, worlds) == orbits
+    assert len(global_states) == states
+    assert canonical_orbit_count(model, global_states) == orbits
+    assert orbit_count_by_burnside(model, global_states) == orbits
 
 
 @pytest.mark.parametrize(("resource_managers", "published"), [(2, None), (3, (288, 80))])
@@ -158,9 +158,9 @@ def test_two_phase_commit_has_the_published_number_of_orbits(
     resource_managers: int, published: tuple[int, int] | None
 ) -> None:
     model = two_phase(resource_managers)
-    worlds = reachable_worlds(model)
+    global_states = reachable_states(model)
 
-    counts = len(worlds), canonical_orbit_count(model, worlds)
+    counts = len(global_states), canonical_orbit_count(model, global_states)
 
     assert counts == (states_by_hand(resource_managers), orbits_by_hand(resource_managers))
     assert published in (None, counts)
@@ -216,12 +216,12 @@ class Watches(Rumours):
     ],
 )
 def test_the_engine_visits_one_state_of_each_orbit(model: Model, actions: set[str]) -> None:
-    worlds, result = reachable_worlds(model), explore(model, reduce=False)
+    global_states, result = reachable_states(model), explore(model, reduce=False)
 
     assert stands(result)
     assert actions <= set(result.actions)
-    assert result.states == canonical_orbit_count(model, worlds)
-    assert result.states == orbit_count_by_burnside(model, worlds)
+    assert result.states == canonical_orbit_count(model, global_states)
+    assert result.states == orbit_count_by_burnside(model, global_states)
 
 
 @always(Subject.NODES)

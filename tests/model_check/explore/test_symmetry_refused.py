@@ -16,7 +16,7 @@ from paxiom.model_check.semantics.global_state import network_events
 from support.agreement import stands
 from support.cheats import CHEATS, Broadcasting, Watchful
 from support.rumours import Gossip, Rumour, Rumours, rumours
-from support.symmetric import reachable_worlds
+from support.symmetric import reachable_states
 
 N1 = NodeId("n1")
 A, B = values(2)
@@ -140,9 +140,9 @@ class Faulty(Rumours):
 def questions(model: Model) -> list[tuple[Hashable, ...]]:
     """List the calls of the handlers of :class:`Faulty` in any state, in a fixed order."""
     found: set[tuple[Hashable, ...]] = set()
-    for world in reachable_worlds(model):
-        for node, local in zip(model.nodes, world.locals, strict=True):
-            for event in (*local_events(model, local), *network_events(model, world.flight, node)):
+    for state in reachable_states(model):
+        for node, local in zip(model.nodes, state.locals, strict=True):
+            for event in (*local_events(model, local), *network_events(model, state.flight, node)):
                 if isinstance(event, Deliver):
                     found.add((local.state, event.envelope.source, event.envelope.message))
                 elif isinstance(event, Fire):

@@ -20,7 +20,7 @@ from paxiom.model_check.learn.flp.valency import (
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import Envelope, Fire
 from paxiom.model_check.semantics.fairness import Fairness
-from paxiom.model_check.semantics.global_state import initial_world, link_of, successors
+from paxiom.model_check.semantics.global_state import initial_state, link_of, successors
 
 ZERO, ONE = VALUES
 N1, N2, N3 = node_ids(3)
@@ -37,7 +37,7 @@ def decisions_after(found: Map, state: int) -> set[str]:
     seen, waiting, decided = {state}, [state], set[str]()
     while waiting:
         here = waiting.pop()
-        decided |= {local.state.decided for local in found.worlds[here].locals} - {None}
+        decided |= {local.state.decided for local in found.global_states[here].locals} - {None}
         new = {to for to, _ in found.graph.steps[here]} - seen
         seen |= new
         waiting += new
@@ -47,7 +47,7 @@ def decisions_after(found: Map, state: int) -> set[str]:
 @pytest.mark.thorough
 def test_valency_is_what_runs_decide(found: Map) -> None:
     assert found.too_far == frozenset()
-    for state in range(len(found.worlds)):
+    for state in range(len(found.global_states)):
         assert set(found.possible[state]) == decisions_after(found, state)
 
 
@@ -72,9 +72,9 @@ def test_without_the_coin_a_fair_run_never_decides(found: Map) -> None:
     run = found.endless_run()
 
     assert run is not None
-    assert run.loop is not None
-    assert len(run.loop) == 6
-    assert {state for state, _ in run.loop} <= found.bivalent
+    assert run.cycle is not None
+    assert len(run.cycle) == 6
+    assert {state for state, _ in run.cycle} <= found.bivalent
     assert found.can_decide == found.undecided
     assert not found.will_decide & found.bivalent
 
@@ -99,7 +99,7 @@ def test_the_protocol_takes_that_run(found: Map) -> None:
 
     for node, value in zip(protocol.nodes, found.inputs, strict=True):
         carry_out(node, protocol.request(protocol.start(node).state, value))
-    for _, kind in (run.loop or ()) * 3:
+    for _, kind in (run.cycle or ()) * 3:
         (arriving,) = (
             each for each in flight if is_handled(*each) and link_of(Envelope(*each)) == kind
         )
@@ -144,16 +144,16 @@ def first_difference(model: Model, seed: int, steps: int = 40) -> int | None:
     """Take random steps, and the same on a network that keeps all messages."""
     chance = random.Random(seed)  # noqa: S311 - reproducible
     models = model, replace(model, rounds=None, bounds=())
-    worlds = [initial_world(each) for each in models]
+    global_states = [initial_state(each) for each in models]
     for number in range(steps):
         here, there = (
-            {(step.node, step.event): step.world for step in successors(*each)}
-            for each in zip(models, worlds, strict=True)
+            {(step.node, step.event): step.target for step in successors(*each)}
+            for each in zip(models, global_states, strict=True)
         )
         if here.keys() != there.keys():
             return number
-        event = chance.choice([event for event, world in here.items() if world])
-        worlds = [world for each in (here, there) if (world := each[event])]
+        event = chance.choice([event for event, state in here.items() if state])
+        global_states = [state for each in (here, there) if (state := each[event])]
     return None
 
 

@@ -34,5 +34,5 @@ def test_a_model_has_as_many_states_as_recorded(name: str) -> None:
 
     assert result.verdict is Verdict.HOLDS
     assert (result.states, result.transitions) == (states, transitions)
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())
     assert essence(result) == essence(reference.explore(model))

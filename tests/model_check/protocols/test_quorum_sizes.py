@@ -36,7 +36,7 @@ def test_sizes_that_intersect_are_safe(
     result = explore(deciding(nodes, phase1, phase2, network))
 
     assert stands(result)
-    assert result.witnesses["some decision"]
+    assert result.examples["some decision"]
 
 
 @pytest.mark.thorough
@@ -62,7 +62,7 @@ def test_a_row_and_a_column_are_safe() -> None:
     result = explore(paxos(nodes=4, ballots=2, grid_rows=2))
 
     assert stands(result)
-    assert result.witnesses["some decision"]
+    assert result.examples["some decision"]
 
 
 @pytest.mark.thorough

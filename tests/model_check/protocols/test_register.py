@@ -49,7 +49,7 @@ def test_a_register_is_linearizable_if_quorums_intersect(bounds: dict[str, Any])
     result = explore(register(**bounds))
 
     assert stands(result)
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())
 
 
 @pytest.mark.thorough
@@ -87,7 +87,7 @@ def test_sizes_that_can_be_explored_exhaustively(
     )
 
     assert (result.verdict, result.states) == (Verdict.HOLDS, orbits)
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())
 
 
 @pytest.mark.thorough
@@ -103,7 +103,7 @@ def test_random_walks_find_nothing_for_sizes_that_are_too_large_to_explore(
     )
 
     assert walks.violation is None
-    assert all(walks.witnesses.values())
+    assert all(walks.examples.values())
 
 
 @pytest.mark.thorough

@@ -54,11 +54,11 @@ def assert_holds_nonvacuously(bug: Bug, result: Result) -> None:
     """The search is exhaustive, and reaches what the bounds of this model's mutants allow."""
     assert stands(result)
     if bug.model is raft:
-        assert result.witnesses["some leader"]
+        assert result.examples["some leader"]
     elif bug.model is multi_paxos_lease and bug not in SURVIVORS:
         assert result.actions["request"]
     elif not bug.model.__name__.startswith(("raft_", "multi_paxos_snapshots", "register")):
-        assert all(result.witnesses.values())
+        assert all(result.examples.values())
 
 
 def test_numbers_are_unique() -> None:
@@ -110,7 +110,7 @@ def test_a_recorded_counterexample_replays_only_without_the_rule(bug: Bug) -> No
 
     assert (recorded["property"]["name"], len(recorded["steps"])) == (bug.violates, bug.length)
     second = compared(correct, document, again)
-    assert second.departs_at is not None or second.changed or again.misfit
+    assert second.departs_at is not None or second.changed or again.mismatch
     assert again.violation is None
 
 

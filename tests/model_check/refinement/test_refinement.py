@@ -53,8 +53,8 @@ def test_paxos_refines_its_spec(environment: str) -> None:
     result = explore(paxos(refinement=True, **bounds))
 
     assert stands(result)
-    assert all(result.witnesses.values())
-    assert len(result.witnesses) == 6
+    assert all(result.examples.values())
+    assert len(result.examples) == 6
 
 
 @pytest.mark.thorough
@@ -120,7 +120,7 @@ def test_paxos_refines_its_spec_where_the_mutant_fails(number: str) -> None:
     result = explore(bug.model(protocol=bug.original, refinement=True, **bug.found_at))
 
     assert stands(result)
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())
 
 
 def test_each_bug_breaks_refinement() -> None:

@@ -36,7 +36,7 @@ def told(result: Result) -> tuple[object, ...]:
     violated = result.violation and (result.violation.name, len(result.violation.trace))
     return (
         *(result.verdict, result.states, result.transitions, result.depth),
-        *(result.actions, result.witnesses, violated),
+        *(result.actions, result.examples, violated),
     )
 
 

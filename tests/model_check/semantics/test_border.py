@@ -165,13 +165,13 @@ class Last(Monitor):
     def initial(self) -> Hashable:
         return self.first
 
-    def watches(self, happening: MonitorEvent) -> bool:
-        return isinstance(happening, Emitted) and isinstance(happening.effect, Decide)
+    def watches(self, event: MonitorEvent) -> bool:
+        return isinstance(event, Emitted) and isinstance(event.effect, Decide)
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
-        assert isinstance(happening, Emitted)
-        assert isinstance(happening.effect, Decide)
-        return self.like(happening.effect.value)
+    def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
+        assert isinstance(event, Emitted)
+        assert isinstance(event.effect, Decide)
+        return self.like(event.effect.value)
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.semantics.environment import Envelope
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
-    initial_world,
+    initial_state,
     steps_at,
     successors,
 )
@@ -41,7 +41,7 @@ def told_one_by_one(model: Model, liar: NodeId) -> set[Seen]:
     It arrives at once: what arrives later can as well be said later.
     """
     honest = replace(model, faults=Faults())
-    start = initial_world(honest)
+    start = initial_state(honest)
     seen, waiting = {start}, [start]
     while waiting:
         here = waiting.pop()
@@ -49,13 +49,13 @@ def told_one_by_one(model: Model, liar: NodeId) -> set[Seen]:
         offered = replace(here, flight=here.flight | lies)
         for place, node in enumerate(model.nodes):
             for step in steps_at(honest, offered, place) if node != liar else ():
-                if step.world:
-                    after = replace(step.world, flight=step.world.flight - lies)
+                if step.target:
+                    after = replace(step.target, flight=step.target.flight - lies)
                     if after not in seen:
                         seen.add(after)
                         waiting.append(after)
         assume(len(seen) < MOST_STATES)
-    return {_seen(world, liar, model.nodes.index(liar)) for world in seen}
+    return {_seen(state, liar, model.nodes.index(liar)) for state in seen}
 
 
 def _lies(model: Model, here: GlobalState, liar: NodeId) -> Iterator[Envelope]:
@@ -68,25 +68,25 @@ def _lies(model: Model, here: GlobalState, liar: NodeId) -> Iterator[Envelope]:
         yield from (replace(each, to=to) for each in heard)
 
 
-def _seen(world: GlobalState, liar: NodeId, place: int) -> Seen:
-    others = (*world.locals[:place], *world.locals[place + 1 :])
-    return liar, others, world.history
+def _seen(state: GlobalState, liar: NodeId, place: int) -> Seen:
+    others = (*state.locals[:place], *state.locals[place + 1 :])
+    return liar, others, state.history
 
 
 def told_at_once(model: Model) -> set[Seen]:
     """Find all that can happen to the others according to the explorers."""
-    start = initial_world(model)
+    start = initial_state(model)
     seen, waiting = {start}, [start]
     while waiting:
         for step in successors(model, waiting.pop()):
-            if step.world and step.world not in seen:
-                seen.add(step.world)
-                waiting.append(step.world)
+            if step.target and step.target not in seen:
+                seen.add(step.target)
+                waiting.append(step.target)
         assume(len(seen) < MOST_STATES)
     return {
-        _seen(world, model.nodes[place], place)
-        for world in seen
-        for place, local in enumerate(world.locals)
+        _seen(state, model.nodes[place], place)
+        for state in seen
+        for place, local in enumerate(state.locals)
         if local.status is Status.BYZANTINE
     }
 

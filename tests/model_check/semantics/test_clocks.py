@@ -103,7 +103,7 @@ def test_a_clock_may_gain_twice_the_skew_between_two_moments(explore: Explore, s
     result = explore(stopwatches(skew, most))
 
     assert stands(result)
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())
     assert (
         explore(stopwatches(skew, (gains_no_more_than(2 * skew - 1),))).verdict is Verdict.VIOLATED
     )
@@ -140,7 +140,7 @@ def test_the_clock_of_a_node_that_is_down_keeps_ticking(explore: Explore) -> Non
     result = explore(model)
 
     assert stands(result)
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())
 
 
 def test_a_clock_that_is_too_far_ahead_waits() -> None:
@@ -157,7 +157,7 @@ def test_without_a_skew_there_are_no_clocks() -> None:
     result = explore(stopwatches(None, (gains(1),)))
 
     assert "fire tick" not in result.actions
-    assert not any(result.witnesses.values())
+    assert not any(result.examples.values())
 
 
 def test_random_runs_have_clocks_too() -> None:

@@ -237,7 +237,7 @@ def test_a_handler_that_raises_is_a_violation_with_its_trace(explore: Explore) -
     trace = result.violation.trace
     assert len(trace) == 3
     assert [each.outcome.error for each in trace.steps] == [None, None, "ValueError: no further"]
-    assert trace.steps[-1].world is None
+    assert trace.steps[-1].target is None
     assert len({each.node for each in trace.steps}) == 1
 
 

@@ -50,7 +50,7 @@ def run(pytester: pytest.Pytester, text: str, *words: str) -> pytest.RunResult:
 
 def test_a_model_that_holds_passes_and_returns_its_result(pytester: pytest.Pytester) -> None:
     ran = run(
-        pytester, "def test_it(model_check):\n    assert model_check(SMALL).witnesses['three']\n"
+        pytester, "def test_it(model_check):\n    assert model_check(SMALL).examples['three']\n"
     )
 
     ran.assert_outcomes(passed=1)

@@ -284,8 +284,8 @@ def test_moves_offer_exactly_the_steps_of_the_explorers(
     except ModelError:  # the first messages do not fit
         reject()
     for move, place, pick in draws:
-        before, count = schedule.world, len(schedule.steps)
-        allowed = [step for step in successors(model, before) if not step.cut]
+        before, count = schedule.global_state, len(schedule.steps)
+        allowed = [step for step in successors(model, before) if not step.pruned_by]
         if not schedule.apart and not any(each.delayed for each in schedule.flight.values()):
             assert offered(schedule) == {(s.node, s.event, s.outcome) for s in allowed}
         schedule.make(move, place % len(model.nodes), pick)

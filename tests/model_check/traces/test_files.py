@@ -206,16 +206,16 @@ def test_a_trace_file_has_every_state_of_the_run(stubborn: tuple[Result, dict[st
     trace = result.violation.trace
 
     assert document["format"] == "paxiom trace"
-    assert document["version"] == 2
+    assert document["version"] == 3
     assert document["model"]["bounds"] == ["ballots <= 2"]
     assert [each["number"] for each in document["steps"]] == list(range(1, 19))
     for told, taken in zip(document["steps"], trace.steps, strict=True):
-        assert taken.world is not None
+        assert taken.target is not None
         place = ("n1", "n2").index(told["node"])
-        assert told["after"]["state"] == to_json(taken.world.locals[place].state)
-        assert told["history"] == to_json(taken.world.history)
+        assert told["after"]["state"] == to_json(taken.target.locals[place].state)
+        assert told["history"] == to_json(taken.target.history)
         assert sum(each["copies"] for each in told["flight"]) == sum(
-            copies for _, copies in taken.world.flight
+            copies for _, copies in taken.target.flight
         )
 
 

@@ -55,20 +55,20 @@ def shown(model: Model) -> TraceDocument:
 
 
 def test_a_loop_is_recorded_with_what_fairness_asks_of_it(models: dict[str, Any]) -> None:
-    loop = shown(models["polite"]).loop
+    loop = shown(models["polite"]).cycle
 
     assert loop is not None
     assert (loop.first, loop.raises) == (1, False)
-    assert [(each.node, each.taken) for each in loop.duties] == [("n2", 1), ("n1", 2)]
+    assert [(each.node, each.taken) for each in loop.constraints] == [("n2", 1), ("n1", 2)]
 
 
 def test_a_message_that_comes_too_late_does_not_have_to_arrive() -> None:
     """Split votes: by the time that it could arrive, n2 stands itself (RAFT §5.2)."""
-    loop = shown(raft_elections(nodes=2)).loop
+    loop = shown(raft_elections(nodes=2)).cycle
 
     assert loop is not None
     assert loop.raises
-    assert [(each.action, each.node, each.taken, each.impossible) for each in loop.duties] == [
+    assert [(each.action, each.node, each.taken, each.disabled) for each in loop.constraints] == [
         ("fire election", "n1", 3, None),
         ("fire election", "n2", 4, None),
         ("receive RequestVote", "n2", None, 4),
@@ -78,17 +78,17 @@ def test_a_message_that_comes_too_late_does_not_have_to_arrive() -> None:
 def test_a_run_that_ends_needs_no_step(models: dict[str, Any]) -> None:
     """The question or the answer is lost, and nobody asks again."""
     document = shown(models["asking"]())
-    loop = document.loop
+    loop = document.cycle
 
     assert loop is not None
     assert loop.first == len(document.steps) + 1
-    assert loop.duties == []
+    assert loop.constraints == []
 
 
 def test_a_run_out_of_the_bounds_says_which(models: dict[str, Any]) -> None:
     document = shown(models["counting"])
 
-    assert (document.verdict, document.bound, document.loop) == ("OPEN", "counts <= 2", None)
+    assert (document.verdict, document.bound, document.cycle) == ("OPEN", "counts <= 2", None)
     assert document.property is not None
     assert document.property.name == "somebody goes"
     assert [each.value for each in document.evidence] == [3]
@@ -140,8 +140,8 @@ def test_a_timer_that_is_possible_now_and_then_must_fire(models: dict[str, Any])
     """A message need not arrive if it cannot at times; a timer must fire all the same."""
     document = shown(models["moody"])
 
-    assert document.loop is not None
-    assert document.loop.first < len(document.steps)
+    assert document.cycle is not None
+    assert document.cycle.first < len(document.steps)
     assert explore(models["impatient"]).verdict is Verdict.HOLDS
     with pytest.raises(TraceMismatchError, match="not fair: 'fire leave' at n1 is possible"):
         replay(models["impatient"], document)
@@ -152,10 +152,10 @@ def test_a_step_that_changes_nothing_is_none(models: dict[str, Any]) -> None:
     model = models["tired"]
     document = shown(model)
     repeated = as_json(document)
-    repeated["loop"]["first"] = 1
+    repeated["cycle"]["first"] = 1
 
-    assert document.loop is not None
-    assert document.loop.first == 2
+    assert document.cycle is not None
+    assert document.cycle.first == 2
     assert replay(model, document) == explore(model).violation
     with pytest.raises(TraceMismatchError, match="step 1 does not lead back"):
         replay(model, read(repeated))
@@ -253,13 +253,15 @@ def test_a_loop_on_a_calm_network_is_replayed() -> None:
     """A node that hears no votes proposes again and again; its rounds rise."""
     model = paxos(protocol=Deaf, nodes=2, ballots=1, value_count=1, liveness=True)
     document = shown(model)
-    loop = document.loop
+    loop = document.cycle
 
-    assert document.calm is not None
+    assert document.gst is not None
     assert loop is not None
-    assert loop.first > document.calm
+    assert loop.first > document.gst
     assert loop.raises
-    assert [each.taken for each in loop.duties] == [*range(loop.first, len(document.steps) + 1)]
+    assert [each.taken for each in loop.constraints] == [
+        *range(loop.first, len(document.steps) + 1)
+    ]
     again = replay(unbounded(model, len(document.steps)), document)
     assert again is not None
     assert again.name == "termination"
@@ -275,9 +277,9 @@ def test_messages_that_a_calm_network_has_lost_are_not_in_the_way() -> None:
     assert document is not None
     again = replay(unbounded(model, len(document.steps)), document)
 
-    assert document.calm is not None
+    assert document.gst is not None
     assert again is not None
     assert document.property is not None
     assert again.name == document.property.name
     in_flight = [each for each in messages_of(document)[0] if each.fate == "in flight"]
-    assert any(each.sent[0] <= document.calm for each in in_flight)
+    assert any(each.sent[0] <= document.gst for each in in_flight)

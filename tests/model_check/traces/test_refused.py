@@ -52,7 +52,7 @@ def written(document: object) -> bytes:
         (b'{"format": "paxiom trace", "version": 1}', "version 1"),
         (b'{"format": "paxiom trace", "version": "1"}', 'version "1"'),
         (b'{"format": "paxiom trace", "version": true}', "version true"),
-        (b'{"format": "paxiom trace", "version": 2}', "missing required field `paxiom`"),
+        (b'{"format": "paxiom trace", "version": 3}', "missing required field `paxiom`"),
         (b'{"format": "paxiom result", "version": 1, "verdict": "HOLDS", "trace": null}', "HOLDS"),
         (b"[" * 100_000, "nested too deeply"),
         (b"[" * 201 + b"]" * 201, "nested too deeply"),
@@ -194,7 +194,7 @@ HOSTILE = "\x1b]0;owned\x07\x1b[2J[bold red]x[/]\u202e\r\n\ud800"
 
 def test_no_text_of_a_trace_reaches_the_terminal_unescaped() -> None:
     """Every text in the file is replaced, except those that the format defines."""
-    known = {"Ask", "Deliver", "Persist", "Send", "Decide", "paxiom trace", "up"}
+    known = {"ClientRequest", "Deliver", "Persist", "Send", "Decide", "paxiom trace", "up"}
     known |= {"once", "VIOLATED", "always", "nodes"}
 
     def poisoned(value: Any) -> Any:
@@ -256,10 +256,10 @@ PLACES = [
     ("properties",),
     ("made_by",),
     ("model", "network"),
-    *(("initial", field) for field in ("violates", "witnesses")),
+    *(("initial", field) for field in ("violates", "examples")),
     ("initial", "nodes", 0, "shows"),
     *(("steps", 0, field) for field in ("number", "history", "shows")),
-    *(("steps", 1, field) for field in ("source", "message", "quorums", "violates", "witnesses")),
+    *(("steps", 1, field) for field in ("source", "message", "quorums", "violates", "examples")),
     ("steps", 1, "quorums", 0),
 ]
 DOCUMENT = small()

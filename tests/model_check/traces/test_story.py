@@ -13,11 +13,11 @@ from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Delivery, Model, Network
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.semantics.global_state import initial_world
+from paxiom.model_check.semantics.global_state import initial_state
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.files import TraceFileError, dumps, parse
-from paxiom.model_check.traces.format import InFlight, StepRecord, TraceDocument
-from paxiom.model_check.traces.recording import run_document, trace_document
+from paxiom.model_check.traces.format import InFlightRecord, StepRecord, TraceDocument
+from paxiom.model_check.traces.recording import behaviour_document, trace_document
 from paxiom.model_check.traces.story import Story, story
 from support import counting
 from support.cones import by_what_matters
@@ -49,7 +49,7 @@ def written(*parts: Json) -> str:
 def test_the_messages_of_a_story_are_those_in_flight(run: tuple[Model, Trace]) -> None:
     """After every step, on every network; the document takes them from the states."""
     model, trace = run
-    document = run_document(model, trace)
+    document = behaviour_document(model, trace)
     told = story(document)
 
     flights = [document.initial.flight, *(step.flight for step in document.steps)]
@@ -66,7 +66,7 @@ def test_every_step_has_its_messages_and_comes_after_its_causes(
     run: tuple[Model, Trace],
 ) -> None:
     model, trace = run
-    document = run_document(model, trace)
+    document = behaviour_document(model, trace)
     told = story(document)
 
     for moment, step in zip(told.moments, document.steps, strict=True):
@@ -107,10 +107,10 @@ def p03() -> TraceDocument:
 @pytest.mark.thorough
 def test_a_document_lists_what_each_state_violates_and_witnesses(p03: TraceDocument) -> None:
     names = [each.name for each in p03.properties]
-    decided = [step.number for step in p03.steps if step.witnesses]
+    decided = [step.number for step in p03.steps if step.examples]
 
     assert names == ["agreement", "validity", "integrity", "irrevocability", "some decision"]
-    assert p03.initial.violates == p03.initial.witnesses == []
+    assert p03.initial.violates == p03.initial.examples == []
     assert [step.number for step in p03.steps if step.violates] == [18]
     assert p03.steps[-1].violates == ["agreement"]
     assert len(decided) == 1
@@ -121,7 +121,7 @@ def test_a_document_lists_what_each_state_violates_and_witnesses(p03: TraceDocum
 def test_a_document_lists_what_is_violated_once_the_network_is_calm() -> None:
     run = zoo_run("R16")
 
-    assert run["calm"] == len(run["steps"]) - 1
+    assert run["gst"] == len(run["steps"]) - 1
     assert run["steps"][-1]["violates"] == ["nobody deposes a leader"]
 
 
@@ -147,7 +147,7 @@ def test_only_the_document_of_a_mutant_names_a_bug(p03: TraceDocument) -> None:
     assert (bug.number, bug.rule) == ("P03", "may_vote")
     assert bug.rule_doc.startswith("Vote unless a higher ballot was promised (PMS")
     assert re.fullmatch(r"impl/paxos\.py:\d+", bug.place)
-    assert run_document(correct, Trace(initial_world(correct), ())).made_by is None
+    assert behaviour_document(correct, Trace(initial_state(correct), ())).made_by is None
 
 
 def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDocument) -> None:
@@ -200,7 +200,7 @@ def test_a_voter_that_counts_itself_has_sent_nothing() -> None:
 
 def test_a_run_that_violates_nothing_is_a_document_too() -> None:
     model = paxos(nodes=2, ballots=1)
-    document = run_document(model, Trace(initial_world(model), ()))
+    document = behaviour_document(model, Trace(initial_state(model), ()))
 
     assert parse("run.json", dumps(document).encode()) == document
     assert (document.verdict, document.property, document.evidence) == ("RUN", None, [])
@@ -237,9 +237,10 @@ def told(
         properties=(),
         network=network,
     )
-    empty = run_document(model, Trace(initial_world(model), ()))
+    empty = behaviour_document(model, Trace(initial_state(model), ()))
     flying = [
-        InFlight(source=source, to=to, message=7, copies=copies) for source, to, copies in flight
+        InFlightRecord(source=source, to=to, message=7, copies=copies)
+        for source, to, copies in flight
     ]
     steps = [
         StepRecord(
@@ -259,7 +260,7 @@ def told(
             shows=None,
             quorums=[],
             violates=[],
-            witnesses=[],
+            examples=[],
         )
         for event, number in events
     ]

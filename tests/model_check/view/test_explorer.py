@@ -16,7 +16,7 @@ from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.model import Faults, Model, Network
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.semantics.global_state import initial_world, successors
+from paxiom.model_check.semantics.global_state import initial_state, successors
 from paxiom.model_check.view.explorer.find import GoalError, find
 from paxiom.model_check.view.explorer.server import Server
 from paxiom.model_check.view.explorer.session import PATH_MAX, PathError, Session
@@ -35,19 +35,19 @@ def small() -> Model:
 def test_choices_are_all_successors_and_name_the_bound_that_excludes_them() -> None:
     model = small()
     session = Session(model)
-    world = initial_world(model)
+    state = initial_state(model)
     path: list[int] = []
 
     for _ in range(5):
-        expected = list(successors(model, world))
+        expected = list(successors(model, state))
         choices = session.choices(path)
         assert [each["place"] for each in choices] == list(range(len(expected)))
         assert [each["action"] for each in choices] == [each.outcome.action for each in expected]
-        assert [each["cut"] for each in choices] == [each.cut for each in expected]
-        place = next(place for place, each in enumerate(expected) if each.world)
-        world, path = expected[place].world or world, [*path, place]
-    (cut, *_) = [each for each in session.choices([0]) if each["cut"]]
-    assert (cut["cut"], cut["violates"]) == ("terms <= 1", [])
+        assert [each["pruned_by"] for each in choices] == [each.pruned_by for each in expected]
+        place = next(place for place, each in enumerate(expected) if each.target)
+        state, path = expected[place].target or state, [*path, place]
+    (cut, *_) = [each for each in session.choices([0]) if each["pruned_by"]]
+    assert (cut["pruned_by"], cut["violates"]) == ("terms <= 1", [])
 
 
 def test_a_path_leads_to_its_run() -> None:
@@ -66,7 +66,7 @@ def test_a_path_leads_to_its_run() -> None:
 
 def test_an_impossible_path_is_refused_at_its_step() -> None:
     session = Session(small())
-    (cut, *_) = [each["place"] for each in session.choices([0]) if each["cut"]]
+    (cut, *_) = [each["place"] for each in session.choices([0]) if each["pruned_by"]]
 
     for path, step in (([999], 1), ([-1], 1), ([0, cut], 2)):
         with pytest.raises(PathError, match=f"step {step} of this path is not possible in raft"):
@@ -82,14 +82,14 @@ def test_an_impossible_path_is_refused_at_its_step() -> None:
 def test_a_witness_is_found_from_the_start_and_from_anywhere() -> None:
     session = Session(raft(nodes=3, terms=1))
     reference = explore(raft(nodes=3, terms=1))
-    assert reference.witnesses["some leader"]
+    assert reference.examples["some leader"]
 
     _, first = find(session, "some leader", ())
     assert first is not None
     _, then = find(session, "some commit", first)
     assert then is not None
 
-    found = [step["witnesses"] for step in session.shown(then)["traces"][0]["document"]["steps"]]
+    found = [step["examples"] for step in session.shown(then)["traces"][0]["document"]["steps"]]
     assert then[: len(first)] == first
     assert found[len(first) - 1] == ["some leader"]
     assert found[-1] == ["some commit"]

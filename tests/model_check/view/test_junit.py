@@ -8,7 +8,7 @@ from xml.etree import ElementTree as ET
 import pytest
 from msgspec import convert
 
-from paxiom.model_check.analyses.chain.records import QuorumProofs, SpecProofs, Verdict
+from paxiom.model_check.analyses.chain.records import ProofVerdict, QuorumProofs, SpecProofs
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.model.json_values import Json
@@ -148,16 +148,16 @@ def test_an_obligation_is_a_case(paxiom: Run) -> None:
 @pytest.mark.parametrize(
     ("verdict", "second", "outcome"),
     [
-        (Verdict.PROVED, Verdict.PROVED, Outcome.PASSED),
-        (Verdict.PROVED, None, Outcome.PASSED),
-        (Verdict.PROVED, Verdict.UNKNOWN, Outcome.UNKNOWN),
-        (Verdict.PROVED, Verdict.REFUTED, Outcome.FAILED),
-        (Verdict.UNKNOWN, None, Outcome.UNKNOWN),
-        (Verdict.REFUTED, None, Outcome.FAILED),
+        (ProofVerdict.PROVED, ProofVerdict.PROVED, Outcome.PASSED),
+        (ProofVerdict.PROVED, None, Outcome.PASSED),
+        (ProofVerdict.PROVED, ProofVerdict.UNKNOWN, Outcome.UNKNOWN),
+        (ProofVerdict.PROVED, ProofVerdict.REFUTED, Outcome.FAILED),
+        (ProofVerdict.UNKNOWN, None, Outcome.UNKNOWN),
+        (ProofVerdict.REFUTED, None, Outcome.FAILED),
     ],
 )
 def test_a_proof_passes_only_if_every_solver_agrees(
-    verdict: Verdict, second: Verdict | None, outcome: Outcome
+    verdict: ProofVerdict, second: ProofVerdict | None, outcome: Outcome
 ) -> None:
     proof: Json = {"name": "p", "seconds": 0.1, "verdict": verdict, "second": second, "reason": ""}
     proof |= {"resources": 1, "seeds": 0, "cycle": [], "counterexample": []}

@@ -9,9 +9,9 @@ from hypothesis import given
 from paxiom.impl.names import node_ids
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import initial_world
+from paxiom.model_check.semantics.global_state import initial_state
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.model_check.traces.recording import run_document
+from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.model_check.view.text.lanes import ASCII, UNICODE
 from paxiom.model_check.view.text.layout import as_text
 from paxiom.model_check.view.text.trace import Detail, View, trace_lines
@@ -41,7 +41,7 @@ def step(number: int, node: str, event: str | Json, **others: Json) -> dict[str,
         "history": None,
         "quorums": [],
         "violates": [],
-        "witnesses": [],
+        "examples": [],
     }
     told = {"$": event} if isinstance(event, str) else event
     made = {"number": number, "node": node, "event": told, **usual, **others}
@@ -59,7 +59,7 @@ def document() -> dict[str, Any]:
         step(
             1,
             "n1",
-            {"$": "Ask", "command": "go"},
+            {"$": "ClientRequest", "command": "go"},
             effects=send("n1", "n2", "n3", message="hello"),
             changes=[heard],
         ),
@@ -80,7 +80,7 @@ def document() -> dict[str, Any]:
         step(7, "n2", "Recover"),
     ]
     model = Model(name="drawn", protocol=Counter(node_ids(3)), properties=())
-    return as_json(run_document(model, Trace(initial_world(model), ()))) | {
+    return as_json(behaviour_document(model, Trace(initial_state(model), ()))) | {
         "verdict": "VIOLATED",
         "property": {
             "name": "peace",
@@ -95,7 +95,7 @@ def document() -> dict[str, Any]:
             "flight": [],
             "history": None,
             "violates": [],
-            "witnesses": [],
+            "examples": [],
         },
         "steps": steps,
         "evidence": [{"of": "n2", "value": 7}],
@@ -208,7 +208,7 @@ def test_an_arrow_goes_from_the_lane_of_the_sender_to_that_of_the_receiver(
     run: tuple[Model, Trace],
 ) -> None:
     """Of each step, the column of its mark, and of each message those of its ends."""
-    told = as_json(run_document(*run))
+    told = as_json(behaviour_document(*run))
     lines = drawn(told, detail=Detail.ALL).splitlines()
     if not told["steps"]:
         return

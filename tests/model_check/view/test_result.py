@@ -27,7 +27,7 @@ def result_of(model: Model, verdict: Verdict = Verdict.HOLDS, **changes: Any) ->
         "states": 20_000,
         "transitions": 40_000,
         "depth": 7,
-        "witnesses": {"some decision": True},
+        "examples": {"some decision": True},
         "actions": EVERY_STEP,
         "seconds": 2.0,
         "compile_seconds": 1.0,
@@ -49,7 +49,7 @@ def warnings_of(model: Model, result: Result) -> list[str]:
 
 def test_the_verdict_comes_first_and_names_its_bounds() -> None:
     model = paxos(nodes=3, ballots=2)
-    lines = text_of(model, result_of(model, cuts={"ballots <= 2": 9})).splitlines()
+    lines = text_of(model, result_of(model, pruned={"ballots <= 2": 9})).splitlines()
 
     assert lines[0].startswith("HOLDS  paxos")
     assert "within these bounds" in lines[0]
@@ -86,7 +86,7 @@ def test_orbits_are_called_orbits() -> None:
 
 def test_an_incomplete_search_claims_nothing() -> None:
     model = paxos()
-    result = result_of(model, Verdict.INCOMPLETE, stopped="reached 10 states", witnesses={})
+    result = result_of(model, Verdict.INCOMPLETE, stopped="reached 10 states", examples={})
     output = text_of(model, result)
 
     assert output.startswith("INCOMPLETE  paxos: reached 10 states")
@@ -133,7 +133,7 @@ def test_a_result_without_gaps_has_no_warning() -> None:
 
 def test_a_property_never_reached_is_the_verdict() -> None:
     model = paxos()
-    output = text_of(model, result_of(model, Verdict.UNREACHED, witnesses={"some decision": False}))
+    output = text_of(model, result_of(model, Verdict.UNREACHED, examples={"some decision": False}))
 
     assert output.startswith("UNREACHED  paxos: some decision, in no state within these bounds")
     assert "HOLDS" not in output
@@ -196,7 +196,7 @@ class Idle(Protocol[int, str]):
 
 def test_a_model_without_properties_is_a_warning() -> None:
     model = Model(name="idle", protocol=Idle(), properties=())
-    result = result_of(model, states=1, transitions=0, depth=0, actions={}, witnesses={})
+    result = result_of(model, states=1, transitions=0, depth=0, actions={}, examples={})
 
     assert any("no property" in warning for warning in warnings_of(model, result))
     assert "1, 0 transitions, 0 steps deep" in text_of(model, result)

@@ -33,7 +33,7 @@ class Visible(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """History: how many of the happenings watched there were, up to three, and all decisions."""
+    """History: how many of the events watched there were, up to three, and all decisions."""
 
     count: int = 0
     last: str = ""
@@ -42,7 +42,7 @@ class Tally:
 
 @dataclass(frozen=True, slots=True)
 class TallyMonitor(Monitor):
-    """Watches happenings of some kinds."""
+    """Watches events of some kinds."""
 
     kinds: frozenset[str]
 
@@ -50,24 +50,24 @@ class TallyMonitor(Monitor):
         """Nothing yet."""
         return Tally()
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Whether it is of one of the kinds."""
-        return self._kind(happening) in self.kinds
+        return self._kind(event) in self.kinds
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Tally:
+    def record(self, history: Hashable, event: MonitorEvent) -> Tally:
         """Count it; remember a decision."""
         assert isinstance(history, Tally)
         decisions = history.decisions
-        if isinstance(happening, Emitted) and isinstance(happening.effect, Decide):
-            value = happening.effect.value
+        if isinstance(event, Emitted) and isinstance(event.effect, Decide):
+            value = event.effect.value
             assert value is None or isinstance(value, Value)
-            decisions |= {(happening.node, value)}
-        return Tally(min(history.count + 1, 3), self._kind(happening), decisions)
+            decisions |= {(event.node, value)}
+        return Tally(min(history.count + 1, 3), self._kind(event), decisions)
 
-    def _kind(self, happening: MonitorEvent) -> str:
-        if isinstance(happening, Emitted):
-            return type(happening.effect).__name__
-        return "Requested" if isinstance(happening, Requested) else "Received"
+    def _kind(self, event: MonitorEvent) -> str:
+        if isinstance(event, Emitted):
+            return type(event.effect).__name__
+        return "Requested" if isinstance(event, Requested) else "Received"
 
 
 def show_phase(state: Visible) -> int:
@@ -105,7 +105,7 @@ def of_nodes(limit: int, phase: int) -> dict[str, Callable[..., bool]]:
 def of_history(limit: int) -> dict[str, Callable[..., bool]]:
     """Make predicates of the history."""
     return {
-        f"fewer than {limit} happenings": lambda tally: tally.count < limit,
+        f"fewer than {limit} events": lambda tally: tally.count < limit,
         f"fewer than {limit} decisions": lambda tally: len(tally.decisions) < limit,
         f"fewer than {limit} values decided": lambda tally: (
             len({value for _, value in tally.decisions}) < limit
@@ -116,7 +116,7 @@ def of_history(limit: int) -> dict[str, Callable[..., bool]]:
 def of_all(limit: int, phase: int) -> dict[str, Callable[..., bool]]:
     """Make predicates of both."""
     return {
-        f"fewer than {limit} happenings and nodes in phase {phase}": lambda nodes, tally: (
+        f"fewer than {limit} events and nodes in phase {phase}": lambda nodes, tally: (
             tally.count + sum(phase_of(node) == phase for node in nodes) < limit
         )
     }
@@ -143,13 +143,13 @@ def of_node_steps(phase: int) -> dict[str, Callable[..., bool]]:
 def of_history_steps(limit: int) -> dict[str, Callable[..., bool]]:
     """Make predicates of the history's step."""
     return {
-        f"no jump to {limit} happenings": lambda before, after: (
+        f"no jump to {limit} events": lambda before, after: (
             before.count + 1 >= after.count or after.count != limit
         ),
         f"no decision number {limit}": lambda before, after: (
             len(after.decisions) != limit or before.decisions == after.decisions
         ),
-        f"no step that records nothing after {limit - 1} happenings": lambda before, after: (
+        f"no step that records nothing after {limit - 1} events": lambda before, after: (
             before.count != limit - 1 or before != after
         ),
     }

@@ -135,17 +135,17 @@ class CallMonitor(Monitor):
         """No calls yet."""
         return Calls()
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Requests sent, responses taken up."""
-        match happening:
+        match event:
             case Emitted(_, Send(_, Put() | Get())) | Received(_, _, PutOk() | GetOk()):
                 return True
         return False
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Calls:
+    def record(self, history: Hashable, event: MonitorEvent) -> Calls:
         """Add a call or a response."""
         assert isinstance(history, Calls)
-        match happening:
+        match event:
             case Emitted(node, Send(_, Put(_, value))):
                 return history.invoke(node, Write(value))
             case Emitted(node, Send(_, Get())):

@@ -1,12 +1,12 @@
 """The command ``paxiom trace example``."""
 
-from paxiom.model_check.analyses.example_trace import tour as tour_of
+from paxiom.model_check.analyses.example_trace import example_trace as tour_of
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import ModelWords, TraceOptions, require_model
 from paxiom.model_check.cli.output import save_run, say, show, view_of
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import load_model
-from paxiom.model_check.traces.recording import run_document
+from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.text.trace import trace_lines
 from paxiom.spec.property import Kind
@@ -24,7 +24,7 @@ def example(*model: ModelWords, run: TraceOptions = TraceOptions()) -> int:
         if all(prop.kind is not Kind.REACHABLE for prop in made.all_properties):
             raise UserError(f"{made.name} has no property to go to: declare one with @reachable")
         found = tour_of(made)
-        document = run_document(made, found.trace)
+        document = behaviour_document(made, found.trace)
     save_run(run, document, page_of)
     show(lambda width: trace_lines(document, width, view_of(run.detail)))
     for name, stopped in found.missed.items():

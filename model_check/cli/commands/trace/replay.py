@@ -2,7 +2,7 @@
 
 from rich.text import Text
 
-from paxiom.model_check.analyses.replay import compared, misfit_text, replayed
+from paxiom.model_check.analyses.replay import compared, mismatch_text, replayed
 from paxiom.model_check.analyses.saved_model import as_recorded, model_of
 from paxiom.model_check.cli.commands.trace.show import TraceFile, read_trace
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
@@ -13,8 +13,8 @@ from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.view.page.page import page_of
+from paxiom.model_check.view.text.compare_replay import departure_lines
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
-from paxiom.model_check.view.text.second_run import departure_lines
 from paxiom.model_check.view.text.trace import trace_lines
 
 
@@ -38,9 +38,9 @@ def replay(file: TraceFile, /, *model: ModelWords, run: TraceOptions = TraceOpti
             return []
         return [*departure_lines("On the current model", document, second, width), Text()]
 
-    if again.misfit:
+    if again.mismatch:
         say(as_text(difference(WIDTH_PIPED)))
-        raise TraceMismatchError(misfit_text(free, document, again.misfit))
+        raise TraceMismatchError(mismatch_text(free, document, again.mismatch))
     if again.changed:
         say(as_text(difference(WIDTH_PIPED)))
         raise TraceMismatchError(again.changed)

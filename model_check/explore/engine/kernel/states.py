@@ -188,7 +188,7 @@ def enter_answers(pairs, answers, count, paths, given):
 
 
 @entry(Components, int, Layout, int, U64, int, NDArray[np.bool_], U32, nogil=True)
-def dead_ends(c, slots, layout, width, words, count, free, ids):
+def deadlocks(c, slots, layout, width, words, count, free, ids):
     """Return how many of the first ``count`` states no step leaves, and the first of them.
 
     ``free`` remembers components with a step that the rest of the state cannot prevent.

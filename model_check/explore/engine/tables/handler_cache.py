@@ -33,11 +33,11 @@ from paxiom.model_check.semantics.environment import (
     Event,
     LocalState,
     Lose,
-    answers_by,
     is_watched,
     kind_name,
     local_events,
     outcomes,
+    responds_with,
     sort_concurrent,
 )
 from paxiom.model_check.semantics.purity import intern, logging_to
@@ -118,7 +118,7 @@ class Answers(Outcomes):
                 return None
             step = Step(state.state, effects)
         self.handler_calls += 1
-        if not answers_by(model, local, self.envelopes[there & LOW], step):
+        if not responds_with(model, local, self.envelopes[there & LOW], step):
             return None
         words = self.renamed_words(generator, answer.words)
         return Answer(words, after=after, effects=effects)

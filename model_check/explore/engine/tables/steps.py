@@ -18,14 +18,14 @@ from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.environment import (
     Envelope,
     LocalState,
-    Seen,
+    MonitorEvents,
     boot_node,
     violated_bound,
 )
 from paxiom.model_check.semantics.global_state import (
     extend_history,
     initial_history,
-    initial_world,
+    initial_state,
     observation,
 )
 from paxiom.spec.property import Subject
@@ -87,10 +87,8 @@ class Tables(Answers):
             return records[history, operation]
 
         def record(question: tuple[int, int]) -> int:
-            happenings: Seen = self._operations[question[1]]  # type: ignore[assignment]
-            return self.local(
-                slot, extend_history(self.model, self.locals[question[0]][1], happenings)
-            )
+            events: MonitorEvents = self._operations[question[1]]  # type: ignore[assignment]
+            return self.local(slot, extend_history(self.model, self.locals[question[0]][1], events))
 
         for generator, here, after, got in walk(
             (history, operation),
@@ -105,9 +103,9 @@ class Tables(Answers):
             expected = self._local_images.image(generator, after)
             if expected != got:
                 assert self.symmetry
-                past, happenings = self.locals[here[0]][1], self._operations[here[1]]
+                past, events = self.locals[here[0]][1], self._operations[here[1]]
                 self.symmetry.refuse(
-                    f"{type(monitor).__name__}.record({past!r}, {happenings!r})",
+                    f"{type(monitor).__name__}.record({past!r}, {events!r})",
                     self.generators[generator],
                     expected=self.locals[expected][1],
                     got=self.locals[got][1],
@@ -273,7 +271,7 @@ class Tables(Answers):
 
     def initial(self) -> NDArray[np.uint32]:
         """Return the component indices of the initial state."""
-        initial_world(self.model)  # refuses a start outside a bound
+        initial_state(self.model)  # refuses a start outside a bound
         history = initial_history(self.model)
         boots = [boot_node(self.model, node) for node in self.model.nodes]
         for boot in boots:

@@ -54,12 +54,12 @@ class MembershipFacts(RaftMonitor):
         seen = (Fact("seen", (node, 0)) for node in self.nodes)
         return frozenset((*begun, first, *ends, *seen))
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Facts:
+    def record(self, history: Hashable, event: MonitorEvent) -> Facts:
         """Add new facts; a log may also end elsewhere."""
         assert isinstance(history, frozenset)
-        assert isinstance(happening, Emitted)
-        facts, node = history, happening.node
-        match happening.effect:
+        assert isinstance(event, Emitted)
+        facts, node = history, event.node
+        match event.effect:
             case Persist(Stable() as stable):
                 return self.stored(facts | moved(node, stable.term), node, stable)
             case Lead(term):

@@ -76,18 +76,18 @@ class SnapshotFacts(Monitor):
         """Return the initial facts."""
         return self.facts.initial()
 
-    def watches(self, happening: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent) -> bool:
         """Watch also state machines that are restored, and answers."""
-        match happening:
+        match event:
             case Emitted(effect=Restore() | Reply()):
                 return True
             case _:
-                return self.facts.watches(happening)
+                return self.facts.watches(event)
 
-    def record(self, history: Hashable, happening: MonitorEvent) -> Hashable:
+    def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
         """Add new facts; the answer to an entry adds nothing to its application."""
         assert isinstance(history, frozenset)
-        match happening:
+        match event:
             case Emitted(node, Persist(CompactedStable() as stable)):
                 return self.facts.record(history, Emitted(node, Persist(whole(stable))))
             case Emitted(node, Restore(machine=tuple(entries))):
@@ -100,7 +100,7 @@ class SnapshotFacts(Monitor):
             case Emitted(effect=Reply()):
                 return history
             case _:
-                return self.facts.record(history, happening)
+                return self.facts.record(history, event)
 
 
 def copy_of(copy: Replica) -> spec.Copy | Down:

@@ -12,7 +12,7 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore, store
 from paxiom.model_check.explore.engine import state_graph as space
 from paxiom.model_check.explore.liveness import graph as graphs
-from paxiom.model_check.explore.liveness.graph import Answer, Graph
+from paxiom.model_check.explore.liveness.graph import Graph, GraphResult
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.model import Model
@@ -26,7 +26,7 @@ from support.spaces import known_of, space_of
 
 def both(
     graph: Graph, question: str, start: set[int], goal: set[int]
-) -> tuple[Answer, Answer, bool]:
+) -> tuple[GraphResult, GraphResult, bool]:
     """Ask the engine and Python; also whether the engine finds any fair run."""
     place, numbers = space_of(graph)
     ours = getattr(space, question)(place, known_of(graph, numbers, start, goal))
@@ -41,7 +41,7 @@ def test_cases_that_others_got_wrong(case: dict[str, Any]) -> None:
     ours, theirs, _ = both(graph, case["property"], start, set(map(int, case["goal"])))
 
     assert ours.verdict.value.lower() == case["verdict"]
-    assert ours.owed == theirs.owed
+    assert ours.pending == theirs.pending
 
 
 @pytest.mark.thorough
@@ -55,7 +55,7 @@ def test_random_graphs(seed: int, count: int) -> None:
         graph = random_graph(chance)
         every = set(range(len(graph.steps)))
         some, goal = ({state for state in every if chance.random() < 0.4} for _ in "ab")
-        lasting = any(True for _ in graphs.fair_components(graph, graph.reached.keys()))
+        lasting = any(True for _ in graphs.fair_sccs(graph, graph.reached.keys()))
         for question, start in (
             ("leads_to", some),
             ("leads_to", every),
@@ -63,8 +63,8 @@ def test_random_graphs(seed: int, count: int) -> None:
             ("stays_reachable", every),
         ):
             ours, theirs, fair = both(graph, question, start, goal)
-            assert (ours.verdict, ours.owed, fair) == (theirs.verdict, theirs.owed, lasting)
-            if start == every and theirs.run is not None and theirs.run.loop is None:
+            assert (ours.verdict, ours.pending, fair) == (theirs.verdict, theirs.pending, lasting)
+            if start == every and theirs.run is not None and theirs.run.cycle is None:
                 assert ours.run is not None
                 assert len(ours.run) == len(theirs.run)
             verdicts.add((question, ours.verdict))
@@ -79,16 +79,16 @@ def test_engine_and_reference_agree(model: Model) -> None:
     assume(exhausted(oracle))
     result = explore(model)
     ours, theirs = essence(result), essence(oracle)
-    if oracle.violation and oracle.violation.trace.loop is not None:
+    if oracle.violation and oracle.violation.trace.cycle_start is not None:
         del ours["length"], theirs["length"]  # of several loops, each shows one
 
     assert ours == theirs
-    assert (result.runs is None) == (oracle.runs is None)
-    if result.runs and oracle.runs:
-        assert result.runs.obligations == oracle.runs.obligations
-        assert result.runs.lasting == oracle.runs.lasting
+    assert (result.liveness is None) == (oracle.liveness is None)
+    if result.liveness and oracle.liveness:
+        assert result.liveness.properties == oracle.liveness.properties
+        assert result.liveness.has_fair_behaviour == oracle.liveness.has_fair_behaviour
     for found in (result, oracle):
-        if found.violation and found.violation.trace.loop is not None:
+        if found.violation and found.violation.trace.cycle_start is not None:
             assert is_fair_violation(model, found.violation)
 
 
@@ -121,8 +121,8 @@ def test_ctrl_c_while_runs_are_judged(monkeypatch: pytest.MonkeyPatch) -> None:
     assert whole.verdict is Verdict.VIOLATED
     assert (cut.verdict, cut.stopped) == (Verdict.INCOMPLETE, INTERRUPTED)
     assert cut.states == whole.states
-    assert cut.runs is not None
-    assert cut.runs.obligations["all decide"].verdict is Verdict.INCOMPLETE
+    assert cut.liveness is not None
+    assert cut.liveness.properties["all decide"].verdict is Verdict.INCOMPLETE
 
 
 @pytest.mark.thorough
@@ -143,5 +143,5 @@ def test_runs_are_judged_after_a_search_with_states_in_files(
     monkeypatch.setattr(space, "AT_ONCE", 10)
     monkeypatch.setattr("paxiom.model_check.explore.engine.limits.WATCH_SECONDS", 0)
 
-    assert expected.runs is not None
-    assert explore(model).runs == expected.runs
+    assert expected.liveness is not None
+    assert explore(model).liveness == expected.liveness

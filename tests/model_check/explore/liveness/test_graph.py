@@ -6,13 +6,13 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.explore.liveness import graph as graphs
-from paxiom.model_check.explore.liveness.graph import Answer, Graph, Kind, Run
+from paxiom.model_check.explore.liveness.graph import Behaviour, Graph, GraphResult, Kind
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
 from support.liveness import CASES, edges, graph_of, is_fair, is_violated, random_graph
 
 
-def ask(graph: Graph, question: str, after: set[int] | None, goal: set[int]) -> Answer:
+def ask(graph: Graph, question: str, after: set[int] | None, goal: set[int]) -> GraphResult:
     """Ask the question that is named."""
     if question == "eventually_always":
         return graphs.eventually_always(graph, goal)
@@ -30,19 +30,19 @@ def test_cases_that_others_got_wrong(case: dict[str, Any]) -> None:
 
 
 def require_run(
-    graph: Graph, question: str, after: set[int] | None, goal: set[int], run: Run
+    graph: Graph, question: str, after: set[int] | None, goal: set[int], run: Behaviour
 ) -> None:
     """The run exists, is fair by definition, and violates the property."""
-    assert run.loop is not None
-    taken = (*run.stem, *run.loop)
+    assert run.cycle is not None
+    taken = (*run.stem, *run.cycle)
     following = [*(state for state, _ in taken), run.end]
     assert following[0] == 0
     assert following[len(run.stem)] == run.end
     for (state, kind), to in zip(taken, following[1:], strict=True):
         assert (state, kind, to) in edges(graph)
-    states = {state for state, _ in run.loop} | {run.end}
+    states = {state for state, _ in run.cycle} | {run.end}
     ends = following[len(run.stem) + 1 :]
-    loop = [(state, kind, to) for (state, kind), to in zip(run.loop, ends, strict=True)]
+    loop = [(state, kind, to) for (state, kind), to in zip(run.cycle, ends, strict=True)]
     assert is_fair(graph, states, loop)
     if question == "eventually_always":
         assert states - goal
@@ -85,8 +85,8 @@ def test_what_stays_reachable_and_what_ends() -> None:
     assert graphs.stays_reachable(graph, {2}).verdict is Verdict.HOLDS
     assert graphs.at_terminal_states(graph, {2}).verdict is Verdict.HOLDS
     ended = graphs.at_terminal_states(graph, {1})
-    assert (ended.verdict, ended.owed) == (Verdict.VIOLATED, 1)
-    assert ended.run == Run(((0, "a"), (1, "a")), (), 2)
+    assert (ended.verdict, ended.pending) == (Verdict.VIOLATED, 1)
+    assert ended.run == Behaviour(((0, "a"), (1, "a")), (), 2)
 
     leaving = graph_of("0a1 1b0 1aX", "")
     assert graphs.stays_reachable(leaving, {0}).verdict is Verdict.INCONCLUSIVE

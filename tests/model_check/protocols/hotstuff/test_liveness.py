@@ -19,7 +19,7 @@ def test_three_phases_decide(bounds: dict[str, Any]) -> None:
     result = reference.explore(hotstuff_liveness(**bounds))
 
     assert result.verdict is Verdict.HOLDS
-    assert not result.cuts
+    assert not result.pruned
 
 
 def test_with_two_phases_a_lock_stays_hidden_for_ever() -> None:
@@ -27,12 +27,12 @@ def test_with_two_phases_a_lock_stays_hidden_for_ever() -> None:
     violation = reference.explore(hotstuff_liveness(protocol=TwoPhases)).violation
     assert violation is not None
     run = violation.trace
-    assert run.loop is not None
-    last = run.steps[-1].world
+    assert run.cycle_start is not None
+    last = run.steps[-1].target
     assert last is not None
     replicas = last.locals[0].state
 
-    assert run.loop < len(run)
+    assert run.cycle_start < len(run)
     assert isinstance(replicas, Replicas)
     _, before, leader = replicas.states  # those who led last come last
     assert not leader.locked.extends(before.locked)

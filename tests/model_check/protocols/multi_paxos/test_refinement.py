@@ -33,8 +33,8 @@ def test_multi_paxos_refines_its_spec(bounds: dict[str, Any]) -> None:
     result = explore(multi_paxos(refinement=True, **bounds))
 
     assert stands(result)
-    assert all(result.witnesses.values())
-    assert len(result.witnesses) == 6
+    assert all(result.examples.values())
+    assert len(result.examples) == 6
 
 
 @pytest.mark.thorough

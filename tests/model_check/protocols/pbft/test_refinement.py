@@ -27,7 +27,7 @@ def test_pbft_refines_its_spec_in_one_view(liar: int) -> None:
     result = explore(pbft(views=1, byzantine_node=liar, refinement=True))
 
     assert stands(result)
-    assert [name for name, seen in result.witnesses.items() if not seen] == ["some left"]
+    assert [name for name, seen in result.examples.items() if not seen] == ["some left"]
 
 
 @pytest.mark.slow
@@ -46,8 +46,8 @@ def test_pbft_refines_its_spec_in_two_views(bounds: dict[str, Any]) -> None:
     result = explore(pbft(refinement=True, **bounds))
 
     assert stands(result)
-    assert all(result.witnesses.values())
-    assert len(result.witnesses) == 4
+    assert all(result.examples.values())
+    assert len(result.examples) == 4
 
 
 @pytest.mark.thorough

@@ -69,7 +69,7 @@ def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
     ):
         found = simulate(model, walks=walks, depth=120)
         assert found.violation is None
-        assert found.witnesses
+        assert found.examples
 
 
 @pytest.mark.thorough

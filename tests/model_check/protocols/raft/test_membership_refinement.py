@@ -35,7 +35,7 @@ def test_raft_refines_its_spec_while_members_change(bounds: dict[str, Any]) -> N
     result = explore(raft_membership(refinement=True, **bounds))
 
     assert stands(result)
-    assert all(result.witnesses.values())
+    assert all(result.examples.values())
 
 
 # bug -> the action that its step would be, and the guard that fails.

@@ -3,7 +3,7 @@
 import pytest
 
 from paxiom.impl.raft import Leader, Server
-from paxiom.model_check.analyses.example_trace import tour
+from paxiom.model_check.analyses.example_trace import example_trace
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.raft.partition import raft_partition
 from paxiom.model_check.semantics.global_state import GlobalState
@@ -23,7 +23,7 @@ def test_neither_half_goes_on(nodes: int) -> None:
     result = explore(raft_partition(nodes=nodes, partition_size=nodes // 2))
 
     assert result.verdict is Verdict.UNREACHED
-    assert [name for name, reached in result.witnesses.items() if reached] == ["a write is stuck"]
+    assert [name for name, reached in result.examples.items() if reached] == ["a write is stuck"]
 
 
 @pytest.mark.thorough
@@ -39,18 +39,18 @@ def test_engine_and_oracle_agree() -> None:
 @pytest.mark.thorough
 def test_the_old_leader_cannot_commit_and_then_follows() -> None:
     """The run of docs/explanation/split-brain.md: five servers, of which the leader reaches one."""
-    trace = tour(raft_partition(liveness=True)).trace
-    assert trace.calm is not None
-    apart = Trace(trace.initial, trace.steps[: trace.calm]).end
+    trace = example_trace(raft_partition(liveness=True)).trace
+    assert trace.gst is not None
+    apart = Trace(trace.initial, trace.steps[: trace.gst]).end
 
     old, new = [("a", 1)], [("b", 2)]
     assert seen(apart) == [(True, old, 0), (False, old, 0), (True, new, 1), *[(False, new, 0)] * 2]
     assert seen(trace.end) == [(node == 2, new, 1) for node in range(5)]
 
 
-def seen(world: GlobalState) -> list[tuple[bool, list[tuple[object, int]], int]]:
+def seen(state: GlobalState) -> list[tuple[bool, list[tuple[object, int]], int]]:
     """Of each server: whether it leads, its log, how much of it is committed."""
-    servers = [each.state for each in world.locals]
+    servers = [each.state for each in state.locals]
     return [
         (isinstance(each.role, Leader), [(e.command, e.term) for e in each.log], each.commit)
         for each in servers

@@ -36,8 +36,8 @@ def test_raft_refines_its_spec(bounds: dict[str, Any]) -> None:
     result = explore(raft(refinement=True, **bounds))
 
     assert stands(result)
-    assert all(result.witnesses.values())
-    assert len(result.witnesses) == 11
+    assert all(result.examples.values())
+    assert len(result.examples) == 11
 
 
 @pytest.mark.thorough

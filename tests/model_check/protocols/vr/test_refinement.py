@@ -36,8 +36,8 @@ def test_viewstamped_replication_refines_its_spec(bounds: dict[str, Any]) -> Non
     result = explore(vr(refinement=True, **bounds))
 
     assert stands(result)
-    assert all(result.witnesses.values())
-    assert len(result.witnesses) == 9
+    assert all(result.examples.values())
+    assert len(result.examples) == 9
 
 
 @pytest.mark.thorough

@@ -36,8 +36,8 @@ def test_zab_refines_its_spec(bounds: dict[str, Any]) -> None:
     result = explore(zab(refinement=True, **bounds))
 
     assert stands(result)
-    assert all(result.witnesses.values())
-    assert len(result.witnesses) == 9
+    assert all(result.examples.values())
+    assert len(result.examples) == 9
 
 
 @pytest.mark.thorough

@@ -80,7 +80,7 @@ def test_a_loop_begins_again_after_its_last_step(reader: Reader) -> None:
 
     assert "steps 1 and 2 repeat for ever" in tab.inner_text("#why")
     assert "back to step 1" in tab.locator("#step-1-2").inner_text()
-    assert "step 2" in tab.locator(".duties tr", has_text="n1 receives").inner_text()
+    assert "step 2" in tab.locator(".constraints tr", has_text="n1 receives").inner_text()
     press(tab, "ArrowRight")
     assert now(tab) == "1"
     press(tab, "ArrowRight", "ArrowRight", "ArrowLeft")

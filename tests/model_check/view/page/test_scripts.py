@@ -17,10 +17,10 @@ from paxiom.model_check.model.json_values import short
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.semantics.global_state import Transition, initial_world, successors
+from paxiom.model_check.semantics.global_state import Transition, initial_state, successors
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.recording import run_document
+from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.model_check.view import page
 from paxiom.model_check.view.page.page import Shown
 from support.tools import missing
@@ -53,19 +53,19 @@ ODD = [
 
 def walk(model: Model, seed: int, steps: int = 60) -> TraceDocument:
     """Take steps at random: first of which kind, so that the rare ones are among them."""
-    world = initial = initial_world(model)
+    state = initial = initial_state(model)
     chance = random.Random(seed)  # noqa: S311 - no secret
     taken: list[Transition] = []
     while len(taken) < steps:
         kinds = defaultdict(list)
-        for each in successors(model, world):
-            if each.world:
+        for each in successors(model, state):
+            if each.target:
                 kinds[type(each.event), each.outcome.fault].append(each)
         if not kinds:
             break
         taken.append(chance.choice(chance.choice(list(kinds.values()))))
-        world = taken[-1].world or world
-    return run_document(model, Trace(initial, tuple(taken)))
+        state = taken[-1].target or state
+    return behaviour_document(model, Trace(initial, tuple(taken)))
 
 
 def runs(numbers: list[str]) -> list[Shown]:
