@@ -25,7 +25,7 @@ from paxiom.spec.logic.system import System
 NONE = 0  # the round that stands for no round
 
 
-class RoundFacts(Monitor):
+class RoundMapping(Monitor):
     """Records the tuples of the spec's relations."""
 
     def __init__(self, protocol: Paxos | MultiPaxos, number: Callable[[Ballot], int]) -> None:

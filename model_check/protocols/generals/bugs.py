@@ -21,7 +21,7 @@ class ThreeGenerals(OralMessages):
 
 
 @bugs.add("B02", length=8, examples=1000)
-class AsksNobody(OralMessages):
+class TrustsCommander(OralMessages):
     """A lieutenant obeys what he was told, whatever the others were."""
 
     def order_of(self, general: General) -> Order:

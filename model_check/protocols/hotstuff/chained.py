@@ -33,7 +33,7 @@ from paxiom.spec.properties.replicated_log import (
 
 
 @dataclass(frozen=True, slots=True)
-class Replicas:
+class ChainedState:
     """The honest replicas, in an order that depends on their states alone, and all certificates."""
 
     view: int
@@ -42,7 +42,7 @@ class Replicas:
 
 
 @dataclass(frozen=True, slots=True)
-class Show:
+class ProposeTo:
     """The leader shows a block to the replicas at these ``places``."""
 
     block: Block
@@ -82,23 +82,23 @@ class ExecutionMonitor(LogMonitor):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Views(Protocol[Replicas, Never]):
+class ChainedViews(Protocol[ChainedState, Never]):
     """The first ``views`` views of a protocol."""
 
     protocol: ChainedHotStuff
     views: int
     nodes: tuple[NodeId, ...] = (NodeId("replicas"),)
 
-    def start(self, node: NodeId) -> Step[Replicas]:
+    def start(self, node: NodeId) -> Step[ChainedState]:
         """Only the first block has a certificate."""
         honest = len(self.protocol.nodes) - self.protocol.tolerates
         replica = self.protocol.start(self.protocol.nodes[-1]).state
-        return Step(Replicas(1, frozenset({GENESIS}), (replica,) * honest))
+        return Step(ChainedState(1, frozenset({GENESIS}), (replica,) * honest))
 
-    def receive(self, state: Replicas, source: NodeId, message: Never) -> None:
+    def receive(self, state: ChainedState, source: NodeId, message: Never) -> None:
         """There are no messages."""
 
-    def timers(self, state: Replicas) -> Iterator[Show | Skip]:
+    def timers(self, state: ChainedState) -> Iterator[ProposeTo | Skip]:
         """List what the leader can do in this view."""
         if state.view > self.views:
             return
@@ -106,7 +106,7 @@ class Views(Protocol[Replicas, Never]):
         present = [at for at, each in enumerate(state.states) if each.view == state.view]
         for parent in state.certified:
             block = Block(state.view, parent=parent)
-            steps = {at: answer(self.protocol, state.states[at], block) for at in present}
+            steps = {at: on_proposal(self.protocol, state.states[at], block) for at in present}
             voters = [at for at, step in steps.items() if has_voted(step)]
             shown = [
                 *combinations(voters, self.needed),
@@ -114,13 +114,13 @@ class Views(Protocol[Replicas, Never]):
             ]
             # Of replicas in the same state, it does not matter which one is shown the block.
             different = {tuple(state.states[at] for at in places): places for places in shown}
-            yield from (Show(block, places) for places in different.values())
+            yield from (ProposeTo(block, places) for places in different.values())
 
-    def fire(self, state: Replicas, timer: Hashable) -> Step[Replicas]:
+    def fire(self, state: ChainedState, timer: Hashable) -> Step[ChainedState]:
         """Show a block to some replicas; a certificate or nothing ends the view."""
-        if not isinstance(timer, Show):
+        if not isinstance(timer, ProposeTo):
             return Step(self.next_view(state))
-        steps = [answer(self.protocol, state.states[at], timer.block) for at in timer.places]
+        steps = [on_proposal(self.protocol, state.states[at], timer.block) for at in timer.places]
         executed = tuple(
             Execute(len(state.states[at].decided.branch), tuple(decisions(step)))
             for at, step in zip(timer.places, steps, strict=True)
@@ -140,7 +140,7 @@ class Views(Protocol[Replicas, Never]):
         counts = range(len(nodes) - faulty + 1)
         return next(each for each in counts if self.protocol.is_certificate(nodes[: each + faulty]))
 
-    def next_view(self, state: Replicas) -> Replicas:
+    def next_view(self, state: ChainedState) -> ChainedState:
         """Those who have not voted give up."""
         states = (
             self.protocol.give_up(each).state if each.view == state.view else each
@@ -150,7 +150,7 @@ class Views(Protocol[Replicas, Never]):
 
 
 @cache
-def answer(protocol: ChainedHotStuff, replica: Replica, block: Block) -> Step[Replica]:
+def on_proposal(protocol: ChainedHotStuff, replica: Replica, block: Block) -> Step[Replica]:
     """Return what a replica does with a proposal."""
     step = protocol.receive(replica, protocol.leader(block.view), Proposal(block))
     assert step is not None
@@ -190,7 +190,7 @@ def hotstuff_chained(
     replicas = protocol(nodes=names, quorum=byzantine(names).first, leaders=names[:1], commands=())
     return Model(
         name="hotstuff-chained",
-        protocol=Views(protocol=replicas, views=views),
+        protocol=ChainedViews(protocol=replicas, views=views),
         properties=(state_machine_safety, applied_in_order, some_commit),
         monitor=ExecutionMonitor(),
         assumptions=(f"{replicas.tolerates} of {nodes} replicas are faulty, and lead every view",),

@@ -55,7 +55,7 @@ class IgnoresOnlyGap(TwoPhaseHotStuff):
 
 
 @bugs.survivor("HSC1", found_at={"views": 5}, source="HS Algorithm 1")
-class RefusesOwnBranch(ChainedHotStuff):
+class RejectsOwnBranch(ChainedHotStuff):
     """A replica with a lock votes only for blocks on a later certificate."""
 
     def extends_lock(self, replica: Replica, block: Block) -> bool:

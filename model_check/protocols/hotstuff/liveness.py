@@ -33,14 +33,14 @@ from paxiom.spec.property import Subject, always_eventually
 
 
 @dataclass(frozen=True, slots=True)
-class Replicas:
+class ViewState:
     """The honest replicas at the start of ``view``; the network is calm after ``wild`` views.
 
     They are named after their turns: n1 leads this view, n2 the next one.
     """
 
     view: Round
-    wild: int
+    views_before_gst: int
     states: tuple[Replica, ...]
 
     @property
@@ -50,7 +50,7 @@ class Replicas:
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class ViewSchedule:
     """How a view goes: the leader proposes once it has ``heard`` from a quorum.
 
     If votes are late, each other honest replica has ``seen`` so many certificates when it gives up.
@@ -62,28 +62,30 @@ class View:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CalmViews(Protocol[Replicas, Never]):
+class BasicViews(Protocol[ViewState, Never]):
     """The views of a protocol, of which the first ``wild`` are not calm."""
 
     protocol: HotStuff
-    wild: int
+    views_before_gst: int
     nodes: tuple[NodeId, ...] = (NodeId("replicas"),)
 
-    def start(self, node: NodeId) -> Step[Replicas]:
+    def start(self, node: NodeId) -> Step[ViewState]:
         """Enter the first view."""
         honest = self.protocol.nodes[: len(self.protocol.nodes) - self.protocol.tolerates]
-        return Step(Replicas(1, self.wild, tuple(self.protocol.start(n).state for n in honest)))
+        return Step(
+            ViewState(1, self.views_before_gst, tuple(self.protocol.start(n).state for n in honest))
+        )
 
-    def receive(self, state: Replicas, source: NodeId, message: Never) -> None:
+    def receive(self, state: ViewState, source: NodeId, message: Never) -> None:
         """There are no messages between views."""
 
-    def timers(self, state: Replicas) -> Iterable[View]:
+    def timers(self, state: ViewState) -> Iterable[ViewSchedule]:
         """List how the view may go, until a block is decided; of views that end alike, take one."""
         if has_decided(state):
             return ()
-        return {played(self.protocol, state, each): each for each in self.views(state)}.values()
+        return {run_view(self.protocol, state, each): each for each in self.views(state)}.values()
 
-    def views(self, state: Replicas) -> Iterator[View]:
+    def views(self, state: ViewState) -> Iterator[ViewSchedule]:
         """List what the leader may hear first; if votes are late, also who may see how much.
 
         A replica that sees all certificates decides, so late views are only listed up to there.
@@ -100,32 +102,32 @@ class CalmViews(Protocol[Replicas, Never]):
             frozenset(known.get(each, GENESIS) for each in heard): heard for heard in quorums
         }
         for heard in different.values():
-            if played(protocol, state, in_time := View(state.view, heard)):
+            if run_view(protocol, state, in_time := ViewSchedule(state.view, heard)):
                 yield in_time
             else:
                 for seen in product(range(certificates), repeat=len(state.states) - 1):
-                    yield View(state.view, heard, seen)
+                    yield ViewSchedule(state.view, heard, seen)
 
-    def fire(self, state: Replicas, timer: Hashable) -> Step[Replicas]:
+    def fire(self, state: ViewState, timer: Hashable) -> Step[ViewState]:
         """Go through a view."""
-        assert isinstance(timer, View)
-        after = played(self.protocol, state, timer)
+        assert isinstance(timer, ViewSchedule)
+        after = run_view(self.protocol, state, timer)
         assert after is not None, f"{timer} is not possible"
         return Step(after)
 
 
-def prepared(state: Replicas) -> dict[NodeId, Block]:
+def prepared(state: ViewState) -> dict[NodeId, Block]:
     """Return the last block that each honest replica knows to be prepared."""
     return {each.id: each.prepared for each in state.states}
 
 
 @cache
-def played(protocol: HotStuff, before: Replicas, view: View) -> Replicas | None:
+def run_view(protocol: HotStuff, before: ViewState, view: ViewSchedule) -> ViewState | None:
     """Take the messages of a view through the handlers; None if votes are late and must not be."""
     replicas = {each.id: each for each in before.states}
     leader, *others = replicas
     seen = dict(zip(others, view.seen, strict=False))
-    late, certificates = bool(before.wild), 0
+    late, certificates = bool(before.views_before_gst), 0
 
     def answer(to: NodeId, source: NodeId, message: Message) -> Message | None:
         step = protocol.receive(replicas[to], source, message)
@@ -156,7 +158,7 @@ def played(protocol: HotStuff, before: Replicas, view: View) -> Replicas | None:
     return None if late and not view.seen else after_view(protocol, before, [*replicas.values()])
 
 
-def after_view(protocol: HotStuff, before: Replicas, replicas: list[Replica]) -> Replicas:
+def after_view(protocol: HotStuff, before: ViewState, replicas: list[Replica]) -> ViewState:
     """Enter the next view, unless a block is decided; its leader becomes the first one."""
     held = {block for each in replicas for block in (each.prepared, each.locked)}
     first, *others = (
@@ -168,7 +170,7 @@ def after_view(protocol: HotStuff, before: Replicas, replicas: list[Replica]) ->
         )
         for id_, each in zip(protocol.nodes, (*others, first), strict=False)
     )
-    return Replicas(before.view + 1, max(before.wild - 1, 0), tuple(after))
+    return ViewState(before.view + 1, max(before.views_before_gst - 1, 0), tuple(after))
 
 
 def pruned(block: Block, held: AbstractSet[Block]) -> Block:
@@ -179,7 +181,7 @@ def pruned(block: Block, held: AbstractSet[Block]) -> Block:
     return replace(block, parent=pruned(below, held))
 
 
-def has_decided(replicas: Replicas) -> bool:
+def has_decided(replicas: ViewState) -> bool:
     """Return the part of the replicas that properties observe."""
     return any(each.decided != GENESIS for each in replicas.states)
 
@@ -205,10 +207,10 @@ def hotstuff_liveness(
     replicas = protocol(nodes=names, quorum=quorum, leaders=names[:1], commands=commands)
     return Model(
         name="hotstuff-liveness",
-        protocol=CalmViews(protocol=replicas, wild=views_before_gst),
+        protocol=BasicViews(protocol=replicas, views_before_gst=views_before_gst),
         properties=(a_block_is_decided,),
         observe=has_decided,
-        rounds=UnboundedRounds(current=lambda each: each.view, choices=(View,)),
+        rounds=UnboundedRounds(current=lambda each: each.view, choices=(ViewSchedule,)),
         assumptions=(
             f"{replicas.tolerates} of {nodes} replicas are faulty; the others lead in turn",
             f"views before the network is calm: {views_before_gst}; then only faulty replicas vote late",

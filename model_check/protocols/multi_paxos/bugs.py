@@ -28,7 +28,7 @@ Votes = frozenset[Vote]
 ONE_SLOT = {"slots": 1, "value_count": 2}
 # Two nodes: both must vote, and either can lead alone. That is a smaller search.
 TWO_NODES = {"nodes": 2, "phase1": 1, **ONE_SLOT}
-CRASH, AMNESIA, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
+CRASH, DISK_LOSS, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
 CLASSIC = "a classic error"
 LOST = "leader has what is applied"
 GAP = "leader leaves no gap"
@@ -90,7 +90,7 @@ class AppliesPastGaps(MultiPaxos):
     source="Cjen1/OCons#21",
     random_miss=TWO_VOTES,
 )
-class MergesByPlace(MultiPaxos):
+class MergesByPosition(MultiPaxos):
     """A new leader merges reported votes by their position in the report, not by slot."""
 
     def votes_in_slot(self, candidate: Candidate, slot: int) -> Votes:
@@ -294,7 +294,7 @@ class ForgetsVotes(MultiPaxos):
 @bugs.add(
     "MP14",
     length=18,
-    found_at={**TWO_NODES, "faults": AMNESIA},
+    found_at={**TWO_NODES, "faults": DISK_LOSS},
     missed_at={"faults": NO_FAULT},
     source="as P07",
 )

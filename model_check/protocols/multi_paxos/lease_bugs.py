@@ -41,7 +41,7 @@ class NoMargin(LeasedMultiPaxos):
 
 
 @bugs.add("LS02", length=23)
-class CountsLeaseFromAnswer(LeasedMultiPaxos):
+class CountsLeaseFromResponse(LeasedMultiPaxos):
     """A leader counts its lease from the last answer, not from its request."""
 
     def remaining_lease(self, server: LeasedServer, slot: int) -> int:

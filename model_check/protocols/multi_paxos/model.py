@@ -15,7 +15,7 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.multi_paxos.refinement import MultiPaxosFacts
+from paxiom.model_check.protocols.multi_paxos.refinement import MultiPaxosMapping
 from paxiom.model_check.protocols.multi_paxos.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.refinement.refinement import refined
@@ -125,7 +125,7 @@ def multi_paxos(
     count = sum(faults.limits.values())
     return refined(
         model,
-        MultiPaxosFacts(model.protocol, number),
+        MultiPaxosMapping(model.protocol, number),
         refinement_of(
             model.protocol,
             values(value_count),

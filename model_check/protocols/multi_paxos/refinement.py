@@ -23,14 +23,14 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.names import Value as Command
 from paxiom.impl.protocol import Apply, Persist, Reply, Send
 from paxiom.model_check.model.model import Emitted, MonitorEvent
-from paxiom.model_check.protocols.rounds import RoundFacts, in_rounds
+from paxiom.model_check.protocols.rounds import RoundMapping, in_rounds
 from paxiom.model_check.refinement.facts import Fact, Facts, unknown
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract.consensus import Index, Value
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 
 
-class MultiPaxosFacts(RoundFacts):
+class MultiPaxosMapping(RoundMapping):
     """Records the tuples of the spec's relations."""
 
     def watches(self, event: MonitorEvent) -> bool:

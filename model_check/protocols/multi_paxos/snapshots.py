@@ -27,7 +27,7 @@ from paxiom.spec.properties.services import Queue
 from paxiom.spec.property import Down
 
 
-class Recorded(Replicated):
+class SlotRecorder(Replicated):
     """A service to which the commands of all slots are applied, also no-ops."""
 
     def command(self, entry: Hashable) -> Hashable:
@@ -35,16 +35,16 @@ class Recorded(Replicated):
         return (entry,)
 
 
-def copy_of(copy: Replica) -> spec.Copy | Down:
+def observe_replica(node: Replica) -> spec.Copy | Down:
     """Return the part of a node that properties observe, with the decisions in its snapshot."""
-    server = copy.server
+    server = node.server
     assert isinstance(server, CompactedServer)
     seen = replica(server)
     if isinstance(seen, Down):
         return seen
     commands = server.stable.snapshot.machine or ()
     forgotten = {(slot, command) for slot, (command,) in enumerate(commands, 1)}
-    machine = tuple(command for (command,) in copy.machine)
+    machine = tuple(command for (command,) in node.machine)
     decided = seen.decided | forgotten
     return spec.Copy(seen.promised, decided, seen.applied, seen.leading, machine)
 
@@ -83,9 +83,9 @@ def multi_paxos_snapshots(
     return replace(
         plain,
         name="multi-paxos-snapshots",
-        protocol=with_rules(Recorded(log=server, service=Queue()), protocol),
+        protocol=with_rules(SlotRecorder(log=server, service=Queue()), protocol),
         properties=(*plain.properties, spec.machine_has_applied),
-        observe=copy_of,
+        observe=observe_replica,
         bounds=tuple(map(of_server, plain.bounds)),
         expected_actions=(f"fire {SNAPSHOT}", "receive Progress", "receive News"),
     )

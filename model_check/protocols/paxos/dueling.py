@@ -9,16 +9,16 @@ from paxiom.spec.property import Subject, leads_to
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class DuelProgress:
     """What is observed of a node."""
 
     has_proposed: bool
     has_voted: bool
 
 
-def seen(server: Server) -> Seen:
+def duel_progress(server: Server) -> DuelProgress:
     """Observe a node."""
-    return Seen(server.proposer is not None, has_voted(server))
+    return DuelProgress(server.proposer is not None, has_voted(server))
 
 
 def has_voted(server: Server) -> bool:
@@ -33,7 +33,7 @@ def last_round(server: Server) -> int:
 
 
 @leads_to(Subject.NODES, after=lambda nodes: sum(node.has_proposed for node in nodes) >= 2)  # noqa: PLR2004
-def an_acceptor_votes(nodes: tuple[Seen, ...]) -> bool:
+def an_acceptor_votes(nodes: tuple[DuelProgress, ...]) -> bool:
     """Once two nodes have proposed, some acceptor votes."""
     return any(node.has_voted for node in nodes)
 
@@ -51,7 +51,7 @@ def paxos_dueling(
         name="paxos-dueling",
         properties=(an_acceptor_votes,),
         monitor=NoMonitor(),
-        observe=seen,
+        observe=duel_progress,
         bounds=(Bound("no vote yet", lambda server: not has_voted(server)),),
         symmetry=(),
         rounds=UnboundedRounds(current=last_round, max_gap=max_round_gap),

@@ -14,7 +14,7 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.model_check.protocols.paxos.refinement import PaxosFacts
+from paxiom.model_check.protocols.paxos.refinement import PaxosMapping
 from paxiom.model_check.protocols.paxos.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.refinement.refinement import refined
@@ -121,6 +121,6 @@ def paxos(
     rounds = ballots + (len(ranked) * (count + 1) if count else 0)
     return refined(
         model,
-        PaxosFacts(model.protocol, number),
+        PaxosMapping(model.protocol, number),
         refinement_of(model.protocol, values(value_count), rounds),
     )

@@ -17,14 +17,14 @@ from paxiom.impl.paxos import Accept, Accepted, Acceptor, Paxos, Prepare, Promis
 from paxiom.impl.paxos import Vote as Cast
 from paxiom.impl.protocol import Decide, Persist, Send
 from paxiom.model_check.model.model import Emitted, MonitorEvent
-from paxiom.model_check.protocols.rounds import RoundFacts, in_rounds
+from paxiom.model_check.protocols.rounds import RoundMapping, in_rounds
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract.consensus import Value
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 
 
-class PaxosFacts(RoundFacts):
+class PaxosMapping(RoundMapping):
     """Records the tuples of the spec's relations."""
 
     def watches(self, event: MonitorEvent) -> bool:

@@ -95,7 +95,7 @@ class StartsWithFewReports(Pbft):
 
 
 @bugs.add("PB19", length=18, random_miss="not found in 35 runs", **TWO_VIEWS)
-class BelievesReports(Pbft):
+class SkipsCertificateValidation(Pbft):
     """Certificates are not checked: one signer may sign several times."""
 
     def is_valid_report(self, report: ViewChange) -> bool:
@@ -103,7 +103,7 @@ class BelievesReports(Pbft):
 
 
 @bugs.add("PB6", length=18, random_miss="not found in 24 runs", **TWO_VIEWS)
-class BelievesThePrimary(Pbft):
+class SkipsNewViewValidation(Pbft):
     """Backups accept the proposals of a new view without computing them again."""
 
     def is_valid_new_view(self, message: NewView) -> bool:
@@ -179,7 +179,7 @@ class ExecutesOutOfOrder(Pbft):
     found_at={"views": 2, "interval": 1},
     missed_at={"views": 1},
 )
-class BelievesOneCheckpoint(Pbft):
+class TrustsOneCheckpoint(Pbft):
     """A checkpoint is stable as soon as one replica has it."""
 
     def is_stable(self, senders: frozenset[NodeId]) -> bool:
@@ -219,7 +219,7 @@ class NeverSuspects(Pbft):
 
 
 @bugs.survivor("PB17", found_at={"views": 2})
-class FollowsNobody(Pbft):
+class NeverJoinsViewChange(Pbft):
     """A replica leaves a view only when its own timer fires."""
 
     def join_later_view(self, replica: Replica) -> int | None:

@@ -31,7 +31,7 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.pbft.refinement import PbftFacts
+from paxiom.model_check.protocols.pbft.refinement import PbftMapping
 from paxiom.model_check.protocols.pbft.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.pbft import PROPERTIES, some_result_is_accepted
@@ -149,4 +149,4 @@ def pbft(
     honest = frozenset(names) - {only}
     # A step beyond the bounds is checked before it is cut off.
     found = refinement_of(rotation, honest, commands, views + 1, slots + 1)
-    return refined(model, PbftFacts(honest), found)
+    return refined(model, PbftMapping(honest), found)

@@ -29,7 +29,7 @@ from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract import pbft as spec
 
 
-class PbftFacts(Monitor):
+class PbftMapping(Monitor):
     """Records the tuples of the spec's relations, which cover ``honest`` replicas only."""
 
     def __init__(self, honest: frozenset[NodeId]) -> None:

@@ -18,7 +18,7 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.raft.refinement import RaftFacts
+from paxiom.model_check.protocols.raft.refinement import RaftMapping
 from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
@@ -33,7 +33,7 @@ from paxiom.spec.property import DOWN, Down
 Observed = TypeVar("Observed", bound=spec.Replica)
 
 
-def shown(entry: Entry) -> spec.Entry:
+def observe_entry(entry: Entry) -> spec.Entry:
     """Return the part of an entry that properties observe."""
     return spec.Entry(entry.term, entry.command)
 
@@ -42,7 +42,7 @@ def replica(server: Server) -> spec.Replica | Down:
     """Return the part of a server that properties observe; without its disk it counts as down."""
     if isinstance(server.role, Retired):
         return DOWN
-    log = tuple(map(shown, server.log))
+    log = tuple(map(observe_entry, server.log))
     progress = None
     if isinstance(server.role, Leader):
         progress = frozenset(spec.Progress(p.node, p.next, p.match) for p in server.role.peers)
@@ -95,7 +95,7 @@ def raft(
         network=network,
         faults=faults,
         requests=Requests(nodes=names, commands=commands, per_node=requests) if requests else None,
-        monitor=LogMonitor(shown),
+        monitor=LogMonitor(observe_entry),
         observe=replica,
         bounds=bounds,
         symmetry=(names, commands) if requests else (names,),
@@ -116,6 +116,6 @@ def raft(
     # A step beyond the bounds is checked before it is cut off.
     return refined(
         model,
-        RaftFacts(model.protocol),
+        RaftMapping(model.protocol),
         refinement_of(model.protocol, commands if requests else (), terms + 1, max_log + 1),
     )

@@ -28,7 +28,7 @@ from paxiom.spec.properties.replicated_log import applied_in_order, state_machin
 
 
 @dataclass(frozen=True, kw_only=True)
-class LedRaft(WitnessedRaft):
+class PreElectedRaft(WitnessedRaft):
     """Raft in which everybody has elected the first server, before anything else happens."""
 
     def start(self, node: NodeId) -> Step[Server]:
@@ -41,7 +41,7 @@ class LedRaft(WitnessedRaft):
 
 def raft_partition(
     *,
-    protocol: type[LedRaft] = LedRaft,
+    protocol: type[PreElectedRaft] = PreElectedRaft,
     nodes: int = 5,
     partition_size: int = 2,
     witnesses: int = 0,

@@ -26,7 +26,7 @@ from paxiom.spec.properties.replicated_log import (
 
 
 @dataclass(frozen=True, slots=True)
-class GoOnAlone:
+class ForceNewCluster:
     """What an operator asks of a server that is left: see :meth:`Membership.alone`."""
 
 
@@ -38,7 +38,7 @@ class RecoveringRaft(Membership):
 
     # Rules.
 
-    def may_go_on_alone(self, server: Server) -> bool:
+    def may_force_new_cluster(self, server: Server) -> bool:
         """Refuse this while a majority answers (etcd calls it force-new-cluster)."""
         return not self.quorum.is_quorum(set(self.nodes) - self.lost)
 
@@ -54,9 +54,9 @@ class RecoveringRaft(Membership):
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
         """Restart as the only member, or handle another request."""
-        if not isinstance(command, GoOnAlone):
+        if not isinstance(command, ForceNewCluster):
             return super().request(state, command)
-        if state.id in self.lost or not self.may_go_on_alone(state):
+        if state.id in self.lost or not self.may_force_new_cluster(state):
             return None
         alone = self.alone(state.id, state.stable)
         return self.finish_step(state, Step(self.after_restart(state.id, alone)))
@@ -80,7 +80,7 @@ def raft_recovery(
         nodes=nodes, spare=0, add=0, terms=terms, max_log=max_log, network=network
     )
     model = extended(plain, protocol, lost=frozenset(plain.nodes[nodes - lost :]))
-    asked = Requests(nodes=plain.nodes[:1], commands=(GoOnAlone(),))
+    asked = Requests(nodes=plain.nodes[:1], commands=(ForceNewCluster(),))
     return replace(
         model,
         name="raft-recovery",

@@ -38,7 +38,7 @@ from paxiom.spec.abstract.raft_protocol import Index, Node, Quorum, Term
 Numbered = dict[int, Entry]  # a log, by index
 
 
-class RaftMonitor(Monitor):
+class RaftMappingBase(Monitor):
     """Watches the steps that specs of Raft speak of."""
 
     def watches(self, event: MonitorEvent) -> bool:
@@ -56,7 +56,7 @@ class RaftMonitor(Monitor):
                 return False
 
 
-class RaftFacts(RaftMonitor):
+class RaftMapping(RaftMappingBase):
     """Records the tuples of the spec's relations."""
 
     def __init__(self, protocol: Raft) -> None:

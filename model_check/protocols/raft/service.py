@@ -9,16 +9,16 @@ from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions
 from paxiom.model_check.model.model import Model, Requests
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.protocols.raft.sessions import After
+from paxiom.model_check.protocols.raft.sessions import Preloaded
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties.linearizability import linearizable
 from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Property
 
 
-def state_of(copy: Replica) -> Any:
+def state_of(node: Replica) -> Any:
     """Return the state of the service, which is what its properties are about."""
-    return copy.machine.machine
+    return node.machine.machine
 
 
 def replicated(
@@ -33,11 +33,11 @@ def replicated(
     plain = raft(**{"max_log": len(operations), "noop": False, **bounds})
     calls = [(Client(f"c{number}"), each) for number, each in enumerate(operations, 1)]
     opened = [Request(Client("c"), 1, Open())] * len(calls)
-    copies = After(Sessions(service=service, lifetime=0), tuple(opened))
+    sessions = Preloaded(Sessions(service=service, lifetime=0), tuple(opened))
     return replace(
         plain,
         name=type(service).__name__.lower(),
-        protocol=Replicated(log=plain.protocol, service=copies),
+        protocol=Replicated(log=plain.protocol, service=sessions),
         properties=(*properties, linearizable(service), applied_in_order),
         requests=Requests(nodes=plain.nodes, commands=tuple(Request(c, 1, o) for c, o in calls)),
         monitor=LoggedCallMonitor(RequestMonitor()),

@@ -30,7 +30,7 @@ from paxiom.spec.property import DOWN, Down
 
 
 @dataclass(frozen=True, slots=True)
-class After:
+class Preloaded:
     """A service that has applied some ``operations`` before the first step."""
 
     service: Service
@@ -47,20 +47,20 @@ class After:
         return self.service.apply(state, operation)
 
 
-def copy_of(copy: Replica) -> spec.Copy | Down:
+def observe_replica(node: Replica) -> spec.Copy | Down:
     """Return the part of a copy that properties observe."""
-    server, table = copy.server, copy.machine
+    server, table = node.server, node.machine
     assert isinstance(server, Server)
     assert isinstance(table, Table)
     if isinstance(server.role, Retired):
         return DOWN
-    entries = [each.command for each in server.log[0 : copy.applied]]
+    entries = [each.command for each in server.log[0 : node.applied]]
     requests = tuple(
         spec.Sent(each.client, each.number, each.operation)
         for each in entries
         if isinstance(each, Request) and each.operation is not None
     )
-    return spec.Copy(copy.applied, table, table.machine, requests)
+    return spec.Copy(node.applied, table, table.machine, requests)
 
 
 def raft_sessions(
@@ -101,7 +101,7 @@ def raft_sessions(
         plain = extended(plain, SnapshotRaft)
     names = [Client(f"c{number}") for number in range(1, clients + 1)]
     opened = (Request(Client("c"), 1, Open()),) * clients
-    service = After(Sessions(service=spec.Queue(), lifetime=0), opened)
+    service = Preloaded(Sessions(service=spec.Queue(), lifetime=0), opened)
     called = [(client, number) for client in names for number in range(1, calls + 1)]
     commands = (
         *(Request(*call, value) for call, value in zip(called, values(len(called)), strict=True)),
@@ -123,7 +123,7 @@ def raft_sessions(
         ),
         requests=Requests(nodes=plain.nodes, commands=commands, per_node=requests),
         monitor=LoggedCallMonitor(RequestMonitor()),
-        observe=copy_of,
+        observe=observe_replica,
         bounds=tuple(map(of_server, plain.bounds)),
         symmetry=(plain.nodes,),
     )

@@ -149,7 +149,7 @@ class RecoversFromAnyPrimary(ViewstampedReplication):
     source="VRR 4.3, step 3",
     note="Its log was empty at the first recovery, whose answers arrive again.",
 )
-class CountsOldAnswers(ViewstampedReplication):
+class CountsOldResponses(ViewstampedReplication):
     """A recovering replica ignores nonces, and counts answers to earlier recoveries."""
 
     def is_current_response(self, replica: Replica, response: RecoveryResponse) -> bool:
@@ -179,7 +179,7 @@ class ReusesNonce(ViewstampedReplication):
     missed_at={"views": 1},
     source="VRR 4.3, step 3",
 )
-class RecoversFromOneAnswer(ViewstampedReplication):
+class RecoversFromOneResponse(ViewstampedReplication):
     """A replica recovers from the first primary that answers."""
 
     def may_rejoin(self, answers: Answers) -> bool:
@@ -298,7 +298,7 @@ class RestartsWithEmptyLog(ViewstampedReplication):
     found_at={"views": 2, "faults": CRASH},
     missed_at={"views": 1},
 )
-class AnswersDuringViewChange(ViewstampedReplication):
+class RespondsDuringViewChange(ViewstampedReplication):
     """A replica answers a recovering one during a view change."""
 
     def may_answer_recovery(self, replica: Replica) -> bool:

@@ -23,7 +23,7 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.vr.refinement import ViewFacts
+from paxiom.model_check.protocols.vr.refinement import VrMapping
 from paxiom.model_check.protocols.vr.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import vr as spec
@@ -61,7 +61,7 @@ def vr(
     )
     rotation = protocol(nodes=names, quorum=majority(names))
 
-    def shown(replica: Replica) -> spec.Replica | Down:
+    def observe_replica(replica: Replica) -> spec.Replica | Down:
         """Return the part of a replica that properties observe; without a log it counts as down."""
         if isinstance(replica.status, Recovering | Retired):
             return DOWN
@@ -82,7 +82,7 @@ def vr(
         faults=faults,
         requests=Requests(nodes=names, commands=commands, per_node=requests),
         monitor=LogMonitor(),
-        observe=shown,
+        observe=observe_replica,
         bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),
         symmetry=(client_names,),
     )
@@ -104,4 +104,4 @@ def vr(
         raise ModelError("vr: the refinement is read off messages: give it 2 or more nodes")
     # A step beyond the bounds is checked before it is cut off.
     log = requests * min(nodes, views) + 1
-    return refined(model, ViewFacts(rotation), refinement_of(rotation, commands, views + 1, log))
+    return refined(model, VrMapping(rotation), refinement_of(rotation, commands, views + 1, log))

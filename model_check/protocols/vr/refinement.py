@@ -39,7 +39,7 @@ from paxiom.model_check.refinement.facts import Fact, Facts, unknown
 from paxiom.model_check.refinement.refinement import Refinement
 
 
-class ViewFacts(Monitor):
+class VrMapping(Monitor):
     """Records the tuples of the spec's relations."""
 
     def __init__(self, protocol: ViewstampedReplication) -> None:

@@ -27,7 +27,7 @@ ONE_EPOCH = {"leaders": 1, "epochs": 1, "elections": 1}
 TWO_LEADERS = {"leaders": 2, "epochs": 1, "elections": 2}
 TWO_EPOCHS = {"leaders": 1, "epochs": 2, "elections": 2}
 THREE_EPOCHS = {"leaders": 2, "epochs": 3, "elections": 2}
-CRASH, AMNESIA, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
+CRASH, DISK_LOSS, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
 # One election after each start of a node.
 ONE_ELECTION: dict[str, Any] = {"leaders": 2, "epochs": 2, "elections": 1, "faults": CRASH}
 ISSUES = "Disalg-ICS-NJU/zookeeper-tla-spec, protocol-spec/issues.md"
@@ -99,7 +99,7 @@ class WritesEpochFirst(Zab):
     missed_at={"faults": NO_FAULT},
     source="ZOOKEEPER-4646; ZOOKEEPER-4685",
 )
-class AnswersBeforeDisk(Zab):
+class RespondsBeforePersisting(Zab):
     """A node answers before it persists its state."""
 
     def order_effects(
@@ -143,7 +143,7 @@ class ProposesOnlyToSynced(Zab):
     missed_at={"nodes": 3},
     source=f"{ISSUES}, issue 3",
 )
-class CommitsWholeHistory(Zab):
+class CommitsFullHistory(Zab):
     """A leader tells a late follower that the whole history it was sent is committed."""
 
     def commit_on_joining(self, server: Server, acked: Zxid) -> Zxid:
@@ -293,7 +293,7 @@ class CommitsAlone(Zab):
 @bugs.add(
     "ZB14", length=21, found_at={**ONE_EPOCH, "nodes": 4, "requests": 2}, missed_at={"nodes": 3}
 )
-class DeliversWholeHistory(Zab):
+class DeliversFullHistory(Zab):
     """A follower delivers its whole history on any commit."""
 
     def index_to_deliver(self, history: History, zxid: Zxid) -> int:
@@ -325,7 +325,7 @@ class ForgetsHistory(Zab):
 
 
 @bugs.add(
-    "ZB17", length=13, found_at={**ONE_EPOCH, "faults": AMNESIA}, missed_at={"faults": NO_FAULT}
+    "ZB17", length=13, found_at={**ONE_EPOCH, "faults": DISK_LOSS}, missed_at={"faults": NO_FAULT}
 )
 class RejoinsEmpty(Zab):
     """A node that has lost its disk participates as if it were new."""

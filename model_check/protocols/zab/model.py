@@ -17,7 +17,7 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.zab.refinement import EpochFacts
+from paxiom.model_check.protocols.zab.refinement import ZabMapping
 from paxiom.model_check.protocols.zab.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import zab as spec
@@ -25,7 +25,7 @@ from paxiom.spec.properties.replicated_log import some_commit, some_leader
 from paxiom.spec.property import DOWN, Down
 
 
-def shown(transaction: Transaction) -> spec.Transaction:
+def observe_transaction(transaction: Transaction) -> spec.Transaction:
     """Return the part of a transaction that properties observe."""
     zxid = transaction.zxid
     return spec.Transaction(zxid.epoch, zxid.counter, transaction.command)
@@ -38,7 +38,7 @@ def replica(server: Server) -> spec.Replica | Down:
     stable = server.stable
     return spec.Replica(
         term=stable.current,
-        log=tuple(map(shown, stable.history)),
+        log=tuple(map(observe_transaction, stable.history)),
         commit=server.delivered,
         applied=server.delivered,
         promised=stable.promised,
@@ -87,7 +87,7 @@ def zab(
         network=network,
         faults=faults,
         requests=Requests(nodes=named, commands=commands, per_node=requests),
-        monitor=LogMonitor(shown),
+        monitor=LogMonitor(observe_transaction),
         observe=replica,
         bounds=(
             Bound(f"epochs <= {epochs}", lambda server: server.stable.promised <= epochs),
@@ -113,6 +113,6 @@ def zab(
     # bounds is checked before it is cut off.
     return refined(
         replace(model, symmetry=(names[leaders:], commands)),
-        EpochFacts(model.protocol),
+        ZabMapping(model.protocol),
         refinement_of(model.protocol, commands, epochs + 1, requests),
     )

@@ -35,7 +35,7 @@ from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement
 
 
-class EpochFacts(Monitor):
+class ZabMapping(Monitor):
     """Records the tuples of the spec's relations."""
 
     def __init__(self, protocol: Zab) -> None:

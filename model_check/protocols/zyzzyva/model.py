@@ -23,7 +23,7 @@ from paxiom.spec.property import Explanation, Subject, always, reachable
 
 
 @dataclass(frozen=True, slots=True)
-class Told:
+class ClientKnowledge:
     """What clients know: answers of honest nodes, and the one that completed each request.
 
     It is assumed that so many ``byzantine`` nodes answer whatever is missing.
@@ -47,24 +47,26 @@ class Clients(Monitor):
         self.byzantine = byzantine
         self.enough = {Answer: nodes - byzantine, LocalCommit: quorum - byzantine}
 
-    def initial(self) -> Told:
+    def initial(self) -> ClientKnowledge:
         """Return no answers."""
-        return Told(self.byzantine)
+        return ClientKnowledge(self.byzantine)
 
     def watches(self, event: MonitorEvent) -> bool:
         """Watch what clients are told."""
         return isinstance(event, Emitted) and isinstance(event.effect, Reply)
 
-    def record(self, history: Hashable, event: MonitorEvent) -> Told:
+    def record(self, history: Hashable, event: MonitorEvent) -> ClientKnowledge:
         """Count an answer, unless its request has completed."""
-        assert isinstance(history, Told)
+        assert isinstance(history, ClientKnowledge)
         match event:
             case Emitted(node, Reply(Answer() | LocalCommit() as answer)):
                 return self.count(history, node, answer)
             case _:
                 return history
 
-    def count(self, told: Told, node: NodeId, answer: Answer | LocalCommit) -> Told:
+    def count(
+        self, told: ClientKnowledge, node: NodeId, answer: Answer | LocalCommit
+    ) -> ClientKnowledge:
         """Add an answer; when they are enough, forget those for the same request."""
         request = subject(answer).request
         if request in {subject(each).request for each in told.completed}:
@@ -73,7 +75,7 @@ class Clients(Monitor):
         if sum(each == answer for _, each in answers) < self.enough[type(answer)]:
             return replace(told, answers=answers)
         others = frozenset(each for each in answers if subject(each[1]).request != request)
-        return Told(told.byzantine, others, told.completed | {answer})
+        return ClientKnowledge(told.byzantine, others, told.completed | {answer})
 
 
 # --- properties -------------------------------------------------------------------------------
@@ -86,7 +88,7 @@ def is_honest(replica: Replica) -> bool:
     return isinstance(replica, Replica)
 
 
-def completed(honest: Honest, told: Told) -> frozenset[Answer | LocalCommit]:
+def completed(honest: Honest, told: ClientKnowledge) -> frozenset[Answer | LocalCommit]:
     """Return what has completed, unless fewer nodes are Byzantine than was assumed.
 
     Nothing is missed: a node that behaves may as well be called Byzantine.
@@ -94,7 +96,7 @@ def completed(honest: Honest, told: Told) -> frozenset[Answer | LocalCommit]:
     return told.completed if honest.count(None) >= told.byzantine else frozenset()
 
 
-def _completions(nodes: tuple[NodeId, ...], honest: Honest, told: Told) -> Explanation:
+def _completions(nodes: tuple[NodeId, ...], honest: Honest, told: ClientKnowledge) -> Explanation:
     found = sorted(completed(honest, told), key=lambda each: subject(each).view)
     sentences = (f"{subject(each).request} in view {subject(each).view}" for each in found)
     lying = ", ".join(node for node, shown in zip(nodes, honest, strict=True) if shown is None)
@@ -104,19 +106,19 @@ def _completions(nodes: tuple[NodeId, ...], honest: Honest, told: Told) -> Expla
 
 
 @always(Subject.ALL, explain=_completions)
-def one_request_completes(honest: Honest, told: Told) -> bool:
+def one_request_completes(honest: Honest, told: ClientKnowledge) -> bool:
     """No two requests complete in the same slot."""
     return len(completed(honest, told)) <= 1
 
 
 @reachable(Subject.ALL)
-def all_answers_are_equal(honest: Honest, told: Told) -> bool:
+def fast_path_completes(honest: Honest, told: ClientKnowledge) -> bool:
     """A request completes with the answers of all nodes."""
     return any(isinstance(each, Answer) for each in completed(honest, told))
 
 
 @reachable(Subject.ALL)
-def a_certificate_is_acknowledged(honest: Honest, told: Told) -> bool:
+def slow_path_completes(honest: Honest, told: ClientKnowledge) -> bool:
     """A request completes with a commit certificate."""
     return any(isinstance(each, LocalCommit) for each in completed(honest, told))
 
@@ -149,9 +151,9 @@ def zyzzyva(
         ),
         properties=(
             one_request_completes,
-            all_answers_are_equal,
+            fast_path_completes,
             # With fewer than four nodes, a certificate takes all answers.
-            *((a_certificate_is_acknowledged,) if faulty else ()),
+            *((slow_path_completes,) if faulty else ()),
         ),
         network=network,
         faults=faults,

@@ -20,7 +20,7 @@ from paxiom.impl.services.kv import KeyValueStore
 from paxiom.model_check.chaos.simulated.cluster import Simulation
 from paxiom.model_check.chaos.simulated.schedules import Run, Strike, run, schedule
 from paxiom.model_check.protocols.raft.bugs.full import SnapshotWithoutMembers
-from paxiom.model_check.protocols.raft.bugs.membership import WaitsForApplication
+from paxiom.model_check.protocols.raft.bugs.membership import UsesAppliedConfiguration
 
 NODES = node_ids(5)
 
@@ -92,7 +92,7 @@ def test_300_schedules() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("protocol", "seed"), [(WaitsForApplication, 1), (SnapshotWithoutMembers, 0)]
+    ("protocol", "seed"), [(UsesAppliedConfiguration, 1), (SnapshotWithoutMembers, 0)]
 )
 def test_it_is_noticed_when_a_rule_is_missing(protocol: type[Membership], seed: int) -> None:
     """J06 and S11."""

@@ -10,7 +10,7 @@ from paxiom.impl.runtime import client_core
 from paxiom.impl.runtime.deploy.presets import LEASE, cluster
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
-from paxiom.model_check.protocols.raft.bugs.pre_vote import LeadsNobody
+from paxiom.model_check.protocols.raft.bugs.pre_vote import SkipsCheckQuorum
 
 # The highest safe ratio between the rates of two clocks.
 SAFE = (LEASE["lease_ticks"] - 1) / (LEASE["lease_ticks"] - LEASE["margin"])
@@ -25,7 +25,7 @@ class Skewed(Simulation):
 
     def __init__(self, seed: int, ratio: float) -> None:
         careless = cluster(
-            KeyValueStore(), "kv", node_ids(3), "raft-leases", without=("a rule", LeadsNobody)
+            KeyValueStore(), "kv", node_ids(3), "raft-leases", without=("a rule", SkipsCheckQuorum)
         )
         impatient = replace(careless.timing, interval=0.01, patience=(0.02, 0.04))
         super().__init__(replace(careless, timing=impatient), seed, clients=2)

@@ -30,9 +30,9 @@ from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
 from paxiom.model_check.chaos.simulated.schedules import REST, SECONDS, Call, run
 from paxiom.model_check.chaos.simulated.stateful import simulated
 from paxiom.model_check.chaos.workloads import KEYS
-from paxiom.model_check.protocols.raft.bugs.elections import AnswersBeforeDisk
-from paxiom.model_check.protocols.raft.bugs.logs import AppliesBeforeDisk
-from paxiom.model_check.protocols.raft.bugs.pre_vote import LeadsNobody
+from paxiom.model_check.protocols.raft.bugs.elections import RespondsBeforePersisting
+from paxiom.model_check.protocols.raft.bugs.logs import AppliesBeforePersisting
+from paxiom.model_check.protocols.raft.bugs.pre_vote import SkipsCheckQuorum
 from paxiom.model_check.protocols.raft.bugs.sessions import AppliesAgain
 from paxiom.spec.properties.histories import LinearizabilityResult
 from support.command import Run
@@ -147,8 +147,8 @@ class SavesItsSnapshotLater(SnapshotRaft):
 
 
 WITHOUT_A_RULE: dict[str, tuple[Cluster, type[Server]]] = {
-    "R13": (kv(protocol=AnswersBeforeDisk), Server),
-    "R29": (kv(nodes=1, protocol=AppliesBeforeDisk), Server),
+    "R13": (kv(protocol=RespondsBeforePersisting), Server),
+    "R29": (kv(nodes=1, protocol=AppliesBeforePersisting), Server),
     "S14": (kv(protocol=SavesItsSnapshotLater), Server),
     "X01": (replace(kv(), sessions=AppliesAgain), Server),
     "reads": (kv(), ReadsItsOwnState),
@@ -182,7 +182,9 @@ def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
 
 def test_a_stale_read_is_shown() -> None:
     """The others do not reach the old leader, which does not know that there is a new one."""
-    simulation = Simulation(kv(protocol=LeadsNobody), seed=1, clients=2, server=ReadsItsOwnState)
+    simulation = Simulation(
+        kv(protocol=SkipsCheckQuorum), seed=1, clients=2, server=ReadsItsOwnState
+    )
     simulation.world.run(3)
     simulation.call(0, Put("x", "a"))
     simulation.call(1, Put("x", "b"))

@@ -11,7 +11,7 @@ from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.chaos.simulated.schedules import Call, shortened
 from paxiom.model_check.chaos.simulated.traced import TracedSimulation
 from paxiom.model_check.chaos.tracing import trace_of
-from paxiom.model_check.protocols.raft.bugs.elections import AnswersBeforeDisk
+from paxiom.model_check.protocols.raft.bugs.elections import RespondsBeforePersisting
 from paxiom.model_check.traces import files
 from paxiom.spec.properties.linearizability import Returned
 from support.command import Run
@@ -20,7 +20,7 @@ from support.command import Run
 @pytest.mark.thorough
 def test_a_lost_write_becomes_a_trace(tmp_path: Path) -> None:
     """All nodes lose their power when a client has its answer, and before they have written."""
-    running = cluster(KeyValueStore(), "kv", node_ids(3), without=("R13", AnswersBeforeDisk))
+    running = cluster(KeyValueStore(), "kv", node_ids(3), without=("R13", RespondsBeforePersisting))
     simulation = TracedSimulation(running, seed=1, clients=1)
     simulation.elect()
     simulation.call(0, Get("x"))

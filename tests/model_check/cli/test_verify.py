@@ -24,7 +24,7 @@ SMALL = ("--nodes", "2", "--ballots", "1", "--no-cross-check")
 OWN = '''
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.refinement.refinement import Refinement, refined
-from paxiom.model_check.protocols.paxos.refinement import PaxosFacts, refinement as read
+from paxiom.model_check.protocols.paxos.refinement import PaxosMapping, refinement as read
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes, VotesDespitePromise
 from paxiom.spec.logic.formulas import Formula, exists
 from paxiom.spec.logic.system import Action, action, axiom, when
@@ -49,7 +49,7 @@ def of(spec):
     mine = Refinement(
         spec.system, plain.elements, rigid=scope.rigid, functions=scope.functions
     )
-    return refined(model, PaxosFacts(model.protocol, lambda ballot: ballot.round), mine)
+    return refined(model, PaxosMapping(model.protocol, lambda ballot: ballot.round), mine)
 
 eager = of(EagerPaxos())
 

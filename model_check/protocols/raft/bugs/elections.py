@@ -29,7 +29,7 @@ CRASH, NO_FAULT = Faults(crashes=1), Faults()
 ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 # Only elections: no entry is ever created.
 ONE_TERM = {"nodes": 3, "terms": 1, "max_log": 0, "noop": False}
-CALM = {"nodes": 3, "terms": 1, "max_log": 1, "liveness": True}
+LIVENESS = {"nodes": 3, "terms": 1, "max_log": 1, "liveness": True}
 TWO_TERMS = {**ONE_TERM, "terms": 2}
 SPECULA = "found by Specula, specula-org/specula-case-studies"
 TWO_ELECTIONS = (
@@ -259,7 +259,7 @@ class CountsVotesTwice(Raft):
     note="As R07, but the voter crashes. With log entries, durability would be violated first.",
     random_miss=TWO_ELECTIONS,
 )
-class AnswersBeforeDisk(Raft):
+class RespondsBeforePersisting(Raft):
     """A server answers before it persists its state."""
 
     def order_effects(
@@ -272,7 +272,7 @@ class AnswersBeforeDisk(Raft):
     "R16",
     violates="nobody deposes a leader",
     length=5,
-    found_at=CALM,
+    found_at=LIVENESS,
     missed_at={"nodes": 2},
     source="goraft#53; adjoint-io/raft#121; sile/noraft#24",
     random_miss="random runs end",
@@ -292,7 +292,7 @@ class StaysCandidate(Raft):
     "R17",
     violates="nobody deposes a leader",
     length=5,
-    found_at=CALM,
+    found_at=LIVENESS,
     missed_at={"nodes": 2},
     source="sile/noraft#24",
     random_miss="random runs end",

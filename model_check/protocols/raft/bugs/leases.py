@@ -48,7 +48,7 @@ class VotesDespiteGrant(LeaseRaft):
 
 
 @bugs.add("V17c", length=20)
-class StandsDespiteGrant(LeaseRaft):
+class CampaignsDespiteGrant(LeaseRaft):
     """A server votes for itself before its grant has expired."""
 
     def may_time_out(self, server: LeaseServer) -> bool:
@@ -66,7 +66,7 @@ class ForgetsGrant(LeaseRaft):
 @bugs.add(
     "V18", length=27, found_at=TRANSFER, source="etcd-io/etcd#12704; databendlabs/openraft#1747"
 )
-class ReadsWhileLeaving(LeaseTransferRaft):
+class ReadsDuringTransfer(LeaseTransferRaft):
     """A leader reads under its lease though it has told another server to take over."""
 
     def holds_lease(self, server: LeaseServer) -> bool:
@@ -74,7 +74,7 @@ class ReadsWhileLeaving(LeaseTransferRaft):
 
 
 @bugs.add("V18b", length=28, found_at=TRANSFER, source="tikv/raft-rs#234; etcd-io/raft#99")
-class ResumesThoughSuccessorIsTold(LeaseTransferRaft):
+class ResumesAfterTimeoutNow(LeaseTransferRaft):
     """A leader whose successor has not been heard of resumes, and reads; the message was late."""
 
     def may_resume(self, server: TransferServer) -> bool:

@@ -98,7 +98,7 @@ class CommitsOldTerms(Raft):
     note="An election; an answer and a crash; a commit; a recovery (3 + 3). R13 is about votes.",
     random_miss=BETWEEN_EFFECTS,
 )
-class AcknowledgesBeforeDisk(Raft):
+class AcknowledgesBeforePersisting(Raft):
     """A follower acknowledges entries before it persists them."""
 
     def order_effects(self, durable: Effects, others: Effects) -> Effects:
@@ -292,7 +292,7 @@ class NextStaysBehind(Raft):
     source="microsoft/CCF#6001, #6016",
     note="Hidden by leaders that start with a no-op: their first message deletes stale entries.",
 )
-class AcknowledgesWholeLog(Raft):
+class AcknowledgesFullLog(Raft):
     """A follower acknowledges its whole log, not only what the message covers."""
 
     def acknowledged_index(self, log: Log, append: AppendEntries) -> int:
@@ -365,7 +365,7 @@ class AcceptsGapWhenEmpty(Raft):
     note="The only node elects itself, applies its no-op, crashes and recovers.",
     random_miss=BETWEEN_EFFECTS,
 )
-class AppliesBeforeDisk(Raft):
+class AppliesBeforePersisting(Raft):
     """A server applies entries, and answers clients, before it persists them."""
 
     def order_effects(self, durable: Effects, others: Effects) -> Effects:

@@ -56,7 +56,7 @@ class ChangesMembersAtOnce(Membership):
     missed_at={"requests": 1},
     source="Ongaro's thesis, section 4.1, has the rule",
 )
-class ChangesMembersAgain(Membership):
+class OverlapsChanges(Membership):
     """A leader begins a change while another is not committed."""
 
     def is_settled(self, server: Server) -> bool:
@@ -102,7 +102,7 @@ class CountsTheUnion(Membership):
     missed_at={"faults": Faults()},
     source="microsoft/CCF#5929",
 )
-class CountsOutsiders(Membership):
+class CountsNonVoters(Membership):
     """A candidate counts votes of servers that are not among the voters."""
 
     def wins(self, server: Server, candidate: Candidate) -> bool:
@@ -119,7 +119,7 @@ class CountsOutsiders(Membership):
     missed_at={"requests": 1},
     source="etcd-io/etcd#7280; etcd-io/etcd#11284",
 )
-class WaitsForApplication(Membership):
+class UsesAppliedConfiguration(Membership):
     """A server goes by the members that it has applied, not by those in its log."""
 
     def members_of(self, server: Server) -> Configuration:
@@ -157,7 +157,7 @@ class NewServerDoesNotVote(Membership):
     missed_at={"terms": 1},
     source="etcd-io/etcd#12136",
 )
-class LeavesToItsPredecessor(Membership):
+class StaysInInheritedJointConsensus(Membership):
     """A new leader does not end the joint consensus that another has begun."""
 
     def may_leave_joint(self, server: Server) -> bool:
@@ -173,7 +173,7 @@ class LeavesToItsPredecessor(Membership):
     missed_at={"terms": 1},
     source="microsoft/CCF#5919; Ongaro's thesis, Figure 4.6",
 )
-class LeavesTooEarly(Membership):
+class StopsCampaigningEarly(Membership):
     """A server stands for no election once its removal is in its log, though not committed."""
 
     def may_stand(self, server: Server) -> bool:
@@ -188,7 +188,7 @@ class LeavesTooEarly(Membership):
     missed_at={"remove": 0},
     source="braft, found by Specula (CA-6); RAFT, section 6",
 )
-class TellsNobody(Membership):
+class DropsRemovedPeers(Membership):
     """A removed server hears nothing more, so that it stands for elections."""
 
     def peers_of(self, server: Server) -> tuple[NodeId, ...]:
@@ -217,7 +217,7 @@ class LeavesJointConsensusEarly(Membership):
     missed_at={"remove": 0},
     source="etcd-io/etcd#11038",
 )
-class StaysForEver(Membership):
+class RemovedLeaderStays(Membership):
     """A leader that was removed goes on leading."""
 
     def is_out(self, server: Server) -> bool:

@@ -2,7 +2,7 @@
 
 from paxiom.impl.raft import AppendEntries, Peer, Server
 from paxiom.model_check.protocols.bug import Bugs
-from paxiom.model_check.protocols.raft.partition import LedRaft, raft_partition
+from paxiom.model_check.protocols.raft.partition import PreElectedRaft, raft_partition
 
 SMALL = {"nodes": 3, "partition_size": 1}
 
@@ -10,7 +10,7 @@ bugs = Bugs(raft_partition, missed_at={"terms": 1})
 
 
 @bugs.add("SB1", violates="state machine safety", length=5, found_at=SMALL)
-class CommitsAlone(LedRaft):
+class CommitsAlone(PreElectedRaft):
     """A leader commits what it has stored itself, even if no other server has."""
 
     def is_stored(self, server: Server, peers: frozenset[Peer], index: int) -> bool:
@@ -18,7 +18,7 @@ class CommitsAlone(LedRaft):
 
 
 @bugs.add("SB2", violates="commits agree", length=10, found_at={**SMALL, "liveness": True})
-class ObeysOldLeader(LedRaft):
+class ObeysOldLeader(PreElectedRaft):
     """A server accepts entries from the leader of an earlier term, once it hears it again."""
 
     def is_current_leader(self, server: Server, append: AppendEntries) -> bool:

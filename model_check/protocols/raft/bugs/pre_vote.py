@@ -10,8 +10,8 @@ from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
 HOWARD = "Howard and Abraham, Raft does not Guarantee Liveness in the face of Network Faults (2020)"
 # Only elections: no entry is ever created.
 ELECTIONS = {"terms": 1, "max_log": 0, "noop": False}
-CALM = {**ELECTIONS, "liveness": True}
-TWO = {**CALM, "nodes": 2}
+LIVENESS = {**ELECTIONS, "liveness": True}
+TWO = {**LIVENESS, "nodes": 2}
 
 bugs = Bugs(
     raft_pre_vote,
@@ -89,11 +89,11 @@ class StaysCandidate(PreVoteRaft):
     "V06b",
     violates="a leader keeps its term",
     length=9,
-    found_at={**CALM, "terms": 2, "isolated": True},
+    found_at={**LIVENESS, "terms": 2, "isolated": True},
     missed_at={"terms": 1},
     source="Ongaro's thesis, section 9.6",
 )
-class NeverAsks(PreVoteRaft):
+class SkipsPreVote(PreVoteRaft):
     """A server starts an election without a pre-vote: one that was isolated deposes the leader."""
 
     def needs_pre_votes(self, server: Server) -> bool:
@@ -129,7 +129,7 @@ class LeaderGrantsPreVote(PreVoteRaft):
     "V10",
     violates="one leader stays",
     length=30,
-    found_at={**CALM, "reachable_peers": 1},
+    found_at={**LIVENESS, "reachable_peers": 1},
     missed_at={"reachable_peers": 2},
     source=f"Cloudflare, 2 November 2020; {HOWARD}",
 )
@@ -151,7 +151,7 @@ class VotesAgainstItsLeader(PreVoteRaft):
     missed_at={"nodes": 3},
     source=HOWARD,
 )
-class LeadsNobody(PreVoteRaft):
+class SkipsCheckQuorum(PreVoteRaft):
     """A leader that hears from no quorum goes on, and those who still hear it elect no other."""
 
     def hears_quorum(self, server: Server) -> bool:

@@ -28,7 +28,7 @@ class ReadsBeforeFirstCommit(ReadIndexRaft):
 
 
 @bugs.add("V13", length=16, source="hashicorp/consul#54; Kingsbury on etcd and Consul (2014)")
-class DoesNotAskWhetherItLeads(ReadIndexRaft):
+class SkipsLeadershipCheck(ReadIndexRaft):
     """A leader reads its own state, though there may be a later leader."""
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:

@@ -24,8 +24,8 @@ bugs = Bugs(
     source="etcd-io/etcd#14009; etcd-io/etcd#2331",
     note="One server goes on alone, and so do the two others: two histories.",
 )
-class GoesOnWhileOthersDo(RecoveringRaft):
+class ForcesNewClusterDespiteQuorum(RecoveringRaft):
     """A server goes on alone although the others are there."""
 
-    def may_go_on_alone(self, server: Server) -> bool:
+    def may_force_new_cluster(self, server: Server) -> bool:
         return True

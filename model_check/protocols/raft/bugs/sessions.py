@@ -49,7 +49,7 @@ class AppliesAgain(Sessions):
     missed_at={"snapshots": False},
     source="RedisLabs/redisraft#568",
 )
-class SnapshotWithoutAnswers(Replicated):
+class SnapshotWithoutResponses(Replicated):
     """A snapshot has the clients of a service, but not the last request of each."""
 
     def snapshot(self, copy: Replica) -> Table:
@@ -114,7 +114,7 @@ class StartsNewSession(Sessions):
     missed_at={"requests": 1},
     source=THESIS,
 )
-class KeepsNoAnswers(Sessions):
+class CachesNoResponses(Sessions):
     """A request that a client sends again is answered, but not as it was the first time."""
 
     def answer_again(self, session: Session, request: Request) -> Response:

@@ -60,7 +60,7 @@ class AppendsAgain(SnapshotRaft):
     missed_at={"max_log": 1},
     source=f"willemt/raft#118; {FOUND}",
 )
-class SendsEntriesThatAreGone(SnapshotRaft):
+class SendsCompactedEntries(SnapshotRaft):
     """A leader sends entries to a follower that lacks the last one in the snapshot."""
 
     def needs_snapshot(self, log: Log, peer: Peer) -> bool:
@@ -122,7 +122,7 @@ class KeepsConflictingEntry(SnapshotRaft):
     missed_at={"max_log": 1},
     source="databendlabs/openraft#511",
 )
-class GoneIsConflict(SnapshotRaft):
+class CompactedIsConflict(SnapshotRaft):
     """A follower takes an entry that is in its snapshot for one that conflicts."""
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
@@ -140,7 +140,7 @@ class GoneIsConflict(SnapshotRaft):
     missed_at={"nodes": 1},
     source="cockroachdb/cockroach#70109",
 )
-class DiscardsWhatIsNotApplied(SnapshotRaft):
+class CompactsUnappliedEntries(SnapshotRaft):
     """A server discards its whole log, whatever its state machine has applied."""
 
     def compactible(self, server: Server) -> int:
@@ -228,7 +228,7 @@ class TruncatesFirst(SnapshotRaft):
     found_at={"nodes": 2, "terms": 1, "max_log": 3, "requests": 2},
     missed_at={"max_log": 1},
 )
-class LooksForEntryThatIsGone(SnapshotRaft):
+class ReadsCompactedEntry(SnapshotRaft):
     """A follower looks for the entry before those that it is sent, though its snapshot has it."""
 
     def has_previous_entry(self, log: Log, append: AppendEntries) -> bool:

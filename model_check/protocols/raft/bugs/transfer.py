@@ -8,7 +8,7 @@ from paxiom.impl.raft.transfer import TransferRaft, TransferServer
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
 
-CALM = {"terms": 2, "max_log": 0, "noop": False, "requests": 1, "liveness": True}
+LIVENESS = {"terms": 2, "max_log": 0, "noop": False, "requests": 1, "liveness": True}
 WRITES = {"terms": 1, "max_log": 2, "requests": 2}
 
 bugs = Bugs(raft_transfer)
@@ -18,11 +18,11 @@ bugs = Bugs(raft_transfer)
     "V07",
     violates="leaves for a successor",
     length=13,
-    found_at=CALM,
+    found_at=LIVENESS,
     missed_at={"nodes": 1},
     source="canonical/raft#203",
 )
-class AsksBeforeTakingOver(TransferRaft):
+class TransfereeRunsPreVote(TransferRaft):
     """A successor asks for pre-votes, which nobody grants while the leader works."""
 
     def take_over(self, server: Server) -> Step[Server]:
@@ -33,11 +33,11 @@ class AsksBeforeTakingOver(TransferRaft):
     "V07b",
     violates="leaves for a successor",
     length=13,
-    found_at=CALM,
+    found_at=LIVENESS,
     missed_at={"nodes": 1},
     source="Ongaro's thesis, section 4.2.3",
 )
-class IgnoresSuccessor(TransferRaft):
+class IgnoresTransferee(TransferRaft):
     """A server ignores a successor, as any candidate while there is a leader."""
 
     def is_unwelcome(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
@@ -52,7 +52,7 @@ class IgnoresSuccessor(TransferRaft):
     missed_at={"max_log": 1},
     source="hashicorp/raft#487, #581",
 )
-class WritesWhileLeaving(TransferRaft):
+class WritesDuringTransfer(TransferRaft):
     """A leader goes on writing after it has told another server to take over.
 
     The others then have more entries than the successor, and deny it their votes.
@@ -70,7 +70,7 @@ class WritesWhileLeaving(TransferRaft):
     missed_at={"max_log": 1},
     source="redpanda-data/redpanda#2606",
 )
-class DoesNotWaitForSuccessor(TransferRaft):
+class TransfersToLaggingPeer(TransferRaft):
     """A leader tells the first server that answers to take over, though it lacks entries."""
 
     def may_succeed(self, server: TransferServer, peer: Peer) -> bool:

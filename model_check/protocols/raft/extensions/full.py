@@ -11,20 +11,24 @@ from paxiom.impl.requests import ConfChange
 from paxiom.impl.service import Replica
 from paxiom.model_check.model.model import Faults, Model, Network, extended, require_counts
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.raft.extensions.membership import member, raft_membership, shown
+from paxiom.model_check.protocols.raft.extensions.membership import (
+    member,
+    observe_entry,
+    raft_membership,
+)
 from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
-    MembershipFacts,
+    MembershipMapping,
     majorities,
 )
 from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     refinement as refinement_of,
 )
 from paxiom.model_check.protocols.raft.extensions.snapshots import (
-    Recorded,
-    SnapshotFacts,
+    EntryRecorder,
+    SnapshotMapping,
     halves,
     joined,
-    whole,
+    uncompacted,
 )
 from paxiom.model_check.protocols.raft.model import with_more
 from paxiom.model_check.protocols.replicas import of_server
@@ -35,12 +39,12 @@ from paxiom.spec.properties.services import Queue
 from paxiom.spec.property import Down
 
 
-def copy_of(protocol: FullRaft, copy: Replica) -> spec.Copy | Down:
+def observe_replica(protocol: FullRaft, node: Replica) -> spec.Copy | Down:
     """Return the part of a server and its service that properties observe."""
     first = frozenset(protocol.quorum.members)
-    seen = member(first, replace(copy.server, stable=whole(copy.server.stable)))
-    asks = majorities(protocol.members_of(copy.server))
-    return with_more(seen, spec.Copy, machine=tuple(map(shown, copy.machine)), asks=asks)
+    seen = member(first, replace(node.server, stable=uncompacted(node.server.stable)))
+    asks = majorities(protocol.members_of(node.server))
+    return with_more(seen, spec.Copy, machine=tuple(map(observe_entry, node.machine)), asks=asks)
 
 
 def raft_full(
@@ -95,8 +99,8 @@ def raft_full(
     model = replace(
         plain,
         name="raft-full",
-        protocol=with_rules(Recorded(log=server, service=Queue()), protocol),
-        observe=partial(copy_of, server),
+        protocol=with_rules(EntryRecorder(log=server, service=Queue()), protocol),
+        observe=partial(observe_replica, server),
         properties=(*plain.properties, machine_has_applied, spec.goes_by_its_log),
         bounds=tuple(map(of_server, plain.bounds)),
         expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive TimeoutNow"),
@@ -104,7 +108,7 @@ def raft_full(
     if not refinement:
         return model
     changes = tuple(each for each in commands if isinstance(each, ConfChange))
-    facts = MembershipFacts(server, terms + 1, max_log + 1)
+    facts = MembershipMapping(server, terms + 1, max_log + 1)
     return refined(
-        model, SnapshotFacts(facts), refinement_of(server, changes, terms + 1, max_log + 1)
+        model, SnapshotMapping(facts), refinement_of(server, changes, terms + 1, max_log + 1)
     )

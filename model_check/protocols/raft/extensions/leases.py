@@ -61,8 +61,8 @@ def raft_leases(
 def only_time_out(nodes: tuple[NodeId, ...]) -> Bound:
     """Let only these servers time out; any may stand if a leader tells it to."""
 
-    def within(copy: Replica) -> bool:
-        server = copy.server
+    def within(node: Replica) -> bool:
+        server = node.server
         stands = PreCandidate if isinstance(server, TransferServer) else Candidate
         return server.id in nodes or not isinstance(server.role, stands)
 

@@ -22,14 +22,14 @@ from paxiom.model_check.model.model import (
 )
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
-    MembershipFacts,
+    MembershipMapping,
     majorities,
 )
 from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     refinement as refinement_of,
 )
+from paxiom.model_check.protocols.raft.model import observe_entry as observe_command
 from paxiom.model_check.protocols.raft.model import raft, replica, with_more
-from paxiom.model_check.protocols.raft.model import shown as shown_command
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as plain_spec
 from paxiom.spec.properties import raft_members as spec
@@ -39,16 +39,16 @@ from paxiom.spec.property import Down
 Nodes = tuple[NodeId, ...]
 
 
-def shown(entry: Entry) -> plain_spec.Entry:
+def observe_entry(entry: Entry) -> plain_spec.Entry:
     """Return the part of an entry that properties observe."""
     if isinstance(entry.command, Configuration):
         return spec.Members(entry.term, voters=majorities(entry.command))
-    return shown_command(entry)
+    return observe_command(entry)
 
 
 def member(first: frozenset[NodeId], server: Server) -> spec.Replica | Down:
     """Return the part of a server that properties observe; ``first`` were the voters at first."""
-    log = tuple(map(shown, server.log))
+    log = tuple(map(observe_entry, server.log))
     return with_more(replica(server), spec.Replica, log=log, node=server.id, first=first)
 
 
@@ -122,12 +122,12 @@ def raft_membership(
     model = replace(
         plain,
         properties=(*spec.SAFETY, some_leader, some_commit),
-        monitor=LogMonitor(shown),
+        monitor=LogMonitor(observe_entry),
         symmetry=tuple(each for each in (old, new) if each),
         **members,
     )
     if not refinement:
         return model
     # A step beyond the bounds is checked before it is cut off.
-    facts = MembershipFacts(changing, terms + 1, max_log + 1)
+    facts = MembershipMapping(changing, terms + 1, max_log + 1)
     return refined(model, facts, refinement_of(changing, commands, terms + 1, max_log + 1))

@@ -28,7 +28,7 @@ from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import ConfChange
 from paxiom.model_check.model.model import Emitted, MonitorEvent
 from paxiom.model_check.protocols.quorums import members as members_of_sets
-from paxiom.model_check.protocols.raft.refinement import RaftMonitor, moved
+from paxiom.model_check.protocols.raft.refinement import RaftMappingBase, moved
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract import raft_membership_protocol as spec
@@ -39,7 +39,7 @@ Place = tuple[int, int]  # the term and the index of an entry
 ORIGIN: Place = (0, 0)
 
 
-class MembershipFacts(RaftMonitor):
+class MembershipMapping(RaftMappingBase):
     """Records the tuples of the spec's relations, for terms and logs up to a bound."""
 
     def __init__(self, protocol: Membership, terms: int, log: int) -> None:

@@ -50,27 +50,27 @@ def raft_pre_vote(
     if refinement:
         return model
     if isolated:
-        return back_from_isolation(model)
+        return with_isolated_server(model)
     if reachable_peers:
         return with_broken_links(model, reachable_peers)
     model = replace(model, properties=(*model.properties, spec.terms_stay_together))
     if not liveness:
         return model
     return replace(
-        model, after_gst=then(model, spec.nobody_deposes_a_leader, spec.one_leader_stays)
+        model, after_gst=liveness_model(model, spec.nobody_deposes_a_leader, spec.one_leader_stays)
     )
 
 
-def back_from_isolation(model: Model) -> Model:
+def with_isolated_server(model: Model) -> Model:
     """Isolate the first server until the network is calm."""
     first, second, *others = model.nodes
     alone = tuple((first, each) for each in (second, *others))
     return replace(
         model,
         network=replace(model.network, partitioned=alone),
-        bounds=(*model.bounds, only_stand(first, second)),
+        bounds=(*model.bounds, only_campaign(first, second)),
         symmetry=(),
-        after_gst=then(model, spec.a_leader_keeps_its_term, spec.one_leader_stays),
+        after_gst=liveness_model(model, spec.a_leader_keeps_its_term, spec.one_leader_stays),
     )
 
 
@@ -81,7 +81,7 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
     """
     first, *others = model.nodes
     broken = tuple((first, each) for each in others[reachable_peers:])
-    calm = then(model, spec.one_leader_stays)
+    calm = liveness_model(model, spec.one_leader_stays)
     rest = others[len(model.nodes) // 2 :]
     apart = tuple((each, other) for each in rest for other in model.nodes if other != each)
     return replace(
@@ -91,19 +91,19 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
             *model.assumptions,
             f"from then on, {first} reaches only {', '.join(others[:reachable_peers])}",
         ),
-        bounds=(*model.bounds, only_stand(first)),
+        bounds=(*model.bounds, only_campaign(first)),
         symmetry=(),
         after_gst=replace(calm, network=replace(calm.network, partitioned=broken)),
     )
 
 
-def then(model: Model, *properties: Property) -> Model:
+def liveness_model(model: Model, *properties: Property) -> Model:
     """Return the model of the calm network, with other properties besides that of progress."""
     assert model.after_gst
     return replace(model.after_gst, properties=(spec.a_leader_commits_its_log, *properties))
 
 
-def only_stand(*nodes: NodeId) -> Bound:
+def only_campaign(*nodes: NodeId) -> Bound:
     """Let only these servers time out until the network is calm."""
 
     def within(server: Server) -> bool:

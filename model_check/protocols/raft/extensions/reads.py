@@ -38,7 +38,7 @@ class Variable:
 
 
 @dataclass(frozen=True, slots=True)
-class Named(Variable):
+class RequestVariable(Variable):
     """A variable whose answers say to whom they are; a write may be applied again."""
 
     def apply(self, state: Hashable, operation: Any) -> tuple[Hashable, Hashable]:
@@ -47,9 +47,9 @@ class Named(Variable):
         return after, Response(operation.client, operation.number, value)
 
 
-def waiting(copy: Replica) -> int:
+def waiting(node: Replica) -> int:
     """Return how many reads wait at a server."""
-    return len(copy.server.reads)
+    return len(node.server.reads)
 
 
 @always_eventually(Subject.NODES)
@@ -90,14 +90,14 @@ def raft_reads(
         *(Request(WRITER, 1, Write(each)) for each in values(1)),
         Request(READER, 1, Read()),
     )
-    copies: dict[str, Any] = {
+    shared: dict[str, Any] = {
         "name": "raft-reads",
-        "protocol": Replicated(log=plain.protocol, service=Named()),
+        "protocol": Replicated(log=plain.protocol, service=RequestVariable()),
         "observe": waiting,
     }
     if plain.after_gst:
-        rounds = UnboundedRounds(current=lambda copy: copy.server.term, max_gap=terms + 1)
-        then = replace(plain.after_gst, properties=(no_read_waits,), rounds=rounds, **copies)
+        rounds = UnboundedRounds(current=lambda node: node.server.term, max_gap=terms + 1)
+        then = replace(plain.after_gst, properties=(no_read_waits,), rounds=rounds, **shared)
         plain = replace(plain, after_gst=then)
     return replace(
         plain,
@@ -109,5 +109,5 @@ def raft_reads(
         requests=Requests(nodes=plain.nodes, commands=commands, per_node=requests),
         monitor=LoggedCallMonitor(RequestMonitor()),
         bounds=tuple(map(of_server, plain.bounds)),
-        **copies,
+        **shared,
     )

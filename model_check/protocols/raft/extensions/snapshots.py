@@ -26,8 +26,8 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.raft.model import raft, replica, shown, with_more
-from paxiom.model_check.protocols.raft.refinement import RaftFacts
+from paxiom.model_check.protocols.raft.model import observe_entry, raft, replica, with_more
+from paxiom.model_check.protocols.raft.refinement import RaftMapping
 from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
@@ -38,7 +38,7 @@ from paxiom.spec.property import Down
 Entries = tuple[Hashable, ...]
 
 
-class Recorded(Replicated):
+class EntryRecorder(Replicated):
     """A service to which whole entries are applied, also those without a command."""
 
     def command(self, entry: Hashable) -> Hashable:
@@ -46,7 +46,7 @@ class Recorded(Replicated):
         return entry
 
 
-def whole(stable: CompactedStable) -> Stable:
+def uncompacted(stable: CompactedStable) -> Stable:
     """Return persistent state with the entries that are gone: they are in the snapshot."""
     log = stable.log
     gone = (log.snapshot.machine or ())[: log.gone]
@@ -66,7 +66,7 @@ def joined(chunks: tuple[Entries, ...]) -> Entries:
     return first + last
 
 
-class SnapshotFacts(Monitor):
+class SnapshotMapping(Monitor):
     """Records ``facts`` of a spec: a server stores and has applied what is in its snapshot."""
 
     def __init__(self, facts: Monitor) -> None:
@@ -89,7 +89,7 @@ class SnapshotFacts(Monitor):
         assert isinstance(history, frozenset)
         match event:
             case Emitted(node, Persist(CompactedStable() as stable)):
-                return self.facts.record(history, Emitted(node, Persist(whole(stable))))
+                return self.facts.record(history, Emitted(node, Persist(uncompacted(stable))))
             case Emitted(node, Restore(machine=tuple(entries))):
                 seen = (fact.terms for fact in history if fact.relation == "seen")
                 term = max(term for who, term in seen if who == node)
@@ -103,10 +103,10 @@ class SnapshotFacts(Monitor):
                 return self.facts.record(history, event)
 
 
-def copy_of(copy: Replica) -> spec.Copy | Down:
+def observe_replica(node: Replica) -> spec.Copy | Down:
     """Return the part of a server and its service that properties observe."""
-    seen = replica(replace(copy.server, stable=whole(copy.server.stable)))
-    return with_more(seen, spec.Copy, machine=tuple(map(shown, copy.machine)))
+    seen = replica(replace(node.server, stable=uncompacted(node.server.stable)))
+    return with_more(seen, spec.Copy, machine=tuple(map(observe_entry, node.machine)))
 
 
 def raft_snapshots(
@@ -153,23 +153,23 @@ def raft_snapshots(
         cut=halves,
         join=joined,
     ).protocol
-    copies: dict[str, Any] = {
+    shared: dict[str, Any] = {
         "name": "raft-snapshots",
-        "protocol": with_rules(Recorded(log=server, service=Queue()), protocol),
-        "observe": copy_of,
+        "protocol": with_rules(EntryRecorder(log=server, service=Queue()), protocol),
+        "observe": observe_replica,
     }
     if plain.after_gst:
-        rounds = UnboundedRounds(current=lambda copy: copy.server.term, max_gap=terms + 1)
+        rounds = UnboundedRounds(current=lambda node: node.server.term, max_gap=terms + 1)
         all_catch_up = (*plain.after_gst.properties, spec.a_leader_sees_all_catch_up)
-        copies["after_gst"] = replace(
-            plain.after_gst, rounds=rounds, properties=all_catch_up, **copies
+        shared["after_gst"] = replace(
+            plain.after_gst, rounds=rounds, properties=all_catch_up, **shared
         )
     model = replace(
         plain,
         properties=(*plain.properties, spec.machine_has_applied),
         bounds=tuple(map(of_server, plain.bounds)),
         expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive Received"),
-        **copies,
+        **shared,
     )
     if not refinement:
         return model
@@ -177,6 +177,6 @@ def raft_snapshots(
     commands = values(value_count) if requests else ()
     return refined(
         model,
-        SnapshotFacts(RaftFacts(plain.protocol)),
+        SnapshotMapping(RaftMapping(plain.protocol)),
         refinement_of(plain.protocol, commands, terms + 1, max_log + 1),
     )

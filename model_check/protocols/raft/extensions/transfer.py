@@ -5,7 +5,7 @@ from dataclasses import replace
 from paxiom.impl.raft import Timer
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, after_gst
-from paxiom.model_check.protocols.raft.extensions.pre_vote import only_stand
+from paxiom.model_check.protocols.raft.extensions.pre_vote import only_campaign
 from paxiom.model_check.protocols.raft.model import raft, replica, with_more
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.property import Down
@@ -59,7 +59,7 @@ def raft_transfer(
         return model
     stays = Bound("nobody is to leave at first", lambda server: not server.leaving)
     return after_gst(
-        replace(model, bounds=(*model.bounds, only_stand(model.nodes[0]), stays), symmetry=()),
+        replace(model, bounds=(*model.bounds, only_campaign(model.nodes[0]), stays), symmetry=()),
         spec.leaves_for_a_successor,
         election_timers=(Timer.ELECTION,),
         bounds=model.bounds,

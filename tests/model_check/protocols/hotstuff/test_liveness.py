@@ -7,7 +7,7 @@ import pytest
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.protocols.hotstuff.liveness import Replicas, hotstuff_liveness, pruned
+from paxiom.model_check.protocols.hotstuff.liveness import ViewState, hotstuff_liveness, pruned
 from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
 
 
@@ -33,7 +33,7 @@ def test_with_two_phases_a_lock_stays_hidden_for_ever() -> None:
     replicas = last.locals[0].state
 
     assert run.cycle_start < len(run)
-    assert isinstance(replicas, Replicas)
+    assert isinstance(replicas, ViewState)
     _, before, leader = replicas.states  # those who led last come last
     assert not leader.locked.extends(before.locked)
     assert all(each.decided == GENESIS for each in replicas.states)

@@ -15,7 +15,7 @@ from paxiom.model_check.model.model import Faults, Model, Network
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
-from paxiom.model_check.protocols.raft.extensions.snapshots import copy_of, raft_snapshots
+from paxiom.model_check.protocols.raft.extensions.snapshots import observe_replica, raft_snapshots
 from paxiom.spec.property import DOWN
 from support.agreement import both_hold
 from support.mutants import assert_holds
@@ -103,7 +103,7 @@ def test_the_whole_holds_with_a_witness() -> None:
         replace(
             plain,
             protocol=replace(protocol, log=replace(protocol.log, witnesses=(last,))),
-            observe=lambda copy: DOWN if copy.server.id == last else copy_of(copy),
+            observe=lambda copy: DOWN if copy.server.id == last else observe_replica(copy),
             symmetry=(tuple(others), *plain.symmetry[1:]),
         )
     )

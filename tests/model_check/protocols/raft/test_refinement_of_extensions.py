@@ -13,9 +13,9 @@ from paxiom.impl.raft import Stable
 from paxiom.model_check.model.model import Model, Monitor, Network
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
-from paxiom.model_check.protocols.raft.extensions.snapshots import SnapshotFacts
+from paxiom.model_check.protocols.raft.extensions.snapshots import SnapshotMapping
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
-from paxiom.model_check.protocols.raft.refinement import RaftFacts, log_of_term, refinement
+from paxiom.model_check.protocols.raft.refinement import RaftMapping, log_of_term, refinement
 from paxiom.model_check.refinement.facts import Facts
 from paxiom.model_check.refinement.refinement import refined
 from support.mutants import assert_holds
@@ -44,12 +44,12 @@ def refining(model: Model, log: Any, facts: Monitor, terms: int, length: int) ->
 )
 def test_raft_refines_its_spec_while_it_reads(model: Model, terms: int, length: int) -> None:
     service: Any = model.protocol
-    facts = SnapshotFacts(RaftFacts(service.log))
+    facts = SnapshotMapping(RaftMapping(service.log))
 
     assert_holds(refining(model, service.log, facts, terms, length))
 
 
-class FactsWithData(RaftFacts):
+class FactsWithData(RaftMapping):
     """Record what a witness stores as if it had the commands, too."""
 
     def __init__(self, protocol: Any) -> None:
