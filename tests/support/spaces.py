@@ -4,7 +4,8 @@ from collections import defaultdict
 
 import numpy as np
 
-from paxiom.model_check.explore.engine.kernel import maps
+from paxiom.model_check.explore.engine.kernel import encoding
+from paxiom.model_check.explore.engine.kernel.encoding import make_info
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
 from paxiom.model_check.explore.engine.state_graph import (
     GOAL,
@@ -30,14 +31,17 @@ def space_of(graph: Graph) -> tuple[Space, dict[int, int]]:
     others = [tables.component(slot, len(graph.steps) + slot, 0) for slot in (1, 2)]
     at = 1
     for state in inside:
-        tables.c.row_at[index[state] * SLOTS] = begin = at
+        tables.c.transition_at[index[state] * SLOTS] = begin = at
         at += 1
         for to, kind in graph.steps[state]:
             cut = to in graph.beyond
-            flags = int(maps.CUT) << 16 if cut else 0
-            tables.c.rows[at : at + 2] = (0 if cut else index[to], kinds.index(str(kind)) | flags)
+            flags = int(encoding.PRUNED) if cut else 0
+            tables.c.transitions[at : at + 2] = (
+                0 if cut else index[to],
+                make_info(kinds.index(str(kind)), flags, 0),
+            )
             at += 2
-        tables.c.rows[begin] = at
+        tables.c.transitions[begin] = at
 
     store.relayout([max(len(inside), 2), 2, 2])
     depths, numbers = dict[int, int](), dict[int, int]()

@@ -110,7 +110,7 @@ class _Judge:
         after = np.zeros(4 << len(tables.after).bit_length(), np.uint64)
         for key, local in tables.after.items():
             maps.put(after, np.uint64(key), np.uint64(local))
-        size = int(c.sizes[maps.SIZE_ROWS]) + 2
+        size = int(c.sizes[maps.SIZE_TRANSITIONS]) + 2
         cuts = scc.Cuts(zeros(c.local.shape[0], np.uint32), zeros(size, np.uint32))
         scc.list_cuts(c, int(self.model.network.capacity is not None), after, cuts)
         return cuts

@@ -379,8 +379,10 @@ class Search:
 
     def _digest_of_tables(self) -> int:
         """Return a checksum of all rows, of which the new ones are looked at."""
-        end = int(self.tables.c.sizes[maps.SIZE_ROWS])
-        self._digest = zlib.crc32(self.tables.c.rows[self._digested : end].data, self._digest)
+        end = int(self.tables.c.sizes[maps.SIZE_TRANSITIONS])
+        self._digest = zlib.crc32(
+            self.tables.c.transitions[self._digested : end].data, self._digest
+        )
         self._digested = end
         return self._digest
 

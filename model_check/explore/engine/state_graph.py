@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.kernel import maps, scc
+from paxiom.model_check.explore.engine.kernel.encoding import action_of, record_size
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS
 from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.store import Store
@@ -112,8 +113,8 @@ class Space:
         c, slots = self.c, self.store.slots
         built = _built(c)
         most = np.zeros(slots, np.int64)
-        at = c.row_at[built]
-        np.maximum.at(most, built % slots, (c.rows[at] - at) // 2)
+        at = c.transition_at[built]
+        np.maximum.at(most, built % slots, (c.transitions[at] - at) // 2)
         count = int(most.sum()) + 1
         return scc.Steps(
             to=np.empty(count, np.uint32),
@@ -240,28 +241,28 @@ class Space:
 
 def _built(c: maps.Components) -> NDArray[np.uint32]:
     """Return the components whose steps are in the tables."""
-    known = c.order[: c.sizes[maps.SIZE_ALL]]
-    return known[np.flatnonzero(c.row_at[known] != maps.NONE)]
+    known = c.order[: c.sizes[maps.SIZE_COMPONENTS]]
+    return known[np.flatnonzero(c.transition_at[known] != maps.NONE)]
 
 
 def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Components:
     """Copy the tables, leaving out the rows of the actions that are ``dropped``."""
     built = _built(c)
-    heads = c.row_at[built]  # a head holds the end of the rows that follow it
-    row, end = heads + 1, c.rows[heads]
-    edges = np.zeros(len(c.rows) + 1, np.int8)  # 1 where a dropped row begins, -1 after it
+    heads = c.transition_at[built]  # a head holds the end of the rows that follow it
+    row, end = heads + 1, c.transitions[heads]
+    edges = np.zeros(len(c.transitions) + 1, np.int8)  # 1 where a dropped row begins, -1 after it
     while (more := row < end).any():  # the next row of all components at once
         row, end = row[more], end[more]
-        info = c.rows[row + 1]
-        following, drop = row + 2 + (info >> 24), dropped[info & 0xFFFF]
+        info = c.transitions[row + 1]
+        following, drop = row + record_size(info), dropped[action_of(info)]
         edges[row[drop]] += 1
         edges[following[drop]] -= 1
         row = following
     kept = np.cumsum(edges, dtype=np.int8) == 0
     moved = np.cumsum(kept, dtype=np.uint32) - kept
-    rows, row_at = c.rows[kept[:-1]], c.row_at.copy()
-    rows[moved[heads]], row_at[built] = moved[c.rows[heads]], moved[heads]
-    return c._replace(rows=rows, row_at=row_at)
+    rows, transition_at = c.transitions[kept[:-1]], c.transition_at.copy()
+    rows[moved[heads]], transition_at[built] = moved[c.transitions[heads]], moved[heads]
+    return c._replace(transitions=rows, transition_at=transition_at)
 
 
 class _Spreading(NamedTuple):

@@ -82,7 +82,7 @@ def states_once_calm(search: Search) -> Iterator[tuple[GlobalState, int]]:
         words = shard.words[: shard.count * store.width]
         places = store.components(words, slots) * store.slots + slots
         eligible = np.flatnonzero(
-            ~(tables.c.box[places].any(axis=1) & search.model.drains_before_gst)
+            ~(tables.c.inbox[places].any(axis=1) & search.model.drains_before_gst)
         )
         rows = kinds[places[eligible]]
         for row, first in zip(*np.unique(rows, axis=0, return_index=True), strict=True):
@@ -98,9 +98,9 @@ def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:
     """Number the components by their local states and the messages needed of their inboxes."""
     c, numbers = tables.c, dict[object, int]()
     found = np.zeros(len(c.local), np.uint32)
-    for place in c.order[: c.sizes[maps.SIZE_ALL]].tolist():
-        number, box = int(c.local[place]), int(c.box[place])
-        inbox = [tables.envelopes[each] for each in c.pool[c.box_at[box] : c.box_at[box + 1]]]
+    for place in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
+        number, box = int(c.local[place]), int(c.inbox[place])
+        inbox = [tables.envelopes[each] for each in c.pool[c.inbox_at[box] : c.inbox_at[box + 1]]]
         local = tables.locals[number][1]
         if calm.keeps_all and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_discarded(calm, local, each)]
@@ -112,8 +112,8 @@ def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:
 def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
     c, places = tables.c, ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
-    boxes = c.box[places[: tables.history_slot]]
-    inboxes = [c.pool[c.box_at[box] : c.box_at[box + 1]].tolist() for box in boxes]
+    boxes = c.inbox[places[: tables.history_slot]]
+    inboxes = [c.pool[c.inbox_at[box] : c.inbox_at[box + 1]].tolist() for box in boxes]
     return composed(tables, c.local[places].tolist(), inboxes)
 
 

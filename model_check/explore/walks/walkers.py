@@ -97,15 +97,15 @@ class Ground:
         return fresh
 
     @property
-    def facts(self) -> kernel.Facts:
+    def facts(self) -> kernel.WalkData:
         """The data that walkers look up by number."""
-        return kernel.Facts(self.locals.prints, self._envelopes.prints, self._weights)
+        return kernel.WalkData(self.locals.prints, self._envelopes.prints, self._weights)
 
     @property
-    def rules(self) -> kernel.Rules:
+    def rules(self) -> kernel.WalkConfig:
         """The rules of the network."""
         tables = self.tables
-        return kernel.Rules(
+        return kernel.WalkConfig(
             slots=tables.slots,
             delivery=tables.delivery,
             capacity=tables.capacity,
@@ -179,16 +179,16 @@ class Counts:
         self._actions = [np.zeros(256, np.int64) for _ in range(workers)]
         self._bounds = model.bound_names
 
-    def tally(self, worker: int, walkers: int) -> kernel.Tally:
+    def tally(self, worker: int, walkers: int) -> kernel.WalkStats:
         """Return the counters and scratch space of one worker."""
-        return kernel.Tally(
+        return kernel.WalkStats(
             io=self._io[worker],
-            questions=np.empty(walkers * kernel.QUESTIONS, np.uint64),
-            operations=np.empty(walkers * 4, np.uint64),
+            missing_outcomes=np.empty(walkers * kernel.MAX_MISSES, np.uint64),
+            missing_operations=np.empty(walkers * 4, np.uint64),
             actions=self._actions[worker],
-            cuts=self._cuts[worker],
+            pruned=self._cuts[worker],
             sample=self._samples[worker],
-            cut=np.empty_like(self._cuts[worker]),
+            pruned_here=np.empty_like(self._cuts[worker]),
             options=np.empty((OPTIONS, 4), np.int64),
             chosen=np.empty(3, np.int64),
         )
@@ -240,21 +240,21 @@ def walkers_at(ground: Ground, keys: NDArray[np.uint64]) -> kernel.Walkers:
     for slot in range(slots - 2):
         g = int(ids[slot]) * slots + slot
         ids[slot] = c.local[g]
-        inbox = c.pool[c.box_at[c.box[g]] : c.box_at[c.box[g] + 1]]
+        inbox = c.pool[c.inbox_at[c.inbox[g]] : c.inbox_at[c.inbox[g] + 1]]
         if len(inbox) > boxes.shape[1]:
             boxes = np.pad(boxes, ((0, 0), (0, len(inbox))))
         boxes[slot, : len(inbox)] = inbox
         held.append(len(inbox))
     return kernel.Walkers(
         ids=np.tile(ids, (size, 1)),
-        boxes=np.tile(boxes, (size, 1, 1)),
-        held=np.tile(np.array(held, np.int64), (size, 1)),
+        inboxes=np.tile(boxes, (size, 1, 1)),
+        inbox_size=np.tile(np.array(held, np.int64), (size, 1)),
         key=keys,
         length=np.zeros(size, np.int64),
         status=np.full(size, kernel.WALKING, np.uint8),
-        looks=np.zeros(size, np.int64),
-        when=np.empty((size, kernel.LOOKS), np.int64),
-        words=np.empty(size * kernel.LOOKS * ground.store.width, np.uint64),
+        unchecked=np.zeros(size, np.int64),
+        unchecked_at=np.empty((size, kernel.MAX_UNCHECKED), np.int64),
+        words=np.empty(size * kernel.MAX_UNCHECKED * ground.store.width, np.uint64),
     )
 
 
@@ -298,7 +298,7 @@ class Batch:
         self.counts.make_room(len(self.ground.tables.actions))
         tallies = [self.counts.tally(worker, share) for worker in range(workers)]
         rules, facts = self.ground.rules, self.ground.facts
-        needed = size * kernel.LOOKS * rules.width
+        needed = size * kernel.MAX_UNCHECKED * rules.width
         if self.walkers.words.shape[0] < needed:
             self.walkers = self.walkers._replace(words=np.empty(needed, np.uint64))
 
@@ -323,12 +323,12 @@ class Batch:
     def _judge(self) -> None:
         """Record the violating walks; other walks need not be longer than the shortest of them."""
         walkers = self.walkers
-        kept = np.arange(kernel.LOOKS) < walkers.looks[:, None]
+        kept = np.arange(kernel.MAX_UNCHECKED) < walkers.unchecked[:, None]
         for rank, place in self.ground.judge_all(walkers.words, np.flatnonzero(kept)):
-            walker, look = divmod(place, kernel.LOOKS)
-            length, key = int(walkers.when[walker, look]), int(walkers.key[walker])
+            walker, look = divmod(place, kernel.MAX_UNCHECKED)
+            length, key = int(walkers.unchecked_at[walker, look]), int(walkers.key[walker])
             self.found.append(Found(length, by_step=False, rank=rank, key=key))
-        walkers.looks[:] = 0
+        walkers.unchecked[:] = 0
         failed = walkers.status == kernel.FAILED
         for length, key in zip(walkers.length[failed], walkers.key[failed], strict=True):
             self.found.append(Found(int(length), by_step=True, rank=-1, key=int(key)))
@@ -336,16 +336,18 @@ class Batch:
         if self.found:
             self.limit = min(self.limit, min(each.length for each in self.found) - 1)
 
-    def _resolve(self, tallies: list[kernel.Tally], stop: Stop) -> None:
+    def _resolve(self, tallies: list[kernel.WalkStats], stop: Stop) -> None:
         """Call Python for the results that walkers need, and make room for their messages."""
-        questions = [tally.questions[: tally.io[kernel.IO_QUESTIONS]] for tally in tallies]
-        operations = [tally.operations[: tally.io[kernel.IO_OPERATIONS]] for tally in tallies]
-        if any(tally.io[kernel.IO_SHORT] for tally in tallies):
-            boxes = self.walkers.boxes
+        questions = [tally.missing_outcomes[: tally.io[kernel.IO_OUTCOMES]] for tally in tallies]
+        operations = [
+            tally.missing_operations[: tally.io[kernel.IO_OPERATIONS]] for tally in tallies
+        ]
+        if any(tally.io[kernel.IO_INBOX_FULL] for tally in tallies):
+            boxes = self.walkers.inboxes
             wider = np.pad(boxes, ((0, 0), (0, 0), (0, boxes.shape[2])))
-            self.walkers = self.walkers._replace(boxes=wider)
+            self.walkers = self.walkers._replace(inboxes=wider)
         for tally in tallies:
-            tally.io[[kernel.IO_QUESTIONS, kernel.IO_OPERATIONS, kernel.IO_SHORT]] = 0
+            tally.io[[kernel.IO_OUTCOMES, kernel.IO_OPERATIONS, kernel.IO_INBOX_FULL]] = 0
         self.ground.resolve(np.concatenate(questions), np.concatenate(operations), stop)
 
 
@@ -370,5 +372,5 @@ def global_state_of(ground: Ground, walkers: kernel.Walkers, walker: int) -> Glo
     *nodes, history, budgets = walkers.ids[walker].tolist()
     ghosts = ((history, tables.history_slot), (budgets, tables.budget_slot))
     numbers = [*nodes, *(int(tables.c.local[i * tables.slots + slot]) for i, slot in ghosts)]
-    boxes = zip(walkers.boxes[walker], walkers.held[walker], strict=True)
+    boxes = zip(walkers.inboxes[walker], walkers.inbox_size[walker], strict=True)
     return composed(tables, numbers, [box[:held].tolist() for box, held in boxes])

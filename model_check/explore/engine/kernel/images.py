@@ -3,28 +3,27 @@
 from numpy import int64, uint64
 
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, entry, inner
+from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low, make_key
 from paxiom.model_check.explore.engine.kernel.maps import (
     ENOUGH,
     FIFO,
-    LOW,
+    FULL_IMAGES,
+    FULL_SCRATCH,
     NONE,
     ONE,
-    SHORT_IMAGES,
-    SHORT_SCRATCH,
-    SIZE_ALL,
+    SIZE_COMPONENTS,
     SIZE_IMAGED,
     SIZE_IMAGES,
     U32,
     U64,
-    WORD,
     ZERO,
     Components,
     I64Matrix,
     U32Matrix,
-    intern_box,
+    full_table,
     intern_component,
+    intern_inbox,
     mix,
-    shortage,
 )
 from paxiom.model_check.explore.engine.kernel.symmetry import (
     IDENTITY,
@@ -55,14 +54,14 @@ def make_element_images(c, slots, delivery, group, local_images, message_images,
     The images of one component determine those of its whole orbit.
     """
     elements = group.origins.shape[0]
-    while c.sizes[SIZE_IMAGED] < c.sizes[SIZE_ALL]:
+    while c.sizes[SIZE_IMAGED] < c.sizes[SIZE_COMPONENTS]:
         g = int64(c.order[c.sizes[SIZE_IMAGED]])
         c.sizes[SIZE_IMAGED] += 1
         if g >= slots and c.element_images[g * elements] == g // slots:  # all images are known
             continue
-        start, end = int64(c.box_at[c.box[g]]), int64(c.box_at[c.box[g] + 1])
+        start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
         for slot in range(slots):
-            short = shortage(c, slots, slot, elements, elements * (end - start), 0)
+            short = full_table(c, slots, slot, elements, elements * (end - start), 0)
             if short != ENOUGH:
                 c.sizes[SIZE_IMAGED] -= 1
                 return short
@@ -71,7 +70,7 @@ def make_element_images(c, slots, delivery, group, local_images, message_images,
             for at in range(start, end):
                 image = message_images[int64(c.pool[at]) * elements + element]
                 count = add_message(c, delivery, scratch, count, image)
-            box = intern_box(c, scratch, count)
+            box = intern_inbox(c, scratch, count)
             local = local_images[int64(c.local[g]) * elements + element]
             slot = moved_slot(group, element, g % slots)
             c.element_images[g * elements + element] = intern_component(c, slots, slot, local, box)
@@ -87,10 +86,10 @@ def make_element_images(c, slots, delivery, group, local_images, message_images,
 @entry(Components, int, int, U32, U64, U32, U64, only_for=LARGE_GROUPS)
 def make_profiles(c, labels, delivery, local_roles, local_masks, message_roles, message_masks):
     """Sum up the role of each label in every new component, and select the labels that matter."""
-    while c.sizes[SIZE_IMAGED] < c.sizes[SIZE_ALL]:
+    while c.sizes[SIZE_IMAGED] < c.sizes[SIZE_COMPONENTS]:
         g = int64(c.order[c.sizes[SIZE_IMAGED]])
-        local, box = int64(c.local[g]), c.box[g]
-        start, end = int64(c.box_at[box]), int64(c.box_at[box + 1])
+        local, box = int64(c.local[g]), c.inbox[g]
+        start, end = int64(c.inbox_at[box]), int64(c.inbox_at[box + 1])
         mask = local_masks[local]
         for label in range(labels):
             c.profiles[g * labels + label] = mix(uint64(local_roles[local * labels + label]) + ONE)
@@ -133,23 +132,23 @@ def make_missing_images(
         sum_profiles(c, states[position], labels, work.colours)
         while not find_representative(c, group, states[position], best, work):
             g, renaming = int64(work.missing[0]), work.missing[1]
-            slot, start = g % slots, int64(c.box_at[c.box[g]])
-            end = int64(c.box_at[c.box[g] + 1])
+            slot, start = g % slots, int64(c.inbox_at[c.inbox[g]])
+            end = int64(c.inbox_at[c.inbox[g] + 1])
             label = group.slot_label[slot]
             if label >= 0:
                 slot = group.label_slot[int64((renaming >> uint64(4 * label)) & LABEL)]
             if end - start > scratch.shape[0]:
-                return position, SHORT_SCRATCH
-            short = shortage(c, slots, slot, 1, end - start, 0)
+                return position, FULL_SCRATCH
+            short = full_table(c, slots, slot, 1, end - start, 0)
             if short != ENOUGH:
                 return position, short
             if 4 * (c.sizes[SIZE_IMAGES] + 1) > c.images.shape[0]:
-                return position, SHORT_IMAGES
+                return position, FULL_IMAGES
             count = 0
             for at in range(start, end):
                 message = renamed(message_exchanges, c.pool[at], renaming, labels)
                 count = add_message(c, delivery, scratch, count, message)
-            box = intern_box(c, scratch, count)
+            box = intern_inbox(c, scratch, count)
             local = renamed(local_exchanges, c.local[g], renaming, labels)
             index = intern_component(c, slots, slot, local, box)
             put_image(c.images, uint64(g), renaming & c.masks[g], index)
@@ -182,7 +181,7 @@ def put_image(images, g, wanted, index):
     while images[at + at + ONE] != ZERO:
         at = (at + ONE) & last
     images[at + at] = wanted
-    images[at + at + ONE] = ((g + ONE) << WORD) | uint64(index)
+    images[at + at + ONE] = make_key(g + ONE, index)
 
 
 @entry(U64, U64, only_for=LARGE_GROUPS)
@@ -191,7 +190,7 @@ def copy_images(images, bigger):
     for at in range(0, images.shape[0], 2):
         entry = images[at + 1]
         if entry != ZERO:
-            put_image(bigger, (entry >> WORD) - ONE, images[at], entry & LOW)
+            put_image(bigger, key_high(entry) - ONE, images[at], key_low(entry))
 
 
 @entry(U32Matrix, I64Matrix, U32Matrix, I64Matrix, int, only_for=LARGE_GROUPS)

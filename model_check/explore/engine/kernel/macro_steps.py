@@ -5,27 +5,35 @@ stay in the inbox until a quorum of them makes a difference, and then count in o
 docs/explanation/reduction.md argues why nothing is lost.
 """
 
-from numpy import int64, uint32
+from numpy import int64
 
 from paxiom.model_check.explore.engine.compiling import entry, inner
-from paxiom.model_check.explore.engine.kernel.maps import (
-    CUT,
-    ENOUGH,
-    I64,
+from paxiom.model_check.explore.engine.kernel.encoding import (
     LOST,
-    NONE,
+    MAX_RECORD_OPERATIONS,
+    PRUNED,
     RAISED,
-    SHORT_LISTS,
-    SHORT_ROWS,
+    action_of,
+    flags_of,
+    make_info,
+    make_operation,
+    operation_count,
+    record_size,
+)
+from paxiom.model_check.explore.engine.kernel.maps import (
+    ENOUGH,
+    FULL_LISTS,
+    FULL_TRANSITIONS,
+    I64,
+    NONE,
     SIZE_LONGEST,
-    SIZE_ROWS,
+    SIZE_TRANSITIONS,
     U32,
     Components,
 )
 from paxiom.model_check.explore.engine.kernel.tables import has_cost
 
 MOST_PRIVATE = 6  # steps in a row; the next one is taken as if others could tell
-ROW_WORDS = 255  # at most, after the first two, which have eight bits for their number
 MOST_FOUND = 64  # components that private steps lead to; others are reached by runs of their own
 
 
@@ -38,12 +46,12 @@ def includes(c, exact, one, other):
     """
     if c.local[one] != c.local[other]:
         return False
-    if c.box[one] == c.box[other]:
+    if c.inbox[one] == c.inbox[other]:
         return True
     if exact:
         return False
-    at, end = int64(c.box_at[c.box[one]]), int64(c.box_at[c.box[one] + 1])
-    for k in range(int64(c.box_at[c.box[other]]), int64(c.box_at[c.box[other] + 1])):
+    at, end = int64(c.inbox_at[c.inbox[one]]), int64(c.inbox_at[c.inbox[one] + 1])
+    for k in range(int64(c.inbox_at[c.inbox[other]]), int64(c.inbox_at[c.inbox[other] + 1])):
         while at < end and c.pool[at] < c.pool[k]:
             at += 1
         if at == end or c.pool[at] != c.pool[k]:
@@ -64,7 +72,7 @@ def is_included(c, exact, found, count, other):
 @inner
 def is_private(info):
     """Whether only the node itself can tell that a step was taken."""
-    return not (info >> uint32(16)) & ~LOST
+    return not (operation_count(info) | flags_of(info) & ~LOST)
 
 
 @inner
@@ -87,11 +95,11 @@ def follow(c, slots, exact, g, most, found, far, sure, missing):
             at += 1
             continue
         row = int64(c.step_at[here]) + 1
-        end = int64(c.rows[row - 1])
+        end = int64(c.transitions[row - 1])
         while row < end and count < MOST_FOUND:
-            info = c.rows[row + 1]
-            after = int64(c.rows[row]) * slots + g % slots
-            row += 2 + int64(info >> uint32(24))
+            info = c.transitions[row + 1]
+            after = int64(c.transitions[row]) * slots + g % slots
+            row += int64(record_size(info))
             if is_private(info) and not is_included(c, exact, found, count, after):
                 found[count], far[count] = after, far[at] + 1
                 count += 1
@@ -109,11 +117,11 @@ def list_runs(c, slots, exact, found, far, count, last, steps):
     total = 0
     for k in range(count):
         row = int64(c.step_at[found[k]]) + 1
-        end = int64(c.rows[row - 1])
+        end = int64(c.transitions[row - 1])
         while row < end:
-            info = c.rows[row + 1]
-            after = int64(c.rows[row]) * slots + found[k] % slots
-            pointless = not exact and (info >> uint32(16)) & LOST  # it need never arrive
+            info = c.transitions[row + 1]
+            after = int64(c.transitions[row]) * slots + found[k] % slots
+            pointless = not exact and flags_of(info) & LOST  # it need never arrive
             if not pointless and is_private(info):
                 pointless = is_included(c, exact, found, count, after)
             if not pointless:
@@ -121,17 +129,18 @@ def list_runs(c, slots, exact, found, far, count, last, steps):
                     return -1
                 last[total], steps[total] = row, far[k] + 1
                 total += 1
-            row += 2 + int64(info >> uint32(24))
+            row += int64(record_size(info))
     return total
 
 
 @inner
 def is_same_elsewhere(c, one, other):
     """Whether two steps do the same outside their node, of whatever kind they are."""
-    if (c.rows[one + 1] ^ c.rows[other + 1]) >> uint32(16):
+    differ = c.transitions[one + 1] ^ c.transitions[other + 1]
+    if flags_of(differ) | operation_count(differ):
         return False
-    for k in range(int64(c.rows[one + 1] >> uint32(24))):
-        if c.rows[one + 2 + k] != c.rows[other + 2 + k]:
+    for k in range(int64(operation_count(c.transitions[one + 1]))):
+        if c.transitions[one + 2 + k] != c.transitions[other + 2 + k]:
             return False
     return True
 
@@ -153,17 +162,17 @@ def drop_needless(c, slots, exact, slot, last, steps, total, found, far, missing
                 spare = steps[other] - steps[one]
         if spare < 0:
             continue
-        here = int64(c.rows[last[one]]) * slots + slot
-        leads_on = not (c.rows[last[one] + 1] >> uint32(16)) & (CUT | RAISED)
+        here = int64(c.transitions[last[one]]) * slots + slot
+        leads_on = not flags_of(c.transitions[last[one] + 1]) & (PRUNED | RAISED)
         count, far[0], found[0] = int64(leads_on), 0, here
         if leads_on and spare > 0:
-            sure = not has_cost(slots, c.rows, last[one])
+            sure = not has_cost(slots, c.transitions, last[one])
             count = follow(c, slots, exact, here, spare, found, far, sure, missing)
             known &= count > 0
         for other in range(total):
             if other == one or steps[other] < steps[one] or not is_alike(c, last, one, other):
                 continue
-            there, near = int64(c.rows[last[other]]) * slots + slot, 0
+            there, near = int64(c.transitions[last[other]]) * slots + slot, 0
             while near < count and far[near] <= steps[other] - steps[one]:
                 near += 1  # the nearest come first
             if here == there or is_included(c, exact, found, near, there):
@@ -174,7 +183,7 @@ def drop_needless(c, slots, exact, slot, last, steps, total, found, far, missing
 @inner
 def is_alike(c, last, one, other):
     """Whether the last steps of two runs are of one kind, and do the same outside their node."""
-    differ = (c.rows[last[one] + 1] ^ c.rows[last[other] + 1]) & uint32(0xFFFF)
+    differ = action_of(c.transitions[last[one] + 1] ^ c.transitions[last[other] + 1])
     return not differ and is_same_elsewhere(c, last[one], last[other])
 
 
@@ -188,9 +197,9 @@ def write_runs(c, slot, last, steps, total):
     longest, words = 0, 1
     for k in range(total):
         longest = max(longest, int(steps[k]))
-        words += 2 + int(c.rows[last[k] + 1] >> uint32(24))
-    begun = int64(c.sizes[SIZE_ROWS])
-    if begun + words + longest + 1 >= c.rows.shape[0]:
+        words += int(record_size(c.transitions[last[k] + 1]))
+    begun = int64(c.sizes[SIZE_TRANSITIONS])
+    if begun + words + longest + 1 >= c.transitions.shape[0]:
         return -1
     row = begun
     for length in range(1, max(longest, 1) + 1):
@@ -200,33 +209,41 @@ def write_runs(c, slot, last, steps, total):
             if steps[k] != length:
                 continue
             begin = row + 2
-            for at in range(last[k], last[k] + 2 + int64(c.rows[last[k] + 1] >> uint32(24))):
-                c.rows[row] = c.rows[at]
+            for at in range(last[k], last[k] + int64(record_size(c.transitions[last[k] + 1]))):
+                c.transitions[row] = c.transitions[at]
                 row += 1
             for other in range(k + 1, total):
-                same = steps[other] == length and c.rows[last[k]] == c.rows[last[other]]
-                if same and row - begin < ROW_WORDS and is_same_elsewhere(c, last[k], last[other]):
-                    c.rows[row] = (c.rows[last[other] + 1] & uint32(0xFFFF)) | uint32(slot << 28)
+                same = (
+                    steps[other] == length and c.transitions[last[k]] == c.transitions[last[other]]
+                )
+                if (
+                    same
+                    and row - begin < MAX_RECORD_OPERATIONS
+                    and is_same_elsewhere(c, last[k], last[other])
+                ):
+                    c.transitions[row] = make_operation(
+                        slot, action_of(c.transitions[last[other] + 1])
+                    )
                     row += 1
                     steps[other] = 0
-            c.rows[begin - 1] &= uint32(0xFFFFFF)
-            c.rows[begin - 1] |= uint32((row - begin) << 24)
-        c.rows[head] = row
-    c.rows[row] = 0
-    c.sizes[SIZE_ROWS] = row + 1
+            info = c.transitions[begin - 1]
+            c.transitions[begin - 1] = make_info(action_of(info), flags_of(info), row - begin)
+        c.transitions[head] = row
+    c.transitions[row] = 0
+    c.sizes[SIZE_TRANSITIONS] = row + 1
     c.sizes[SIZE_LONGEST] = max(c.sizes[SIZE_LONGEST], longest)
     return begun
 
 
 @entry(Components, int, int, U32, int, I64, I64, I64, I64, I64)
-def build_runs(c, slots, exact, wanted, begin, missing, found, far, last, steps):
+def build_macro_steps(c, slots, exact, wanted, begin, missing, found, far, last, steps):
     """Build the runs of ``wanted[begin:]``; return how far it got and what is short of room.
 
     Leaves out components for which steps of others are ``missing``.
     """
     for position in range(begin, wanted.shape[0]):
         g = int64(wanted[position])
-        if c.row_at[g] != NONE:
+        if c.transition_at[g] != NONE:
             continue
         count = follow(c, slots, exact, g, MOST_PRIVATE, found, far, True, missing)  # noqa: FBT003
         if count == 0:
@@ -235,11 +252,11 @@ def build_runs(c, slots, exact, wanted, begin, missing, found, far, last, steps)
             count -= 1  # a run ends there
         total = list_runs(c, slots, exact, found, far, count, last, steps)
         if total < 0:
-            return position, SHORT_LISTS
+            return position, FULL_LISTS
         slot = g % slots
         if drop_needless(c, slots, exact, slot, last, steps, total, found, far, missing):
             row = write_runs(c, slot, last, steps, total)
             if row < 0:
-                return position, SHORT_ROWS
-            c.row_at[g] = row
+                return position, FULL_TRANSITIONS
+            c.transition_at[g] = row
     return wanted.shape[0], ENOUGH

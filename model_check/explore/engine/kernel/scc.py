@@ -15,13 +15,23 @@ from numpy import int64, uint8, uint32, uint64
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.compiling import WHOLE_RUNS, entry, inlined, inner
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    PRUNED,
+    action_of,
+    flags_of,
+    make_key,
+    operation_count,
+    operation_number,
+    operation_slot,
+    record_size,
+    result_flags,
+    result_index,
+)
 from paxiom.model_check.explore.engine.kernel.maps import (
-    CUT,
     I64,
-    INDEX_MASK,
     NONE,
     ONE,
-    SIZE_ALL,
+    SIZE_COMPONENTS,
     U8,
     U32,
     U64,
@@ -136,13 +146,13 @@ def take_all(c, slots, layout, width, visited, state, steps):
     for each in range(slots - 2):
         slot = uint64(each)
         own = uint64(ids[slot])
-        at = c.row_at[own * uint64(slots) + slot]
-        row, row_end = uint64(at) + ONE, uint64(c.rows[at])
+        at = c.transition_at[own * uint64(slots) + slot]
+        row, row_end = uint64(at) + ONE, uint64(c.transitions[at])
         while row < row_end:
-            info, after = uint64(c.rows[row + ONE]), uint64(c.rows[row])
-            flags = (info >> uint64(16)) & uint64(CUT)
+            info, after = uint64(c.transitions[row + ONE]), uint64(c.transitions[row])
+            flags = flags_of(info) & uint64(PRUNED)
             row += uint64(2)
-            stop = row + (info >> uint64(24))
+            stop = row + operation_count(info)
             if flags:
                 after = own
             hashed = base + (after - own) * layout.weight[slot]
@@ -152,16 +162,19 @@ def take_all(c, slots, layout, width, visited, state, steps):
             packed[place + layout.word[slot]] ^= (own ^ after) << layout.shift[slot]
             refused = False
             while row < stop:
-                target = uint64(c.rows[row] >> uint32(28))
+                target = operation_slot(c.transitions[row])
                 now = uint64(ids[target])
-                there, operation = now * uint64(slots) + target, uint64(c.rows[row] & INDEX_MASK)
+                there, operation = (
+                    now * uint64(slots) + target,
+                    operation_number(c.transitions[row]),
+                )
                 row += ONE
                 value = find_result(c, there, operation)
                 if value >= uint64(NONE):  # refused, or not needed because another one was
                     refused = True
                     continue
-                index = value & uint64(INDEX_MASK)
-                flags |= (value >> uint64(28)) & uint64(CUT)
+                index = result_index(value)
+                flags |= result_flags(value) & uint64(PRUNED)
                 hashed += (index - now) * layout.weight[target]
                 packed[place + layout.word[target]] ^= (now ^ index) << layout.shift[target]
             if refused:
@@ -171,7 +184,7 @@ def take_all(c, slots, layout, width, visited, state, steps):
                 difference |= packed[place + uint64(k)] ^ words[origin + uint64(k)]
             if difference == ZERO:
                 continue
-            steps.kind[count] = steps.kinds[info & uint64(0xFFFF)]
+            steps.kind[count] = steps.kinds[action_of(info)]
             steps.to[count] = OUTSIDE if flags else uint32(0)
             steps.hashes[count] = mix(hashed) >> WORD
             count += ONE
@@ -264,18 +277,22 @@ def list_cuts(c, limited, after, cuts):
     ``after`` is a map: local << 32 | action -> local.
     """
     filled = 1
-    for k in range(c.sizes[SIZE_ALL]):
+    for k in range(c.sizes[SIZE_COMPONENTS]):
         g = c.order[k]
-        if c.row_at[g] == NONE:
+        if c.transition_at[g] == NONE:
             continue
-        begun, row, end = filled, int64(c.row_at[g]) + 1, int64(c.rows[c.row_at[g]])
+        begun, row, end = (
+            filled,
+            int64(c.transition_at[g]) + 1,
+            int64(c.transitions[c.transition_at[g]]),
+        )
         while row < end:
-            info = c.rows[row + 1]
-            if limited or (info >> uint32(16)) & CUT:
-                key = (uint64(c.local[g]) << WORD) | uint64(info & uint32(0xFFFF))
+            info = c.transitions[row + 1]
+            if limited or flags_of(info) & PRUNED:
+                key = make_key(c.local[g], action_of(info))
                 cuts.rows[filled], cuts.rows[filled + 1] = row, find(after, key)
                 filled += 2
-            row += 2 + int64(info >> uint32(24))
+            row += int64(record_size(info))
         if filled > begun:
             cuts.first[g] = begun
             filled += 1
@@ -307,7 +324,7 @@ def judge_states(c, slots, layout, width, words, begin, end, question, cuts, sho
         for place in question.places:
             field = words[origin + layout.word[place]] >> layout.shift[place]
             g = (field & layout.mask[place]) * uint64(slots) + place
-            node = find(question.pairs, (node << WORD) | uint64(question.shown[g]))
+            node = find(question.pairs, make_key(node, question.shown[g]))
             if node == ~ZERO:
                 break
         if node == ~ZERO or cuts.first.shape[0]:
@@ -340,23 +357,23 @@ def judge_beyond(c, slots, slot, question, cuts, shown, here, ids):
     while at and cuts.rows[at]:
         row, after = uint64(cuts.rows[at]), shown[cuts.rows[at + ONE]]
         at += uint64(2)
-        info = c.rows[row + ONE]
-        cut, refused = (info >> uint32(16)) & CUT != 0, False
+        info = c.transitions[row + ONE]
+        cut, refused = flags_of(info) & PRUNED != 0, False
         past = uint64(ids[history]) * wide + history
         future = past
         row += uint64(2)
-        stop = row + uint64(info >> uint32(24))
+        stop = row + operation_count(info)
         while row < stop:
-            target = uint64(c.rows[row] >> uint32(28))
+            target = operation_slot(c.transitions[row])
             there = uint64(ids[target]) * wide + target
-            value = find_result(c, there, uint64(c.rows[row] & INDEX_MASK))
+            value = find_result(c, there, operation_number(c.transitions[row]))
             row += ONE
             if value >= uint64(NONE):
                 refused = True
                 continue
-            cut |= (value >> uint64(28)) & uint64(CUT) != ZERO
+            cut |= result_flags(value) & uint64(PRUNED) != ZERO
             if target == history:
-                future = (value & uint64(INDEX_MASK)) * wide + history
+                future = result_index(value) * wide + history
         if refused or not cut:
             continue
         found = here & (GOAL | START)
@@ -371,7 +388,7 @@ def judge_beyond(c, slots, slot, question, cuts, shown, here, ids):
                     seen = question.shown[future]
                 question.asked[k] = seen
                 if node != ~ZERO:
-                    node = find(question.pairs, (node << WORD) | uint64(seen))
+                    node = find(question.pairs, make_key(node, seen))
             if node == ~ZERO:
                 return node
             found = question.answers[node]

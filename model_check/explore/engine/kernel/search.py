@@ -9,25 +9,34 @@ needs a lock, and the result does not depend on the number of threads.
 
 from typing import NamedTuple
 
-from numpy import int64, uint32, uint64
+from numpy import int64, uint64
 
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, entry, inlined, inner
-from paxiom.model_check.explore.engine.kernel.maps import (
-    CUT,
-    FATAL,
-    I64,
-    INDEX_MASK,
-    NONE,
-    NOTICE,
-    ONE,
+from paxiom.model_check.explore.engine.kernel.encoding import (
     OVERWRITES,
     OVERWRITES_OWN,
+    PRUNED,
     RAISED,
+    VIOLATION,
+    VISIBLE,
+    action_of,
+    flags_of,
+    make_key,
+    operation_count,
+    operation_number,
+    operation_slot,
+    result_flags,
+    result_index,
+)
+from paxiom.model_check.explore.engine.kernel.maps import (
+    I64,
+    NONE,
+    ONE,
     U32,
     U64,
-    WORD,
     ZERO,
     Components,
+    block_start,
     find_result,
 )
 from paxiom.model_check.explore.engine.kernel.states import (
@@ -162,15 +171,15 @@ def fetch_ahead(c, slots, layout, width, words, state, end, ids):
         unpack(words, state + 5, width, layout, slots, ids)
         for slot in range(slots - 2):
             g = uint64(ids[slot]) * uint64(slots) + uint64(slot)
-            prefetch(c.row_at, g)
+            prefetch(c.transition_at, g)
             prefetch(c.block, g)
     if state + 2 < end:
         unpack(words, state + 2, width, layout, slots, ids)
         for slot in range(slots - 2):
             g = uint64(ids[slot]) * uint64(slots) + uint64(slot)
-            rows, results = uint64(c.row_at[g]), c.block[g] >> uint64(5)
+            rows, results = uint64(c.transition_at[g]), block_start(c.block[g])
             for line in range(3):
-                prefetch(c.rows, rows + uint64(16 * line))
+                prefetch(c.transitions, rows + uint64(16 * line))
             for line in range(2):
                 prefetch(c.results, results + uint64(8 * line))
 
@@ -178,11 +187,11 @@ def fetch_ahead(c, slots, layout, width, words, state, end, ids):
 @inlined
 def rows_of(c, at, length):
     """Return where the rows that consist of ``length`` steps begin and end."""
-    row, end = uint64(at) + ONE, uint64(c.rows[at])
+    row, end = uint64(at) + ONE, uint64(c.transitions[at])
     for _ in range(1, length):
-        if c.rows[end] == 0:
+        if c.transitions[end] == 0:
             return end, end
-        row, end = end + ONE, uint64(c.rows[end])
+        row, end = end + ONE, uint64(c.transitions[end])
     return row, end
 
 
@@ -191,7 +200,7 @@ def most_steps(c, slots, ids, first_slot, last_slot, length):
     """Return an upper bound on the steps of the components of these slots."""
     most = int64(0)
     for slot in range(first_slot, last_slot):
-        at = c.row_at[uint64(ids[slot]) * uint64(slots) + uint64(slot)]
+        at = c.transition_at[uint64(ids[slot]) * uint64(slots) + uint64(slot)]
         if at != NONE:
             row, end = rows_of(c, at, length)
             most += int64(end - row) + 1
@@ -240,7 +249,7 @@ def take_steps(
     """
     ids, packed, slot = work.ids, work.packed, uint64(slot)
     own = uint64(ids[slot])
-    at = c.row_at[own * uint64(slots) + slot]
+    at = c.transition_at[own * uint64(slots) + slot]
     if at == NONE:
         work.missing_rows[work.io[IO_ROWS]] = own * uint64(slots) + slot
         work.io[IO_ROWS] += 1
@@ -251,25 +260,27 @@ def take_steps(
     else:
         row, row_end = rows_of(c, at, -only_row)
     origin, history, budgets = uint64(state) * uint64(width), uint64(slots - 2), uint64(slots - 1)
-    silent = uint64(c.silent[c.local[uint64(ids[history]) * uint64(slots) + history]])
+    silent = uint64(c.idle_flags[c.local[uint64(ids[history]) * uint64(slots) + history]])
     symmetric = group.origins.shape[0] > 1 or group.label_slot.shape[0] > 0
     taken, too_dear = int64(0), NONE
     there = uint64(ids[budgets]) * uint64(slots) + budgets
     while row < row_end:
-        here, info, after = row, uint64(c.rows[row + ONE]), uint64(c.rows[row])
-        flags = (info >> uint64(16)) & uint64(255)
+        here, info, after = row, uint64(c.transitions[row + ONE]), uint64(c.transitions[row])
+        flags = flags_of(info)
         row += uint64(2)
-        stop = row + (info >> uint64(24))
-        if row < stop and c.rows[row] >> uint32(28) == budgets:  # which may refuse the step
-            cost = c.rows[row]
-            if cost == too_dear or find_result(c, there, uint64(cost & INDEX_MASK)) == NONE:
+        stop = row + operation_count(info)
+        if (
+            row < stop and operation_slot(c.transitions[row]) == budgets
+        ):  # which may refuse the step
+            cost = c.transitions[row]
+            if cost == too_dear or find_result(c, there, operation_number(cost)) == NONE:
                 row, too_dear = stop, cost
                 continue
         short = uint64(runs.lost) - uint64(flags & uint64(OVERWRITES_OWN) != ZERO)
         if short > stop - row:  # it cannot overwrite so many messages, or must overwrite one
             row = stop
             continue
-        if flags & uint64(CUT | RAISED):
+        if flags & uint64(PRUNED | RAISED):
             after = own  # there is no new state: the word names a bound, or nothing
         hashed = base + (after - own) * layout.weight[slot]
         for k in range(width):
@@ -281,26 +292,26 @@ def take_steps(
             work.trial[slot] = after
         missing, recorded, changed = False, False, after != own
         while row < stop:
-            word = c.rows[row]
-            target = uint64(word >> uint32(28))
+            word = c.transitions[row]
+            target = operation_slot(word)
             if target == slot:
                 break  # the rest are further kinds of steps that do the same
             row += ONE
             recorded |= target == history
             now = uint64(ids[target])
-            place, operation = now * uint64(slots) + target, uint64(word & INDEX_MASK)
+            place, operation = now * uint64(slots) + target, operation_number(word)
             value = find_result(c, place, operation)
             if value == ~ZERO:
-                work.missing_operations[work.io[IO_OPERATIONS]] = (place << WORD) | operation
+                work.missing_operations[work.io[IO_OPERATIONS]] = make_key(place, operation)
                 work.io[IO_OPERATIONS] += 1
                 missing = True
                 if target == budgets:
                     break  # it may refuse: the rest would then be asked for in vain
             else:
-                index = value & uint64(INDEX_MASK)
+                index = result_index(value)
                 changed |= index != now and not (runs.frugal and target == budgets)
-                flags |= (value >> uint64(28)) & ~uint64(OVERWRITES)
-                short -= value >> uint64(31)
+                flags |= result_flags(value) & ~uint64(OVERWRITES)
+                short -= uint64(result_flags(value) & uint64(OVERWRITES) != ZERO)
                 hashed += (index - now) * layout.weight[target]
                 packed[layout.word[target]] ^= (now ^ index) << layout.shift[target]
                 if symmetric:
@@ -313,19 +324,21 @@ def take_steps(
             continue
         if short != ZERO:
             continue
-        if symmetric and changed and not flags & uint64(CUT | RAISED):
+        if symmetric and changed and not flags & uint64(PRUNED | RAISED):
             if not represent(c, slots, group, work):
                 defer(work, state, slot, here)
                 continue
             hashed = pack(slots, layout, width, work)
-        if flags & uint64(CUT | RAISED | FATAL) and stops_at(c, work, state, slot, here, flags):
+        if flags & uint64(PRUNED | RAISED | VIOLATION) and stops_at(
+            c, work, state, slot, here, flags
+        ):
             continue
         taken += 1
         if runs.lost:
             work.cuts[-1] += 1  # until there is room
-        work.actions[info & uint64(0xFFFF)] += 1
+        work.actions[action_of(info)] += 1
         while kinds < stop:
-            work.actions[c.rows[kinds] & uint32(0xFFFF)] += 1
+            work.actions[action_of(c.transitions[kinds])] += 1
             kinds += ONE
         if not changed:
             continue
@@ -343,7 +356,7 @@ def emit(work, width, into, flags):
     prefetch(work.out, place + AHEAD)
     for k in range(width):
         work.out[place + uint64(k)] = work.packed[k]
-    if flags & uint64(NOTICE):
+    if flags & uint64(VISIBLE):
         work.out[place] |= NOTICED
     work.filled[into] += ONE
     return work.filled[into]
@@ -355,10 +368,10 @@ def stops_at(c, work, state, slot, row, flags):
 
     The row names the bound, unless it is the last one, on messages.
     """
-    if flags & uint64(CUT):
-        own = (uint64(c.rows[row + ONE]) >> uint64(16)) & uint64(CUT)
+    if flags & uint64(PRUNED):
+        own = flags_of(c.transitions[row + ONE]) & uint64(PRUNED)
         last = uint64(work.cuts.shape[0] - 1)
-        work.cuts[min(uint64(c.rows[row]), last) if own else last] += 1
+        work.cuts[min(uint64(c.transitions[row]), last) if own else last] += 1
         return True
     at = work.io[IO_FATAL]
     work.fatal[at], work.fatal[at + 1], work.fatal[at + 2] = state, slot, row

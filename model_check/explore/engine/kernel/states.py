@@ -12,17 +12,24 @@ from numpy import int64, uint32, uint64
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.compiling import entry, inner
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    PRUNED,
+    RAISED,
+    flags_of,
+    make_key,
+    operation_count,
+    operation_number,
+    operation_slot,
+    result_flags,
+    result_index,
+)
 from paxiom.model_check.explore.engine.kernel.maps import (
-    CUT,
     I64,
-    INDEX_MASK,
     NONE,
     ONE,
-    RAISED,
     U8,
     U32,
     U64,
-    WORD,
     ZERO,
     Components,
     I64Matrix,
@@ -160,7 +167,7 @@ def judge(
                 slot = groups[group, place]
                 if slot < 0:
                     break
-                folded = find(pairs, (folded << WORD) | uint64(observed[count, slot]))
+                folded = find(pairs, make_key(folded, observed[count, slot]))
                 if folded == ~ZERO:
                     break
             if folded == ~ZERO or bad[folded]:
@@ -177,7 +184,7 @@ def enter_answers(pairs, answers, count, paths, given):
     for k in range(paths.shape[0]):
         node = uint64(paths[k, 0])
         for place in range(1, paths.shape[1]):
-            pair = (node << WORD) | uint64(paths[k, place])
+            pair = make_key(node, paths[k, place])
             node = find(pairs, pair)
             if node == ~ZERO:
                 node = uint64(count)
@@ -218,29 +225,29 @@ def can_leave(c, slots, slot, ids):
     All results of operations must be known, as after a search.
     """
     own = uint64(ids[slot])
-    at = c.row_at[own * uint64(slots) + slot]
-    row, end = uint64(at) + ONE, uint64(c.rows[at])
+    at = c.transition_at[own * uint64(slots) + slot]
+    row, end = uint64(at) + ONE, uint64(c.transitions[at])
     possible = False
     while row < end:
-        after, info = uint64(c.rows[row]), uint64(c.rows[row + ONE])
-        leaves = ((info >> uint64(16)) & uint64(CUT | RAISED)) != ZERO
+        after, info = uint64(c.transitions[row]), uint64(c.transitions[row + ONE])
+        leaves = (flags_of(info) & uint64(PRUNED | RAISED)) != ZERO
         if leaves:
             after = own
         refused, free = False, leaves or after != own
         row += uint64(2)
-        stop = row + (info >> uint64(24))
+        stop = row + operation_count(info)
         while row < stop:
-            target = uint64(c.rows[row] >> uint32(28))
+            target = operation_slot(c.transitions[row])
             now = uint64(ids[target])
             there = now * uint64(slots) + target
-            value = find_result(c, there, uint64(c.rows[row] & INDEX_MASK))
+            value = find_result(c, there, operation_number(c.transitions[row]))
             row += ONE
             free &= target != uint64(slots - 1)
             if value >= uint64(NONE):  # refused, or not needed because another one was
                 refused = True
                 continue
-            leaves |= (value >> uint64(28)) & uint64(CUT) != ZERO
-            leaves |= (value & uint64(INDEX_MASK)) != now
+            leaves |= result_flags(value) & uint64(PRUNED) != ZERO
+            leaves |= result_index(value) != now
         if free:
             return True, True
         possible |= not refused and (leaves or after != own)

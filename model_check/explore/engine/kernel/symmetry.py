@@ -16,10 +16,10 @@ import numpy as np
 from numpy import int64, uint32, uint64
 
 from paxiom.model_check.explore.engine.compiling import entry, inlined, inner
+from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low
 from paxiom.model_check.explore.engine.kernel.maps import (
     GOLDEN,
     I64,
-    LOW,
     NONE,
     ONE,
     U32,
@@ -193,8 +193,8 @@ def find_image(c, g, index, renaming):
         entry = c.images[at + at + ONE]
         if entry == ZERO:
             return NONE
-        if c.images[at + at] == wanted and entry >> WORD == uint64(g) + ONE:
-            return uint32(entry & LOW)
+        if c.images[at + at] == wanted and key_high(entry) == uint64(g) + ONE:
+            return uint32(key_low(entry))
         at = (at + ONE) & last
 
 

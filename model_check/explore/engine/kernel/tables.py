@@ -3,36 +3,47 @@
 from numpy import int64, uint32, uint64
 
 from paxiom.model_check.explore.engine.compiling import entry, inner
-from paxiom.model_check.explore.engine.kernel.maps import (
-    COUNT,
-    CUT,
-    DUPLICATING,
-    ENOUGH,
-    FIFO,
-    FORGOTTEN,
-    GUESSED,
-    INDEX_MASK,
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    ELIMINATED,
     LIVE,
     LOCAL_EVENTS,
     LOST,
-    NONE,
     OVERWRITES,
     OVERWRITES_OWN,
+    PRUNED,
     RAISED,
-    SHORT_SCRATCH,
+    SPECULATIVE,
+    SPECULATIVE_MISS,
+    action_of,
+    flags_of,
+    key_high,
+    key_low,
+    make_info,
+    make_key,
+    make_result,
+    operation_count,
+    operation_number,
+    operation_slot,
+    outcome_count,
+    record_size,
+)
+from paxiom.model_check.explore.engine.kernel.maps import (
+    DUPLICATING,
+    ENOUGH,
+    FIFO,
+    FULL_SCRATCH,
+    NONE,
     SIZE_LONGEST,
-    SIZE_ROWS,
+    SIZE_TRANSITIONS,
     U32,
     U64,
-    UNSURE,
-    WORD,
     ZERO,
     Components,
     find,
-    intern_box,
+    full_table,
     intern_component,
+    intern_inbox,
     put_result,
-    shortage,
 )
 
 
@@ -53,7 +64,7 @@ def deliverable(c, delivery, start, at):
 def event_key(c, g, start, at):
     """Return the key of the outcomes of an envelope, or of the node's own events."""
     event = LOCAL_EVENTS if at < start else uint64(c.pool[at])
-    return (uint64(c.local[g]) << WORD) | event
+    return make_key(c.local[g], event)
 
 
 @inner
@@ -62,10 +73,10 @@ def inbox_after(c, slots, delivery, g, at, outcome, scratch):
 
     It includes what the node sends itself.
     """
-    box, info = c.box[g], c.outcomes[outcome + 1]
-    stays = delivery == DUPLICATING and not (info >> uint32(16)) & LOST
+    box, info = c.inbox[g], c.outcomes[outcome + 1]
+    stays = delivery == DUPLICATING and not flags_of(info) & LOST
     length = 0
-    for k in range(int64(c.box_at[box]), int64(c.box_at[box + 1])):
+    for k in range(int64(c.inbox_at[box]), int64(c.inbox_at[box + 1])):
         if k != at or stays:
             scratch[length] = c.pool[k]
             length += 1
@@ -76,10 +87,10 @@ def inbox_after(c, slots, delivery, g, at, outcome, scratch):
 def add_own(c, slots, delivery, g, outcome, scratch, length):
     """Add what the node sends itself to its inbox ``scratch[:length]``; return the new length."""
     info = c.outcomes[outcome + 1]
-    for k in range(int64(info >> uint32(24))):
+    for k in range(int64(operation_count(info))):
         word = c.outcomes[outcome + 2 + k]
-        if int64(word >> uint32(28)) == g % slots:
-            length = add_messages(c, delivery, scratch, length, int64(word & INDEX_MASK))
+        if int64(operation_slot(word)) == g % slots:
+            length = add_messages(c, delivery, scratch, length, int64(operation_number(word)))
     return length
 
 
@@ -114,12 +125,12 @@ def forget(c, local, words, length):
     """Drop the messages that cannot affect a node in this state, now or later."""
     kept = 0
     for k in range(length):
-        first = find(c.outcome_map, (uint64(local) << WORD) | uint64(words[k]))
+        first = find(c.outcome_map, make_key(local, words[k]))
         if c.outcomes[first] & LIVE:
             words[kept] = words[k]
             kept += 1
         else:
-            c.outcomes[first] |= FORGOTTEN
+            c.outcomes[first] |= ELIMINATED
     return kept
 
 
@@ -128,29 +139,29 @@ def find_missing_outcomes(c, slots, delivery, forgetful, wanted, missing, scratc
     """List what steps of the ``wanted`` components need from Python; return how many.
 
     Each is a key of the outcomes, local << 32 | envelope. To forget messages takes those of what
-    the steps lead to, as far as there is room: ask again until there are none. They are UNSURE if
+    the steps lead to, as far as there is room: ask again until there are none. They are SPECULATIVE_MISS if
     a budget may refuse the step.
     """
     count = 0
     for g in wanted:
-        start, end = int64(c.box_at[c.box[g]]), int64(c.box_at[c.box[g] + 1])
+        start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
         for at in range(start - 1, end):
             if not deliverable(c, delivery, start, at):
                 continue
             key = event_key(c, int64(g), start, at)
             first = find(c.outcome_map, key)
-            if first == ~ZERO or c.outcomes[first] & GUESSED:
+            if first == ~ZERO or c.outcomes[first] & SPECULATIVE:
                 missing[count] = key
                 count += 1
             elif forgetful:
                 outcome = int64(first) + 1
-                for _ in range(int64(c.outcomes[first] & COUNT)):
+                for _ in range(int64(outcome_count(c.outcomes[first]))):
                     local, info = c.outcomes[outcome], c.outcomes[outcome + 1]
-                    if not (info >> uint32(16)) & (CUT | RAISED):
+                    if not flags_of(info) & (PRUNED | RAISED):
                         length = inbox_after(c, slots, delivery, int64(g), at, outcome, scratch)
                         unsure = has_cost(slots, c.outcomes, outcome)
                         count = find_unknown(c, local, scratch, length, unsure, missing, count)
-                    outcome += 2 + int64(info >> uint32(24))
+                    outcome += int64(record_size(info))
             if count + scratch.shape[0] > missing.shape[0]:
                 return count
     return count
@@ -161,9 +172,9 @@ def find_missing_arrivals(c, keys, missing):
     """List what operations ``keys`` need from Python to forget messages; return how many."""
     count = 0
     for key in keys:
-        operation = int64(key & uint64(0xFFFFFFFF))
+        operation = int64(key_low(key))
         first, last = int64(c.operation_at[operation]), int64(c.operation_at[operation + 1])
-        local = c.local[key >> WORD]
+        local = c.local[key_high(key)]
         sent = c.operation_pool[first:last]
         count = find_unknown(c, local, sent, last - first, False, missing, count)  # noqa: FBT003
     return count
@@ -172,7 +183,7 @@ def find_missing_arrivals(c, keys, missing):
 @inner
 def has_cost(slots, words, at):
     """Whether a budget may refuse the step that is described at ``words[at]``."""
-    costs = words[at + 1] >> uint32(24) and int64(words[at + 2] >> uint32(28)) == slots - 1
+    costs = operation_count(words[at + 1]) and int64(operation_slot(words[at + 2])) == slots - 1
     return bool(costs)
 
 
@@ -180,10 +191,10 @@ def has_cost(slots, words, at):
 def find_unknown(c, local, words, length, unsure, missing, count):
     """Add the events of ``words[:length]`` whose outcomes are not known to ``missing``."""
     for k in range(length):
-        key = (uint64(local) << WORD) | uint64(words[k])
+        key = make_key(local, words[k])
         first = find(c.outcome_map, key)
-        if first == ~ZERO or (c.outcomes[first] & GUESSED and not unsure):
-            missing[count] = key | UNSURE if unsure else key
+        if first == ~ZERO or (c.outcomes[first] & SPECULATIVE and not unsure):
+            missing[count] = key | SPECULATIVE_MISS if unsure else key
             count += 1
     return count
 
@@ -191,12 +202,12 @@ def find_unknown(c, local, words, length, unsure, missing, count):
 @inner
 def count_words(c, first):
     """Return how many outcomes start at ``first``, the words of their rows, and messages sent."""
-    count, sent = int64(c.outcomes[first] & COUNT), int64(0)
+    count, sent = int64(outcome_count(c.outcomes[first])), int64(0)
     at = int64(first) + 1
     for _ in range(count):
-        operations = int64(c.outcomes[at + 1] >> uint32(24))
+        operations = int64(operation_count(c.outcomes[at + 1]))
         for k in range(operations):
-            operation = int64(c.outcomes[at + 2 + k] & INDEX_MASK)
+            operation = int64(operation_number(c.outcomes[at + 2 + k]))
             sent += int64(c.operation_at[operation + 1] - c.operation_at[operation])
         at += 2 + operations
     return count, at - int64(first) - 1, sent
@@ -205,39 +216,39 @@ def count_words(c, first):
 @inner
 def write_steps(c, slots, delivery, capacity, forgetful, overwriting, g, at, first, scratch):
     """Append the outcomes that start at ``first``, of the event at ``at``, as rows of ``g``."""
-    outcome, row = int64(first) + 1, int64(c.sizes[SIZE_ROWS])
-    for _ in range(int64(c.outcomes[first] & COUNT)):
+    outcome, row = int64(first) + 1, int64(c.sizes[SIZE_TRANSITIONS])
+    for _ in range(int64(outcome_count(c.outcomes[first]))):
         local, info = c.outcomes[outcome], c.outcomes[outcome + 1]
-        if overwriting and (info >> uint32(16)) & LOST:
-            outcome += 2 + int64(info >> uint32(24))
+        if overwriting and flags_of(info) & LOST:
+            outcome += int64(record_size(info))
             continue
         after = local  # if it is cut off: the number of the bound
-        if not (info >> uint32(16)) & (CUT | RAISED):
+        if not flags_of(info) & (PRUNED | RAISED):
             length = inbox_after(c, slots, delivery, g, at, outcome, scratch)
             if forgetful:
                 length = forget(c, local, scratch, length)
-            if overwriting and length > capacity and at < int64(c.box_at[c.box[g]]):
+            if overwriting and length > capacity and at < int64(c.inbox_at[c.inbox[g]]):
                 length = add_own(c, slots, delivery, g, outcome, scratch, 0)
-                info |= OVERWRITES_OWN << uint32(16)
+                info |= make_info(0, OVERWRITES_OWN, 0)
             if length > capacity:
-                after, info = NONE, info | (CUT << uint32(16))
+                after, info = NONE, info | make_info(0, PRUNED, 0)
             else:
-                box = intern_box(c, scratch, length)
+                box = intern_inbox(c, scratch, length)
                 after = intern_component(c, slots, g % slots, local, box)
         written = 0
-        for k in range(int64(info >> uint32(24))):
+        for k in range(int64(operation_count(info))):
             word = c.outcomes[outcome + 2 + k]
-            if int64(word >> uint32(28)) != g % slots:
-                c.rows[row + 2 + written] = word
+            if int64(operation_slot(word)) != g % slots:
+                c.transitions[row + 2 + written] = word
                 written += 1
         if overwriting:
-            own = int64((info >> uint32(16)) & OVERWRITES_OWN != 0)
+            own = int64(flags_of(info) & OVERWRITES_OWN != 0)
             c.sizes[SIZE_LONGEST] = max(c.sizes[SIZE_LONGEST], 1 + own + written)
-        c.rows[row] = after
-        c.rows[row + 1] = (info & uint32(0xFFFFFF)) | uint32(written << 24)
-        outcome += 2 + int64(info >> uint32(24))
+        c.transitions[row] = after
+        c.transitions[row + 1] = make_info(action_of(info), flags_of(info), written)
+        outcome += int64(record_size(info))
         row += 2 + written
-    c.sizes[SIZE_ROWS] = row
+    c.sizes[SIZE_TRANSITIONS] = row
 
 
 @entry(Components, int, int, int, int, int, U32, int, U32)
@@ -247,7 +258,7 @@ def build_steps(c, slots, delivery, capacity, forgetful, overwriting, wanted, be
         g = int64(wanted[position])
         if c.step_at[g] != NONE:
             continue
-        start, end = int64(c.box_at[c.box[g]]), int64(c.box_at[c.box[g] + 1])
+        start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
         fresh, row_words, most = 0, 0, 0
         for at in range(start - 1, end):
             if deliverable(c, delivery, start, at):
@@ -257,19 +268,19 @@ def build_steps(c, slots, delivery, capacity, forgetful, overwriting, wanted, be
                 row_words += words
                 most = max(most, end - start + sent)
         if most > scratch.shape[0]:
-            return position, SHORT_SCRATCH
-        short = shortage(c, slots, g % slots, fresh, fresh * most, row_words + 1)
+            return position, FULL_SCRATCH
+        short = full_table(c, slots, g % slots, fresh, fresh * most, row_words + 1)
         if short != ENOUGH:
             return position, short
-        begun = c.sizes[SIZE_ROWS]
-        c.sizes[SIZE_ROWS] += 1
+        begun = c.sizes[SIZE_TRANSITIONS]
+        c.sizes[SIZE_TRANSITIONS] += 1
         for at in range(start - 1, end):
             if deliverable(c, delivery, start, at):
                 first = find(c.outcome_map, event_key(c, g, start, at))
                 write_steps(
                     c, slots, delivery, capacity, forgetful, overwriting, g, at, first, scratch
                 )
-        c.rows[begun] = c.sizes[SIZE_ROWS]
+        c.transitions[begun] = c.sizes[SIZE_TRANSITIONS]
         c.step_at[g] = begun
     return wanted.shape[0], ENOUGH
 
@@ -279,13 +290,13 @@ def apply_operations(c, slots, delivery, capacity, forgetful, overwriting, keys,
     """Carry out operations ``keys[begin:]`` (g << 32 | operation) on components of nodes."""
     for position in range(begin, keys.shape[0]):
         key = keys[position]
-        g = int64(key >> WORD)
-        operation = int64(key & uint64(0xFFFFFFFF))
-        start, end = int64(c.box_at[c.box[g]]), int64(c.box_at[c.box[g] + 1])
+        g = int64(key_high(key))
+        operation = int64(key_low(key))
+        start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
         length = end - start + int64(c.operation_at[operation + 1] - c.operation_at[operation])
         if length > scratch.shape[0]:
-            return position, SHORT_SCRATCH
-        short = shortage(c, slots, g % slots, 1, length, 0)
+            return position, FULL_SCRATCH
+        short = full_table(c, slots, g % slots, 1, length, 0)
         if short != ENOUGH:
             return position, short
         for k in range(start, end):
@@ -298,10 +309,10 @@ def apply_operations(c, slots, delivery, capacity, forgetful, overwriting, keys,
             flags = OVERWRITES
             length = add_messages(c, delivery, scratch, 0, operation)
         if length > capacity:
-            result = CUT << uint32(28)
+            result = make_result(0, PRUNED)
         else:
-            box = intern_box(c, scratch, length)
-            result = intern_component(c, slots, g % slots, c.local[g], box) | flags << uint32(28)
+            box = intern_inbox(c, scratch, length)
+            result = make_result(intern_component(c, slots, g % slots, c.local[g], box), flags)
         short = put_result(c, g, operation, result)
         if short != ENOUGH:
             return position, short

@@ -15,20 +15,29 @@ random number to the total weight w prefers no step by more than w / 2**32.)
 from numpy import int64, uint8, uint32, uint64
 
 from paxiom.model_check.explore.engine.compiling import entry, inlined, inner
-from paxiom.model_check.explore.engine.kernel.maps import (
-    COUNT,
-    CUT,
-    DUPLICATING,
-    FATAL,
-    FIFO,
-    GOLDEN,
-    INDEX_MASK,
+from paxiom.model_check.explore.engine.kernel.encoding import (
     LOCAL_EVENTS,
     LOST,
-    NONE,
-    NOTICE,
-    ONE,
+    PRUNED,
     RAISED,
+    VIOLATION,
+    VISIBLE,
+    action_of,
+    flags_of,
+    make_key,
+    operation_count,
+    operation_number,
+    operation_slot,
+    outcome_count,
+    result_flags,
+    result_index,
+)
+from paxiom.model_check.explore.engine.kernel.maps import (
+    DUPLICATING,
+    FIFO,
+    GOLDEN,
+    NONE,
+    ONE,
     WORD,
     ZERO,
     Components,
@@ -42,20 +51,20 @@ from paxiom.model_check.explore.engine.kernel.walkers import (
     ALL_STEPS,
     ENDED,
     FAILED,
+    IO_INBOX_FULL,
     IO_OPERATIONS,
     IO_OPTIONS,
-    IO_QUESTIONS,
-    IO_SHORT,
+    IO_OUTCOMES,
     IO_STEPS,
-    LOOKS,
-    QUESTIONS,
+    MAX_MISSES,
+    MAX_UNCHECKED,
     STUCK,
     UNKNOWN,
     WALKING,
-    Facts,
-    Rules,
-    Tally,
+    WalkConfig,
+    WalkData,
     Walkers,
+    WalkStats,
     fingerprint_of,
     note,
 )
@@ -66,12 +75,12 @@ from paxiom.model_check.explore.engine.kernel.walkers import (
 @inlined
 def result_of(c, rules, walkers, walker, word, tally):
     """Return the result of an operation on the history or the budgets, or UNKNOWN."""
-    target = uint64(word >> uint32(28))
+    target = operation_slot(word)
     g = uint64(walkers.ids[walker, target]) * uint64(rules.slots) + target
-    operation = uint64(word & INDEX_MASK)
+    operation = operation_number(word)
     value = find_result(c, g, operation)
     if value == UNKNOWN:
-        tally.operations[tally.io[IO_OPERATIONS]] = (g << WORD) | operation
+        tally.missing_operations[tally.io[IO_OPERATIONS]] = make_key(g, operation)
         tally.io[IO_OPERATIONS] += 1
     return value
 
@@ -83,7 +92,7 @@ def is_refused(c, rules, walkers, walker, begin, end, tally):
     Nothing but a budget ever refuses, so nothing else has to be looked up to know what is possible.
     """
     for at in range(begin, end):
-        if int64(c.outcomes[at] >> uint32(28)) == rules.slots - 1:
+        if int64(operation_slot(c.outcomes[at])) == rules.slots - 1:
             value = result_of(c, rules, walkers, walker, c.outcomes[at], tally)
             if value == UNKNOWN:
                 return UNKNOWN
@@ -97,18 +106,18 @@ def overflows(c, rules, walkers, walker, slot, place, begin, end):
     """Whether these operations put more messages into an inbox than there is room for."""
     for at in range(begin, end):
         word = c.outcomes[at]
-        target, operation = int64(word >> uint32(28)), word & INDEX_MASK
+        target, operation = int64(operation_slot(word)), operation_number(word)
         if target >= rules.slots - 2:
             continue
         gone = target == slot and place >= 0 and rules.delivery != DUPLICATING
-        count = walkers.held[walker, target] - int64(gone)
+        count = walkers.inbox_size[walker, target] - int64(gone)
         first, last = c.operation_at[operation], c.operation_at[operation + 1]
         for k in range(first, last):
             new = True
             if rules.delivery == DUPLICATING:
                 new = k == first or c.operation_pool[k] != c.operation_pool[k - 1]
-                for q in range(walkers.held[walker, target]):
-                    new &= walkers.boxes[walker, target, q] != c.operation_pool[k]
+                for q in range(walkers.inbox_size[walker, target]):
+                    new &= walkers.inboxes[walker, target, q] != c.operation_pool[k]
             count += int64(new)
         if count > rules.capacity:
             return True
@@ -120,18 +129,18 @@ def is_idle(c, rules, walkers, walker, begin, end, tally):
     """Whether these operations change nothing: ONE if so, UNKNOWN if Python must answer first."""
     for at in range(begin, end):
         word = c.outcomes[at]
-        target, operation = int64(word >> uint32(28)), word & INDEX_MASK
+        target, operation = int64(operation_slot(word)), operation_number(word)
         if target >= rules.slots - 2:
             value = result_of(c, rules, walkers, walker, word, tally)
             if value == UNKNOWN:
                 return UNKNOWN
-            if value & uint64(INDEX_MASK) != uint64(walkers.ids[walker, target]):
+            if result_index(value) != uint64(walkers.ids[walker, target]):
                 return ZERO
             continue
         for k in range(c.operation_at[operation], c.operation_at[operation + 1]):
             there = False
-            for q in range(walkers.held[walker, target]):
-                there |= walkers.boxes[walker, target, q] == c.operation_pool[k]
+            for q in range(walkers.inbox_size[walker, target]):
+                there |= walkers.inboxes[walker, target, q] == c.operation_pool[k]
             if not there or rules.delivery != DUPLICATING:
                 return ZERO
     return ONE
@@ -157,42 +166,42 @@ def weigh(c, rules, facts, walkers, walker, number, tally):
     total, known, whole = int64(0), True, number == ALL_STEPS
     if whole:
         tally.io[IO_OPTIONS] = 0
-        for bound in range(tally.cut.shape[0]):
-            tally.cut[bound] = 0
-    most = tally.io[IO_QUESTIONS] + QUESTIONS
+        for bound in range(tally.pruned_here.shape[0]):
+            tally.pruned_here[bound] = 0
+    most = tally.io[IO_OUTCOMES] + MAX_MISSES
     for slot in range(rules.slots - 2):
-        local, box = uint64(walkers.ids[walker, slot]) << WORD, walkers.boxes[walker, slot]
-        for place in range(-1, walkers.held[walker, slot]):
+        local, box = walkers.ids[walker, slot], walkers.inboxes[walker, slot]
+        for place in range(-1, walkers.inbox_size[walker, slot]):
             event = LOCAL_EVENTS
             if place >= 0:
                 if not can_come(c, rules, box, uint64(place)):
                     continue
                 event = uint64(box[uint64(place)])
-            first = find(c.outcome_map, local | event)
+            first = find(c.outcome_map, make_key(local, event))
             if first == UNKNOWN:
-                if tally.io[IO_QUESTIONS] < most:
-                    tally.questions[tally.io[IO_QUESTIONS]] = local | event
-                    tally.io[IO_QUESTIONS] += 1
+                if tally.io[IO_OUTCOMES] < most:
+                    tally.missing_outcomes[tally.io[IO_OUTCOMES]] = make_key(local, event)
+                    tally.io[IO_OUTCOMES] += 1
                 known = False
             if not known:
                 continue
             at = first + ONE
-            for _ in range(uint64(c.outcomes[first] & COUNT)):
+            for _ in range(outcome_count(c.outcomes[first])):
                 info = uint64(c.outcomes[at + ONE])
-                flags = (info >> uint64(16)) & uint64(255)
+                flags = flags_of(info)
                 begin = at + uint64(2)
-                end = begin + (info >> uint64(24))
+                end = begin + operation_count(info)
                 refused = is_refused(c, rules, walkers, walker, begin, end, tally)
                 if refused == UNKNOWN:
                     return int64(-1)
                 if refused:
                     pass
-                elif flags & uint64(CUT):
-                    tally.cut[c.outcomes[at]] += int64(whole)
+                elif flags & uint64(PRUNED):
+                    tally.pruned_here[c.outcomes[at]] += int64(whole)
                 elif overflows(c, rules, walkers, walker, slot, place, begin, end):
-                    tally.cut[tally.cut.shape[0] - 1] += int64(whole)
+                    tally.pruned_here[tally.pruned_here.shape[0] - 1] += int64(whole)
                 else:
-                    weight = facts.weights[info & uint64(0xFFFF)]
+                    weight = facts.weights[action_of(info)]
                     stays = c.outcomes[at] == walkers.ids[walker, slot]
                     if weight > 1 and stays and (place < 0 or rules.delivery == DUPLICATING):
                         idle = is_idle(c, rules, walkers, walker, begin, end, tally)
@@ -241,13 +250,13 @@ def can_be_taken(c, rules, walkers, walker, begin, end, tally):
     possible = True
     for at in range(begin, end):
         word = c.outcomes[at]
-        target, operation = int64(word >> uint32(28)), word & INDEX_MASK
+        target, operation = int64(operation_slot(word)), operation_number(word)
         if target >= rules.slots - 2:
             possible &= result_of(c, rules, walkers, walker, word, tally) != UNKNOWN
             continue
         added = int64(c.operation_at[operation + 1]) - int64(c.operation_at[operation])
-        if walkers.held[walker, target] + added > walkers.boxes.shape[2]:
-            tally.io[IO_SHORT] = 1
+        if walkers.inbox_size[walker, target] + added > walkers.inboxes.shape[2]:
+            tally.io[IO_INBOX_FULL] = 1
             possible = False
     return possible
 
@@ -255,24 +264,24 @@ def can_be_taken(c, rules, walkers, walker, begin, end, tally):
 @inner
 def take_out(walkers, walker, slot, place):
     """Remove a message from an inbox."""
-    walkers.held[walker, slot] -= 1
-    for at in range(place, walkers.held[walker, slot]):
-        walkers.boxes[walker, slot, at] = walkers.boxes[walker, slot, at + 1]
+    walkers.inbox_size[walker, slot] -= 1
+    for at in range(place, walkers.inbox_size[walker, slot]):
+        walkers.inboxes[walker, slot, at] = walkers.inboxes[walker, slot, at + 1]
 
 
 @inner
 def operate(c, rules, walkers, walker, word, tally):
     """Apply an operation whose result is known; return the flags that it adds."""
-    target, operation = int64(word >> uint32(28)), word & INDEX_MASK
+    target, operation = int64(operation_slot(word)), operation_number(word)
     if target >= rules.slots - 2:
         value = result_of(c, rules, walkers, walker, word, tally)
-        walkers.ids[walker, target] = uint32(value & uint64(INDEX_MASK))
-        return value >> uint64(28)
-    box = walkers.boxes[walker, target]
+        walkers.ids[walker, target] = uint32(result_index(value))
+        return result_flags(value)
+    box = walkers.inboxes[walker, target]
     for k in range(c.operation_at[operation], c.operation_at[operation + 1]):
-        held = walkers.held[walker, target]
+        held = walkers.inbox_size[walker, target]
         envelope = c.operation_pool[k]
-        walkers.held[walker, target] = add_message(c, rules.delivery, box, held, envelope)
+        walkers.inbox_size[walker, target] = add_message(c, rules.delivery, box, held, envelope)
     return ZERO
 
 
@@ -281,11 +290,11 @@ def take(c, rules, walkers, walker, tally):
     """Take the chosen step; return its flags, or UNKNOWN if it must wait."""
     slot, place, at = tally.chosen[0], tally.chosen[1], uint64(tally.chosen[2])
     info = uint64(c.outcomes[at + ONE])
-    flags = (info >> uint64(16)) & uint64(255)
+    flags = flags_of(info)
     if flags & uint64(RAISED):
         return flags
     begin = at + uint64(2)
-    end = begin + (info >> uint64(24))
+    end = begin + operation_count(info)
     if not can_be_taken(c, rules, walkers, walker, begin, end, tally):
         return UNKNOWN
     walkers.ids[walker, slot] = c.outcomes[at]
@@ -293,13 +302,13 @@ def take(c, rules, walkers, walker, tally):
         take_out(walkers, walker, slot, place)
     history = uint64(rules.slots - 2)
     past = uint64(walkers.ids[walker, history]) * uint64(rules.slots) + history
-    silent = uint64(c.silent[c.local[past]])
+    silent = uint64(c.idle_flags[c.local[past]])
     for k in range(begin, end):
-        if uint64(c.outcomes[k] >> uint32(28)) == history:
+        if operation_slot(c.outcomes[k]) == history:
             silent = ZERO
         flags |= operate(c, rules, walkers, walker, c.outcomes[k], tally)
     flags |= silent
-    tally.actions[info & uint64(0xFFFF)] += 1
+    tally.actions[action_of(info)] += 1
     tally.io[IO_STEPS] += 1
     return flags
 
@@ -310,17 +319,17 @@ def take(c, rules, walkers, walker, tally):
 @inner
 def keep_for_judgement(c, rules, layout, walkers, walker):
     """Keep a state with a new observation for the properties, which do not see its inboxes."""
-    look = walkers.looks[walker]
-    origin = uint64((walker * LOOKS + look) * rules.width)
+    look = walkers.unchecked[walker]
+    origin = uint64((walker * MAX_UNCHECKED + look) * rules.width)
     for k in range(rules.width):
         walkers.words[origin + uint64(k)] = ZERO
     for slot in range(rules.slots):
         index = uint64(walkers.ids[walker, slot])
         if slot < rules.slots - 2:
-            index = find(c.component_map, index << WORD)  # with the empty inbox, number 0
+            index = find(c.component_map, make_key(index, 0))  # with the empty inbox, number 0
         walkers.words[origin + layout.word[slot]] |= index << layout.shift[slot]
-    walkers.when[walker, look] = walkers.length[walker]
-    walkers.looks[walker] += 1
+    walkers.unchecked_at[walker, look] = walkers.length[walker]
+    walkers.unchecked[walker] += 1
 
 
 @inner
@@ -329,7 +338,7 @@ def advance(c, rules, facts, layout, walkers, walker, limit, tally):
     if walkers.length[walker] == 0:
         note(tally, fingerprint_of(c, rules, facts, walkers, walker))
     while walkers.length[walker] < limit:
-        if walkers.looks[walker] == LOOKS:
+        if walkers.unchecked[walker] == MAX_UNCHECKED:
             return WALKING
         total = weigh(c, rules, facts, walkers, walker, ALL_STEPS, tally)
         if total < 0:
@@ -342,20 +351,20 @@ def advance(c, rules, facts, layout, walkers, walker, limit, tally):
             flags = take(c, rules, walkers, walker, tally)
         if flags == UNKNOWN:
             return WALKING
-        for bound in range(tally.cut.shape[0]):
-            tally.cuts[bound] += tally.cut[bound]
+        for bound in range(tally.pruned_here.shape[0]):
+            tally.pruned[bound] += tally.pruned_here[bound]
         if total == 0:
             return STUCK
         walkers.length[walker] += 1
-        if flags & uint64(FATAL):
+        if flags & uint64(VIOLATION):
             return FAILED
         note(tally, fingerprint_of(c, rules, facts, walkers, walker))
-        if flags & uint64(NOTICE):
+        if flags & uint64(VISIBLE):
             keep_for_judgement(c, rules, layout, walkers, walker)
     return ENDED
 
 
-@entry(Components, Rules, Facts, Layout, Walkers, int, int, int, Tally, nogil=True)
+@entry(Components, WalkConfig, WalkData, Layout, Walkers, int, int, int, WalkStats, nogil=True)
 def walk(c, rules, facts, layout, walkers, begin, end, limit, tally):
     """Advance walkers ``begin`` to ``end`` until each has ended or waits for Python.
 

@@ -20,13 +20,15 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 )
 
 WALKING, ENDED, STUCK, FAILED = range(4)  # on its way, at its limit, no step left, fatal step
-LOOKS = 16  # states that a walker keeps for the properties before it waits for them to be judged
-QUESTIONS = 32  # calls of Python that a walker requests at a time
+MAX_UNCHECKED = (
+    16  # states that a walker keeps for the properties before it waits for them to be judged
+)
+MAX_MISSES = 32  # calls of Python that a walker requests at a time
 UNKNOWN, TWO = ~ZERO, uint64(2)
 ALL_STEPS = int64(1 << 62)  # above any weight: to weigh all steps and choose none
 
 
-class Rules(NamedTuple):
+class WalkConfig(NamedTuple):
     """The network, and the number of words of a packed state."""
 
     slots: int
@@ -35,7 +37,7 @@ class Rules(NamedTuple):
     width: int
 
 
-class Facts(NamedTuple):
+class WalkData(NamedTuple):
     """Data on local states, envelopes and actions, by number."""
 
     local_prints: U64  # fingerprints
@@ -47,19 +49,19 @@ class Walkers(NamedTuple):
     """Walks in progress: each array has a row for each walker."""
 
     ids: U32Matrix  # local states of the nodes, then components of history and budgets
-    boxes: np.ndarray[
+    inboxes: np.ndarray[
         tuple[int, int, int], np.dtype[np.uint32]
     ]  # inbox of each node, as in the tables' pool
-    held: I64Matrix  # messages in each
+    inbox_size: I64Matrix  # messages in each
     key: U64  # what its random numbers are made of
     length: I64  # steps taken
     status: NDArray[np.uint8]
-    looks: I64  # how many states it keeps for the properties
-    when: I64Matrix  # after how many steps it was in each of them
+    unchecked: I64  # how many states it keeps for the properties
+    unchecked_at: I64Matrix  # after how many steps it was in each of them
     words: U64  # those states with all inboxes empty, packed, all walkers' one after the other
 
 
-class Tally(NamedTuple):
+class WalkStats(NamedTuple):
     """The counters and the scratch space of one worker.
 
     ``io`` holds: questions, operations requested, steps, level and size of the sample, whether an
@@ -69,17 +71,17 @@ class Tally(NamedTuple):
     """
 
     io: I64
-    questions: U64  # local << 32 | event
-    operations: U64  # g << 32 | operation
+    missing_outcomes: U64  # local << 32 | event
+    missing_operations: U64  # g << 32 | operation
     actions: I64
-    cuts: I64  # bound -> steps that it cut off from states walked through
+    pruned: I64  # bound -> steps that it cut off from states walked through
     sample: U64Matrix
-    cut: I64  # scratch: bound -> steps that it cuts off from the present state
+    pruned_here: I64  # scratch: bound -> steps that it cuts off from the present state
     options: I64Matrix  # scratch: as many possible steps as fit, and the weight up to each
     chosen: I64  # scratch: slot, place in the inbox or -1, place of the outcome
 
 
-IO_QUESTIONS, IO_OPERATIONS, IO_STEPS, IO_LEVEL, IO_KEPT, IO_SHORT, IO_OPTIONS = range(7)
+IO_OUTCOMES, IO_OPERATIONS, IO_STEPS, IO_LEVEL, IO_KEPT, IO_INBOX_FULL, IO_OPTIONS = range(7)
 IO_COUNT = 7
 
 
@@ -123,8 +125,8 @@ def fingerprint_of(c, rules, facts, walkers, walker):
     """Return the fingerprint of a walker's state; it depends only on the contents of the state."""
     total, ids, slots = ZERO, walkers.ids[walker], uint64(rules.slots)
     for slot in range(slots - TWO):
-        part, box = facts.local_prints[ids[slot]], walkers.boxes[walker, slot]
-        for at in range(uint64(walkers.held[walker, slot])):
+        part, box = facts.local_prints[ids[slot]], walkers.inboxes[walker, slot]
+        for at in range(uint64(walkers.inbox_size[walker, slot])):
             word = facts.envelope_prints[box[at]]
             part = mix(part ^ word) if rules.delivery == FIFO else part + word
         total += mix(part)

@@ -9,11 +9,12 @@ A search without such a surprise has dropped nothing that matters.
 from collections import defaultdict
 from collections.abc import Mapping
 
-from paxiom.model_check.explore.engine.kernel import maps
+from paxiom.model_check.explore.engine.kernel import encoding, maps
+from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low, make_key
 from paxiom.model_check.explore.engine.tables.outcomes import FORGOTTEN, LIVE, Outcomes, successors
 
 NONE = int(maps.NONE)  # as a message: the node's own events
-GUESSED = int(maps.GUESSED)
+GUESSED = int(encoding.SPECULATIVE)
 
 
 class Interest:
@@ -32,7 +33,7 @@ class Interest:
     def start_again(self) -> None:
         """Forget what was left out, but not what is known."""
         starts = [*self.outcomes.starts.values()]
-        self.outcomes.c.outcomes[starts] &= ~maps.FORGOTTEN
+        self.outcomes.c.outcomes[starts] &= ~encoding.ELIMINATED
         self.surprised = False
 
     def guessed(self) -> list[int]:
@@ -44,7 +45,7 @@ class Interest:
     def learn(self, found: Mapping[int, list[int]]) -> None:
         """Take in the outcomes of some events, or guesses about them."""
         for key, words in found.items():
-            local, message = key >> 32, key & NONE
+            local, message = key_high(key), key_low(key)
             if message == NONE or message in self._live[local]:
                 continue
             self._dead[local].add(message)
@@ -58,7 +59,7 @@ class Interest:
                     self._enliven(local, message)
                     break
                 if message not in self._dead[there]:
-                    self.questions.append(there << 32 | message)
+                    self.questions.append(make_key(there, message))
 
     def recall(self) -> None:
         """Learn again what a saved search knew."""
@@ -70,7 +71,7 @@ class Interest:
     def follow(self, found: Mapping[int, list[int]]) -> None:
         """Take in where some events lead."""
         for key, words in found.items():
-            local, event = key >> 32, key & NONE
+            local, event = key_high(key), key_low(key)
             used = event if self.consuming else NONE
             for there in successors(words):
                 if there != local and (there, used) not in self._after[local]:
@@ -84,7 +85,7 @@ class Interest:
         for message in dead & self._live[there]:
             self._enliven(local, message)
         unknown = dead - self._live[there] - self._dead[there]
-        self.questions += [there << 32 | message for message in unknown]
+        self.questions += [make_key(there, message) for message in unknown]
 
     def _enliven(self, local: int, message: int) -> None:
         """Note that a message matters, and so it did in all states before."""
@@ -94,7 +95,7 @@ class Interest:
             if message in self._dead[local]:
                 self._dead[local].remove(message)
                 self._live[local].add(message)
-                first = starts[local << 32 | message]
+                first = starts[make_key(local, message)]
                 self.surprised |= bool(words[first] & FORGOTTEN)
                 words[first] |= LIVE
                 waiting += self._before[local]

@@ -15,11 +15,11 @@ from typing import NoReturn
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Step
 from paxiom.model_check.explore.engine.kernel import maps
+from paxiom.model_check.explore.engine.kernel.encoding import flags_of, key_high, key_low
 from paxiom.model_check.explore.engine.tables.dead_messages import GUESSED, Interest
 from paxiom.model_check.explore.engine.tables.outcomes import (
     LIVE,
     LOCAL_EVENTS,
-    LOW,
     NO_STATE,
     Answer,
     Outcomes,
@@ -51,7 +51,7 @@ class Answers(Outcomes):
     def __init__(self, model: Model, symmetry: Symmetry | None) -> None:
         super().__init__(model, symmetry)
         self.interest: Interest | None = None
-        # In order: (local << 32 | event, HANDLER) or (local << 32 | operation, its result).
+        # In order: (key of (local, event), HANDLER) or (key of (local, operation), its result).
         # Unlike component numbers, these numbers survive a restart of the search.
         self.calls: list[tuple[int, int]] = []
         self._speculative = replace(model)  # with caches of its own, for calls that may never occur
@@ -103,11 +103,11 @@ class Answers(Outcomes):
         """Return the renamed answer if the handler gives it to the renamed message."""
         if answer.effects is None:
             return None
-        model, (slot, local) = self.model, self.locals[there >> 32]
+        model, (slot, local) = self.model, self.locals[key_high(there)]
         assert isinstance(local, LocalState)
-        node, before = model.nodes[slot], model.nodes[self.locals[here >> 32][0]]
+        node, before = model.nodes[slot], model.nodes[self.locals[key_high(here)][0]]
         effects = self._renamed_effects(generator, before, node, answer.effects)
-        if effects is None or not self._is_alike(generator, here & LOW, there & LOW):
+        if effects is None or not self._is_alike(generator, key_low(here), key_low(there)):
             return None
         after, step = answer.after, None
         if after is not None:
@@ -118,7 +118,7 @@ class Answers(Outcomes):
                 return None
             step = Step(state.state, effects)
         self.handler_calls += 1
-        if not responds_with(model, local, self.envelopes[there & LOW], step):
+        if not responds_with(model, local, self.envelopes[key_low(there)], step):
             return None
         words = self.renamed_words(generator, answer.words)
         return Answer(words, after=after, effects=effects)
@@ -155,13 +155,13 @@ class Answers(Outcomes):
     def _refuse(self, generator: int, key: int) -> NoReturn:
         """Repeat a call and its image to describe how they differ."""
         assert self.symmetry
-        slot, local = self.locals[key >> 32]
+        slot, local = self.locals[key_high(key)]
         assert isinstance(local, LocalState)
         question = self.generators[generator], self.model.nodes[slot], local
-        if key & LOW == LOCAL_EVENTS:
+        if key_low(key) == LOCAL_EVENTS:
             self.symmetry.check_local_events(*question)
         else:
-            self.symmetry.check_outcomes(*question, Deliver(self.envelopes[key & LOW]))
+            self.symmetry.check_outcomes(*question, Deliver(self.envelopes[key_low(key)]))
         raise ModelError(
             f"model {self.model.name!r}: handlers behave differently when called again at {local}"
         )
@@ -170,7 +170,7 @@ class Answers(Outcomes):
 
     def _evaluate(self, key: int, *, once: bool = False) -> Answer:
         """Find the outcomes of an event at a local state."""
-        number, event_number = key >> 32, key & LOW
+        number, event_number = key_high(key), key_low(key)
         slot, local = self.locals[number]
         assert isinstance(local, LocalState)
         node, lose = self.model.nodes[slot], list[Event]()
@@ -196,7 +196,7 @@ class Answers(Outcomes):
             if isinstance(event, Deliver) and local.status is Status.UP and not self.is_temporal:
                 if not first or first.action.startswith("discard "):
                     effects = ()
-                elif not words[2] >> 16 & NO_STATE:
+                elif not flags_of(words[2]) & NO_STATE:
                     after, effects = words[1], first.done
         words[0] |= LIVE * noticed
         return Answer(words, after, effects)
@@ -220,16 +220,16 @@ class Answers(Outcomes):
     def confirm_guesses(self) -> bool:
         """Ask about messages that were left out by a guess; return whether one of them matters."""
         if self.interest:
-            expanded = set(self.c.local[self.c.row_at != maps.NONE].tolist())
-            self.resolve(key for key in self.interest.guessed() if key >> 32 in expanded)
+            expanded = set(self.c.local[self.c.transition_at != maps.NONE].tolist())
+            self.resolve(key for key in self.interest.guessed() if key_high(key) in expanded)
             self.tell_kernel()
             self.surprised |= self.interest.surprised
         return self.surprised
 
     def _would_notice(self, key: int) -> bool:
-        slot, local = self.locals[key >> 32]
+        slot, local = self.locals[key_high(key)]
         assert isinstance(local, LocalState)
-        event = Deliver(self.envelopes[key & LOW])
+        event = Deliver(self.envelopes[key_low(key)])
         self.handler_calls += 1
         try:
             with logging_to(None):

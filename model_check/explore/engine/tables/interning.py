@@ -12,6 +12,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.kernel import maps
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    MAX_ACTIONS,
+    MAX_INDICES,
+    make_operation,
+    operation_number,
+    operation_slot,
+)
 from paxiom.model_check.explore.engine.kernel.images import (
     make_element_images,
     make_missing_images,
@@ -33,8 +40,6 @@ from paxiom.model_check.semantics.purity import UserCodeError
 Anything = TypeVar("Anything")
 
 MOST_NODES = 14  # slots take four bits of an operation's word; history and budgets need two
-MOST_OPERATIONS = 1 << 28
-MOST_ACTIONS = 1 << 16
 FEW_ELEMENTS = 24  # of a group: trying each is then twice as fast as colouring the labels
 _DELIVERY = {
     Delivery.ONCE: maps.ONCE,
@@ -130,8 +135,8 @@ class Interned(NativeTables):
         self.locals.append(local)
         if number == self.shown.shape[0]:
             self.shown = larger(self.shown, 0)
-        if number == self.c.silent.shape[0]:
-            self.c = self.c._replace(silent=larger(self.c.silent, 0))
+        if number == self.c.idle_flags.shape[0]:
+            self.c = self.c._replace(silent=larger(self.c.idle_flags, 0))
         if slot == self.budget_slot:
             return number
         seen = self._observation(value) if isinstance(value, LocalState) else value
@@ -202,9 +207,9 @@ class Interned(NativeTables):
         known = self._action_ids.get((name, kind))
         if known is None:
             known = self._action_ids[name, kind] = len(self.actions)
-            if known >= MOST_ACTIONS:
+            if known >= MAX_ACTIONS:
                 raise ModelError(
-                    f"model {self.model.name!r}: more than {MOST_ACTIONS:,} kinds of steps, such "
+                    f"model {self.model.name!r}: more than {MAX_ACTIONS:,} kinds of steps, such "
                     f"as {name!r}: each text is a kind of its own; use dataclasses as messages"
                 )
             self.actions.append(name)
@@ -216,9 +221,9 @@ class Interned(NativeTables):
         number = self._operation_ids.get((kind, content))
         if number is None:
             number = self._operation_ids[kind, content] = len(self._operations)
-            if number >= MOST_OPERATIONS:
+            if number >= MAX_INDICES:
                 raise ModelError(
-                    f"model {self.model.name!r}: more than {MOST_OPERATIONS} kinds of effects"
+                    f"model {self.model.name!r}: more than {MAX_INDICES} kinds of effects"
                 )
             self._operations.append(content)
             added = content if kind == "add" else ()
@@ -230,7 +235,7 @@ class Interned(NativeTables):
             c.operation_pool[self._operation_words : end] = np.array(added, np.uint32)
             c.operation_at[number + 1] = self._operation_words = end
             self.c = c
-        return slot << 28 | number
+        return int(make_operation(slot, number))
 
     def _addition(self, envelopes: Iterable[int], slot: int) -> int:
         """Return the word for adding messages to the inbox of ``slot``."""
@@ -242,7 +247,7 @@ class Interned(NativeTables):
         images = self._operation_images[generator]
         if word in images:
             return images[word]
-        slot, content = word >> 28, self._operations[word & (MOST_OPERATIONS - 1)]
+        slot, content = operation_slot(word), self._operations[operation_number(word)]
         if slot < self.history_slot:
             added = [self._envelope_images.image(generator, each) for each in content]  # type: ignore[arg-type]
             images[word] = self._addition(added, self.slot_images[generator][slot])

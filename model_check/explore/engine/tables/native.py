@@ -8,11 +8,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.kernel import maps
+from paxiom.model_check.explore.engine.kernel.encoding import MAX_INDICES
 from paxiom.model_check.explore.engine.kernel.images import copy_images
 from paxiom.model_check.explore.engine.memory import grown, zeros
 
 FIRST_SIZE = 1 << 10
-MOST_COMPONENTS = 1 << 28  # of a slot: their numbers share a word with flags
 MOST_WORDS = 1 << 32  # of an array: offsets into it are 32 bits
 
 MemoryLimit = Callable[[int], str | None]  # bytes to allocate -> why that is too much, if so
@@ -58,15 +58,15 @@ class NativeTables:
         c = maps.Components(
             sizes=np.zeros(maps.PER_SLOT + self.slots, np.int64),
             local=words(size * self.slots),
-            box=words(size * self.slots),
+            inbox=words(size * self.slots),
             step_at=words(size * self.slots),
-            row_at=words(size * self.slots),
+            transition_at=words(size * self.slots),
             order=words(size * self.slots),
-            rows=words(),
+            transitions=words(),
             component_map=np.zeros(4 * size, np.uint64),
-            box_at=words(),
+            inbox_at=words(),
             pool=words(),
-            box_map=words(4 * size),
+            inbox_map=words(4 * size),
             block=np.zeros(size * self.slots, np.uint64),
             block_fill=words(size * self.slots),
             results=np.zeros(4 * size, np.uint64),
@@ -75,18 +75,18 @@ class NativeTables:
             operation_at=words(),
             operation_pool=words(),
             source=words(),
-            silent=words(),
+            idle_flags=words(),
             profiles=np.zeros(size * self.slots * self.labels, np.uint64),
             masks=np.zeros(size * self.slots if self.labels else 0, np.uint64),
             images=np.zeros(4 * size if self.labels else 0, np.uint64),
             element_images=words(size * self.slots * self.elements if self.elements > 1 else 1),
         )
-        maps.intern_box(c, self._scratch, 0)
+        maps.intern_inbox(c, self._scratch, 0)
         return c
 
     def component(self, slot: int, local: int, box: int) -> int:
         """Return the index within ``slot`` of the component (local, box)."""
-        while short := maps.shortage(self.c, self.slots, slot, 1, 0, 0):
+        while short := maps.full_table(self.c, self.slots, slot, 1, 0, 0):
             self._grow(short)
         return int(maps.intern_component(self.c, self.slots, slot, local, box))
 
@@ -96,27 +96,27 @@ class NativeTables:
         return bigger
 
     def _doubled_boxes(self) -> NDArray[np.uint32]:
-        bigger = zeros(2 * self.c.box_map.shape[0], np.uint32)
-        maps.enter_boxes(self.c, bigger)
+        bigger = zeros(2 * self.c.inbox_map.shape[0], np.uint32)
+        maps.rehash_inboxes(self.c, bigger)
         return bigger
 
     def _grow(self, short: int) -> None:
         """Enlarge the table that the kernel found too small."""
         c = self.c
         most = max(self.component_counts)
-        if 2 * max(c.rows.shape[0], c.pool.shape[0]) > MOST_WORDS or 2 * most > MOST_COMPONENTS:
+        if 2 * max(c.transitions.shape[0], c.pool.shape[0]) > MOST_WORDS or 2 * most > MAX_INDICES:
             raise TablesFullError(
                 f"reached {most:,} components of one slot, about as many as can be numbered"
             )
         if short:  # the old and the new copy of a table coexist
             self._require_memory(2 * max(array.nbytes for array in c))
         match short:
-            case maps.SHORT_COMPONENTS:
+            case maps.FULL_COMPONENTS:
                 c = c._replace(
                     local=larger(c.local, 0),
-                    box=larger(c.box, 0),
+                    inbox=larger(c.inbox, 0),
                     step_at=larger(c.step_at, 0),
-                    row_at=larger(c.row_at, 0),
+                    transition_at=larger(c.transition_at, 0),
                     order=larger(c.order, 0),
                     block=larger(c.block, 0),
                     block_fill=larger(c.block_fill, 0),
@@ -126,19 +126,19 @@ class NativeTables:
                     c = c._replace(profiles=larger(c.profiles, 0), masks=larger(c.masks, 0))
                 if self.elements > 1:
                     c = c._replace(element_images=larger(c.element_images, 0))
-            case maps.SHORT_IMAGES:
+            case maps.FULL_IMAGES:
                 bigger = zeros(2 * c.images.shape[0], np.uint64)
                 copy_images(c.images, bigger)
                 c = c._replace(images=bigger)
-            case maps.SHORT_BOXES:
-                c = c._replace(box_at=larger(c.box_at, 0), box_map=self._doubled_boxes())
-            case maps.SHORT_POOL:
+            case maps.FULL_INBOXES:
+                c = c._replace(inbox_at=larger(c.inbox_at, 0), inbox_map=self._doubled_boxes())
+            case maps.FULL_POOL:
                 c = c._replace(pool=larger(c.pool, 0))
-            case maps.SHORT_ROWS:
-                c = c._replace(rows=larger(c.rows, 0))
-            case maps.SHORT_RESULTS:
+            case maps.FULL_TRANSITIONS:
+                c = c._replace(transitions=larger(c.transitions, 0))
+            case maps.FULL_RESULTS:
                 c = c._replace(results=larger(c.results, 0))
-            case maps.SHORT_SCRATCH:
+            case maps.FULL_SCRATCH:
                 self._scratch = larger(self._scratch, 0)
             case _:
                 return

@@ -9,10 +9,22 @@ from numpy.typing import NDArray
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect
-from paxiom.model_check.explore.engine.kernel import maps
+from paxiom.model_check.explore.engine.kernel import encoding, maps
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    action_of,
+    flags_of,
+    key_high,
+    key_low,
+    make_info,
+    make_key,
+    operation_count,
+    operation_number,
+    operation_slot,
+    outcome_count,
+    record_size,
+)
 from paxiom.model_check.explore.engine.tables.evaluations import Evaluations
 from paxiom.model_check.explore.engine.tables.interning import (
-    MOST_OPERATIONS,
     Interned,
     Observation,
 )
@@ -35,11 +47,9 @@ from paxiom.model_check.semantics.global_state import Transition, observation
 from paxiom.model_check.semantics.purity import UserCodeError
 from paxiom.spec.property import Subject
 
-NO_STATE = int(maps.CUT | maps.RAISED)  # of outcomes that lead nowhere
-COUNT = int(maps.COUNT)
-LOCAL_EVENTS = int(maps.LOCAL_EVENTS)
-LOW = 0xFFFFFFFF
-LIVE, FORGOTTEN = int(maps.LIVE), int(maps.FORGOTTEN)
+NO_STATE = int(encoding.PRUNED | encoding.RAISED)  # of outcomes that lead nowhere
+LOCAL_EVENTS = int(encoding.LOCAL_EVENTS)
+LIVE, FORGOTTEN = int(encoding.LIVE), int(encoding.ELIMINATED)
 
 Row = tuple[int, ...]  # an outcome: next state, flags, operations
 
@@ -64,7 +74,7 @@ class Outcomes(Interned):
         self.is_temporal = bool(model.is_temporal)  # then actions tell all apart that fairness does
         self.fair: dict[int, Fairness] = {}  # action -> how fair runs treat it
         self.progress = set[int]()  # actions that rule out a deadlock
-        self.after: dict[int, int] = {}  # local << 32 | action -> local, even beyond a bound
+        self.after: dict[int, int] = {}  # key of (local, action) -> local, even beyond a bound
         self.starts: dict[int, int] = {}  # event at a local state -> first word of its outcomes
         self._untold: list[int] = []  # key + 1, start, and so on
         self._outcome_words = 0
@@ -89,22 +99,22 @@ class Outcomes(Interned):
         if outcome.costs:
             operations.append(self._operation("cost", outcome.costs, self.budget_slot))
         if outcome.error:
-            flags = int(maps.RAISED | maps.FATAL)
+            flags = int(encoding.RAISED | encoding.VIOLATION)
         elif self.exceeded_bound(outcome.local):
-            flags = int(maps.CUT)
+            flags = int(encoding.PRUNED)
         elif isinstance(event, Lose) or duplicate:
-            flags = int(maps.LOST)
+            flags = int(encoding.LOST)
         if outcome.seen and (self.is_temporal or not flags & NO_STATE):
             operations.append(self._operation("see", outcome.seen, self.history_slot))
         if not flags & NO_STATE:
             operations += self._additions(sent)
         operations.sort(reverse=True)  # budgets, which may disable the step, come first
         action, after = self._action(slot, event, outcome), outcome.local
-        if self.is_temporal and not flags & maps.RAISED:
-            self.after[before << 32 | action] = self.local(slot, after)
-        if flags & maps.RAISED:
+        if self.is_temporal and not flags & encoding.RAISED:
+            self.after[make_key(before, action)] = self.local(slot, after)
+        if flags & encoding.RAISED:
             there = 0
-        elif flags & maps.CUT:
+        elif flags & encoding.PRUNED:
             names = [bound.name for bound in self.model.bounds]
             if self.is_temporal:  # temporal properties also look one step beyond the bounds
                 observation(self.model, after)
@@ -114,10 +124,12 @@ class Outcomes(Interned):
             pair = int(self.shown[before]), int(self.shown[there])
             # Not only if reduced: stored words must remain valid when the reduction is abandoned.
             limited = self.model.network.capacity is not None and not self.model.network.overwrites
-            fills = limited and any(word >> 28 == slot for word in operations)  # its own inbox
-            flags |= int(maps.NOTICE) if fills or pair[0] != pair[1] else 0
-            flags |= int(maps.FATAL) if self._violates_step(Subject.NODE, *pair) else 0
-        return [there, action | flags << 16 | len(operations) << 24, *operations]
+            fills = limited and any(
+                operation_slot(word) == slot for word in operations
+            )  # its own inbox
+            flags |= int(encoding.VISIBLE) if fills or pair[0] != pair[1] else 0
+            flags |= int(encoding.VIOLATION) if self._violates_step(Subject.NODE, *pair) else 0
+        return [there, make_info(action, flags, len(operations)), *operations]
 
     def _additions(self, sent: Iterable[Envelope]) -> Iterator[int]:
         """Yield one operation for each inbox that receives some of these messages."""
@@ -182,8 +194,8 @@ class Outcomes(Interned):
     def _stored(self, first: int) -> Iterator[list[int]]:
         """Yield the words of each outcome of an event."""
         at = first + 1
-        for _ in range(int(self.c.outcomes[first]) & COUNT):
-            end = at + 2 + (int(self.c.outcomes[at + 1]) >> 24)
+        for _ in range(outcome_count(int(self.c.outcomes[first]))):
+            end = at + record_size(int(self.c.outcomes[at + 1]))
             yield self.c.outcomes[at:end].tolist()
             at = end
 
@@ -202,21 +214,21 @@ class Outcomes(Interned):
         words = self.c.outcomes
         may_refuse = np.array([*map(_may_be_refused, self._operations)], np.bool_)
         at = np.array([*self.starts.values()], np.int64)
-        left = words[at] & maps.COUNT
+        left = outcome_count(words[at])
         at += 1
         while len(at := at[left > 0]):  # the next outcome of each event
             left = left[left > 0] - np.uint32(1)
             after, info = words[at], words[at + 1]
-            flags, count = info >> 16 & 255, info >> 24
+            flags, count = flags_of(info), operation_count(info)
             first, last = words[at + 2 * (count > 0)], words[at + 1 + count]  # of its operations
-            costs = (count > 0) & (first >> 28 == self.budget_slot)
-            costs[costs] = may_refuse[first[costs] & (MOST_OPERATIONS - 1)]
-            sends = (count > 0) & (last >> 28 < self.history_slot)
-            is_searched = flags & maps.LOST == 0 if self.overwriting else sends & self.crowded
+            costs = (count > 0) & (operation_slot(first) == self.budget_slot)
+            costs[costs] = may_refuse[operation_number(first[costs])]
+            sends = (count > 0) & (operation_slot(last) < self.history_slot)
+            is_searched = flags & encoding.LOST == 0 if self.overwriting else sends & self.crowded
             counted = ~(is_searched | costs)
-            cut = counted & (flags & maps.CUT > 0)
+            cut = counted & (flags & encoding.PRUNED > 0)
             np.add.at(cuts, after[cut], 1)
-            np.add.at(actions, info[counted & (flags & NO_STATE == 0)] & 0xFFFF, 1)
+            np.add.at(actions, action_of(info[counted & (flags & NO_STATE == 0)]), 1)
             at += 2 + count
         return actions, cuts
 
@@ -224,10 +236,10 @@ class Outcomes(Interned):
 
     def renamed_call(self, generator: int, key: int) -> int:
         """Return the image of an event at a local state."""
-        event = key & LOW
+        event = key_low(key)
         if event != LOCAL_EVENTS:
             event = self._envelope_images.image(generator, event)
-        return self._local_images.image(generator, key >> 32) << 32 | event
+        return int(make_key(self._local_images.image(generator, key_high(key)), event))
 
     def orbit(self, key: int) -> Iterable[int]:
         """Return an event at a local state and all its images."""
@@ -244,7 +256,7 @@ class Outcomes(Interned):
         """Return the words of the renamed outcomes."""
         renamed = words[:1]
         for after, info, *operations in outcomes_in(words):
-            leads_on = not info >> 16 & NO_STATE
+            leads_on = not flags_of(info) & NO_STATE
             renamed += (self._local_images.image(generator, after) if leads_on else after, info)
             images = (self.renamed_operation(generator, each) for each in operations)
             renamed += sorted(images, reverse=True)
@@ -269,7 +281,7 @@ def outcomes_in(words: list[int]) -> Iterator[list[int]]:
     """Yield the words of each outcome."""
     at = 1
     while at < len(words):
-        end = at + 2 + (words[at + 1] >> 24)
+        end = at + record_size(words[at + 1])
         yield words[at:end]
         at = end
 
@@ -277,12 +289,12 @@ def outcomes_in(words: list[int]) -> Iterator[list[int]]:
 def successors(words: list[int]) -> Iterator[int]:
     """Yield the local states that outcomes lead to; those beyond a bound are none."""
     for after, info, *_ in outcomes_in(words):
-        if not info >> 16 & NO_STATE:
+        if not flags_of(info) & NO_STATE:
             yield after
 
 
 def rows(words: list[int]) -> list[Row]:
     """Return the outcomes of an event, without the kinds of steps, in an order of their own."""
     return sorted(
-        (after, info >> 16 & 255, *operations) for after, info, *operations in outcomes_in(words)
+        (after, flags_of(info), *operations) for after, info, *operations in outcomes_in(words)
     )

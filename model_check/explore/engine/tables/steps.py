@@ -5,13 +5,23 @@ from collections.abc import Hashable, Iterable
 import numpy as np
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.engine.kernel import macro_steps, maps
+from paxiom.model_check.explore.engine.kernel import encoding, macro_steps, maps
 from paxiom.model_check.explore.engine.kernel import tables as kernel
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    flags_of,
+    key_high,
+    key_low,
+    make_key,
+    make_operation,
+    make_result,
+    operation_number,
+    operation_slot,
+    outcome_count,
+    record_size,
+)
 from paxiom.model_check.explore.engine.tables.dead_messages import Interest
 from paxiom.model_check.explore.engine.tables.handler_cache import HANDLER, Answers
-from paxiom.model_check.explore.engine.tables.interning import MOST_OPERATIONS
 from paxiom.model_check.explore.engine.tables.native import MOST_WORDS
-from paxiom.model_check.explore.engine.tables.outcomes import COUNT, LOW
 from paxiom.model_check.explore.symmetry import Symmetry, walk
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
@@ -31,7 +41,7 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.spec.property import Subject
 
 _NONE = int(maps.NONE)
-_ANSWERS = ("outcome_map", "outcomes", "operation_at", "operation_pool", "source", "silent")
+_ANSWERS = ("outcome_map", "outcomes", "operation_at", "operation_pool", "source", "idle_flags")
 FIRST_LIST = 1 << 10  # runs of steps of one component
 CALL_BATCH = 512  # handler calls between two checks of the memory limit
 
@@ -53,19 +63,21 @@ class Tables(Answers):
 
     def _operate(self, key: int) -> None:
         """Apply an operation to a history or to budgets."""
-        g, operation = key >> 32, key & LOW
+        g, operation = key_high(key), key_low(key)
         result = self._operation_result(int(self.c.local[g]), operation)
         if result != _NONE:
-            result = self.component(g % self.slots, result & LOW, 0) | (result >> 32) << 28
+            result = make_result(
+                self.component(g % self.slots, key_low(result), 0), key_high(result)
+            )
         while short := maps.put_result(self.c, g, operation, result):
             self._grow(short)
 
     def _known_result(self, key: int) -> int:
-        g, operation = np.uint64(key >> 32), np.uint64(key & 0xFFFFFFFF)
+        g, operation = np.uint64(key_high(key)), np.uint64(key_low(key))
         return int(maps.find_result(self.c, g, operation))
 
     def _operation_result(self, before: int, operation: int) -> int:
-        """Return flags << 32 | the next history or budgets; NONE if the budgets are exhausted."""
+        """Return the key (flags, next history or budgets); NONE if the budgets are exhausted."""
         slot, value = self.locals[before]
         if slot == self.budget_slot:
             assert isinstance(value, Budgets)
@@ -74,10 +86,10 @@ class Tables(Answers):
         else:
             after = self._record(before, operation)
             pair = int(self.shown[before]), int(self.shown[after])
-            flags = int(maps.NOTICE) if pair[0] != pair[1] else 0
-            flags |= int(maps.FATAL) if self._violates_step(Subject.HISTORY, *pair) else 0
-            result = flags << 32 | after
-        self.calls.append((before << 32 | operation, result))
+            flags = int(encoding.VISIBLE) if pair[0] != pair[1] else 0
+            flags |= int(encoding.VIOLATION) if self._violates_step(Subject.HISTORY, *pair) else 0
+            result = make_key(flags, after)
+        self.calls.append((make_key(before, operation), result))
         return result
 
     def _record(self, history: int, operation: int) -> int:
@@ -96,7 +108,7 @@ class Tables(Answers):
             record,
             lambda generator, each: (
                 self._local_images.image(generator, each[0]),
-                self.renamed_operation(generator, slot << 28 | each[1]) & (MOST_OPERATIONS - 1),
+                operation_number(self.renamed_operation(generator, make_operation(slot, each[1]))),
             ),
             len(self.generators),
         ):
@@ -117,7 +129,7 @@ class Tables(Answers):
 
         Raises ModelError if a result differs: the protocol is not the one that was checked.
         """
-        self.c, silent = c, c.silent.copy()
+        self.c, silent = c, c.idle_flags.copy()
         keys, starts = c.outcome_map[::2], c.outcome_map[1::2]
         used = keys != 0
         self.starts = dict(
@@ -132,7 +144,7 @@ class Tables(Answers):
         self._check_idle_steps()
         if self.interest:
             self.interest.recall()
-        same = same and np.array_equal(self.c.silent, silent)
+        same = same and np.array_equal(self.c.idle_flags, silent)
         if not same:
             raise ModelError(
                 f"model {self.model.name!r} has changed since the checkpoint was written: a "
@@ -143,7 +155,7 @@ class Tables(Answers):
     def _is_unchanged(self, key: int, result: int) -> bool:
         try:
             if result != HANDLER:
-                return result == self._operation_result(key >> 32, key & LOW)
+                return result == self._operation_result(key_high(key), key_low(key))
             answers = self._orbit_answers(key)
             return all(self._is_saved(each, words) for each, words in answers.items())
         except (AssertionError, LookupError):  # its numbers are no longer valid
@@ -152,7 +164,7 @@ class Tables(Answers):
     def _is_saved(self, key: int, words: list[int]) -> bool:
         start = self.starts[key]
         saved = self.c.outcomes[start : start + len(words)].tolist()
-        return bool(saved[1:] == words[1:] and (saved[0] ^ words[0]) & COUNT == 0)
+        return bool(saved[1:] == words[1:] and outcome_count(saved[0] ^ words[0]) == 0)
 
     def fill(self, rows: NDArray[np.uint32], operations: NDArray[np.uint64]) -> None:
         """Build the rows of components and the results of operations that the kernel requested."""
@@ -162,15 +174,15 @@ class Tables(Answers):
             if self.reduced and not self.overwriting:
                 self._build_runs(wanted)
             else:
-                self.c.row_at[wanted] = self.c.step_at[wanted]
+                self.c.transition_at[wanted] = self.c.step_at[wanted]
             self._apply(np.unique(operations))
             self._describe_components()
         finally:  # tables that are full may still be saved
             self._check_idle_steps()
 
     def _build_steps(self, wanted: NDArray[np.uint32]) -> None:
-        boxes = self.c.box[wanted]
-        messages = int((self.c.box_at[boxes + 1] - self.c.box_at[boxes]).sum())
+        boxes = self.c.inbox[wanted]
+        messages = int((self.c.inbox_at[boxes + 1] - self.c.inbox_at[boxes]).sum())
         missing = np.empty(len(wanted) + messages + self._scratch.shape[0], np.uint64)
         forgetful = int(bool(self.interest))
         while count := kernel.find_missing_outcomes(
@@ -197,10 +209,10 @@ class Tables(Answers):
             self._grow(short)
 
     def _resolve_all(self, keys: NDArray[np.uint64]) -> None:
-        unsure = (keys & maps.UNSURE) > 0
+        unsure = (keys & encoding.SPECULATIVE_MISS) > 0
         self.resolve(np.unique(keys[~unsure]).tolist())
         if self.interest:
-            self.guess(np.unique(keys[unsure] ^ maps.UNSURE).tolist())
+            self.guess(np.unique(keys[unsure] ^ encoding.SPECULATIVE_MISS).tolist())
             while questions := self.interest.questions:
                 self.interest.questions = []
                 self.guess(questions)
@@ -212,14 +224,14 @@ class Tables(Answers):
         while len(wanted):
             at, missing = 0, np.zeros(1 << 12, np.int64)
             while at < len(wanted):
-                at, short = macro_steps.build_runs(
+                at, short = macro_steps.build_macro_steps(
                     self.c, self.slots, int(self._exact), wanted, at, missing, *self._lists
                 )
-                if short == maps.SHORT_LISTS:
+                if short == maps.FULL_LISTS:
                     self._lists = np.hstack([self._lists, self._lists])
                 self._grow(short)
             self._build_steps(np.unique(missing[1 : missing[0] + 1]).astype(np.uint32))
-            wanted = wanted[self.c.row_at[wanted] == _NONE]
+            wanted = wanted[self.c.transition_at[wanted] == _NONE]
 
     def take_all_steps(self, reason: str) -> None:
         """Search without a reduction."""
@@ -240,17 +252,17 @@ class Tables(Answers):
             if self.locals[number][0] == self.history_slot:
                 seen = int(self.shown[number])
                 violated = self._violates_step(Subject.HISTORY, seen, seen)
-                self.c.silent[number] = maps.FATAL if violated else 0
+                self.c.idle_flags[number] = encoding.VIOLATION if violated else 0
         self._judged = len(self.locals)
 
     def _apply(self, keys: NDArray[np.uint64]) -> None:
-        slots = (keys >> np.uint64(32)) % np.uint64(self.slots)
+        slots = key_high(keys) % np.uint64(self.slots)
         ghostly = slots >= self.history_slot
         for key in keys[ghostly]:
             self._operate(int(key))
         inboxes, at = keys[~ghostly], 0
         if self.interest and len(inboxes):
-            operations = inboxes & np.uint64(0xFFFFFFFF)
+            operations = key_low(inboxes)
             sent = self.c.operation_at[operations + np.uint64(1)] - self.c.operation_at[operations]
             missing = np.empty(int(sent.sum()), np.uint64)
             count = kernel.find_missing_arrivals(self.c, inboxes, missing)
@@ -288,8 +300,8 @@ class Tables(Answers):
             ids[slot] = self.component(slot, self.local(slot, value), 0)
         # All messages are numbered before any handler runs, as they are when a search is resumed.
         for word in [*self._additions(envelopes)]:
-            slot, operation = divmod(word, MOST_OPERATIONS)
-            key = (int(ids[slot]) * self.slots + slot) << 32 | operation
+            slot, operation = operation_slot(word), operation_number(word)
+            key = make_key(int(ids[slot]) * self.slots + slot, operation)
             self._apply(np.array([key], np.uint64))
             ids[slot] = self._known_result(key)
         self._describe_components()
@@ -302,20 +314,20 @@ class Tables(Answers):
         Raises the UserCodeError of a bound, observation or property that is undefined after it.
         """
         c = self.c
-        info = int(c.rows[row + 1])
-        if info >> 16 & int(maps.RAISED):
+        info = int(c.transitions[row + 1])
+        if flags_of(info) & int(encoding.RAISED):
             return [-1]
         before = c.local[int(ids[slot]) * self.slots + slot]
-        after = c.local[int(c.rows[row]) * self.slots + slot]
+        after = c.local[int(c.transitions[row]) * self.slots + slot]
         local = self.locals[after][1]
         assert isinstance(local, LocalState)
         violated_bound(self.model, local)
         observation(self.model, local)
         pair = int(self.shown[before]), int(self.shown[after])
         past = future = int(c.local[int(ids[self.history_slot]) * self.slots + self.history_slot])
-        for word in c.rows[row + 2 : row + 2 + (info >> 24)].tolist():
-            if word >> 28 == self.history_slot:
-                future = self._record(past, word & (MOST_OPERATIONS - 1))
+        for word in c.transitions[row + 2 : row + record_size(info)].tolist():
+            if operation_slot(word) == self.history_slot:
+                future = self._record(past, operation_number(word))
         states = int(self.shown[past]), int(self.shown[future])
         violated = self.evaluations.violated_by_step
         return violated(Subject.NODE, *pair) + violated(Subject.HISTORY, *states)
@@ -328,7 +340,7 @@ class Tables(Answers):
     @property
     def copies(self) -> int:
         """The most copies of a message in flight at once; if FIFO, the longest queue."""
-        starts = self.c.box_at[: self.c.sizes[maps.SIZE_BOXES]]
+        starts = self.c.inbox_at[: self.c.sizes[maps.SIZE_INBOXES]]
         words = self.c.pool[: self.c.sizes[maps.SIZE_POOL]]
         if self.delivery == maps.FIFO:
             words = self.c.source[words]
