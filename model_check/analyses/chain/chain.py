@@ -26,7 +26,7 @@ from paxiom.model_check.analyses.chain.specs import prove_spec
 from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.explore.progress import Counting
 from paxiom.model_check.explore.result import INTERRUPTED, Result
-from paxiom.model_check.explore.result import ProofVerdict as Searched
+from paxiom.model_check.explore.result import Verdict as Searched
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.facts import EXPECTED
 from paxiom.model_check.refinement.refinement import required, some

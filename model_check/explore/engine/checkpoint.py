@@ -14,7 +14,6 @@ results, which rebuilds the objects and detects a protocol that has changed. The
 evaluated on all saved states.
 """
 
-import fcntl
 import hashlib
 import json
 import os
@@ -68,20 +67,21 @@ class Checkpoint:
 
     def __init__(self, directory: Path, seconds: float) -> None:
         """Create and lock the directory."""
+        from filelock import FileLock, Timeout  # noqa: PLC0415 - slow to import
+
+        self._lock = FileLock(directory / "lock")
         try:
             directory.mkdir(parents=True, exist_ok=True)
-            self._lock = os.open(directory, os.O_RDONLY)
         except OSError as error:
             raise ModelError(f"cannot write checkpoints to {directory}: {error.strerror}") from None
         try:
-            fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            self.close()
+            self._lock.acquire(blocking=False)
+        except Timeout:
             raise ModelError(
                 f"another search is using {directory}: wait for it, or choose another directory"
             ) from None
-        except OSError:
-            pass  # a file system without locks
+        except (OSError, NotImplementedError):
+            pass  # the file system is read-only, or has no locks
         self.directory, self.seconds = directory, seconds
         self._last = time.monotonic()
         self._number = 0
@@ -92,7 +92,7 @@ class Checkpoint:
 
     def close(self) -> None:
         """Unlock the directory."""
-        os.close(self._lock)
+        self._lock.release()
 
     def claim(self) -> None:
         """Refuse to overwrite the checkpoint of another search."""
@@ -241,11 +241,12 @@ class Checkpoint:
 
     def _adopt_new_manifest(self) -> None:
         (self.directory / NEW_MANIFEST).replace(self.directory / MANIFEST)
-        directory = os.open(self.directory, os.O_RDONLY)
-        try:
-            os.fsync(directory)
-        finally:
-            os.close(directory)
+        if hasattr(os, "O_DIRECTORY"):  # Windows cannot open or sync a directory
+            directory = os.open(self.directory, os.O_RDONLY | os.O_DIRECTORY)
+            try:
+                os.fsync(directory)
+            finally:
+                os.close(directory)
 
     def _read(self, search: Search, manifest: dict[str, Any]) -> None:
         self._number, self._generation = manifest["number"], manifest["generation"]

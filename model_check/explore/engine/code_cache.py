@@ -1,37 +1,39 @@
-"""The folder of compiled code.
+"""The on-disk cache of compiled kernel functions.
 
-Loading a file from it runs code. So the files must belong to this user, must not be writable by
-others, and must be unchanged since they were written.
+Loading a cached file executes its content, so a file is accepted only if it is a regular file with
+a valid checksum. On POSIX systems the file and its directory must also belong to the current user
+and must not be writable by others. Windows relies on the access control list of the user's profile.
 """
 
-import fcntl
 import hashlib
 import os
 import stat
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-CHECKSUM = hashlib.sha256().digest_size  # bytes, before the code in each file
-NO_LINK_NOR_PIPE = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK
+from platformdirs import user_cache_path
+
+CHECKSUM_BYTES = hashlib.sha256().digest_size  # the checksum precedes the code in each file
+SAFE_OPEN = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)  # against symlinks, FIFOs
 WRITABLE_BY_OTHERS = stat.S_IWGRP | stat.S_IWOTH
 
 
 class CodeCache:
-    """A folder of compiled functions, in PAXIOM_CACHE or the user's cache directory."""
+    """A directory of compiled functions, under ``PAXIOM_CACHE`` or the user's cache directory."""
 
     def __init__(self, name: str) -> None:
-        """Choose the folder; there may be none without a home directory."""
-        chosen, caches = os.environ.get("PAXIOM_CACHE"), os.environ.get("XDG_CACHE_HOME")
-        self.folder: Path | None = None
-        self._refused = False
+        """Locate the directory; it is None if the user has no home directory."""
+        self.directory: Path | None = None
+        self._warned = False
         with suppress(RuntimeError):
-            self.folder = Path(chosen or Path(caches or Path.home() / ".cache") / "paxiom", name)
+            root = os.environ.get("PAXIOM_CACHE") or user_cache_path("paxiom", appauthor=False)
+            self.directory = Path(root, name).expanduser()
 
     def read(self, names: list[str]) -> dict[str, bytes]:
-        """Return the code stored under these names, if it can be trusted."""
+        """Return the code cached under these names, omitting missing and untrusted files."""
         codes = {}
         for name in names:
             try:
@@ -39,67 +41,70 @@ class CodeCache:
             except (FileNotFoundError, NotADirectoryError):
                 continue
             except OSError as error:
-                if not self._refused:
-                    _say(f"compiling again: {self.folder}/{name} is refused: {error.strerror}")
-                self._refused = True
+                if not self._warned:
+                    _warn(f"recompiling: rejected {self.directory}/{name}: {error.strerror}")
+                self._warned = True
         return codes
 
     def _read(self, name: str) -> bytes:
-        if not self.folder:
+        if not self.directory:
             raise FileNotFoundError
-        _check_owner(self.folder.lstat(), stat.S_IFDIR)
-        with os.fdopen(os.open(self.folder / name, NO_LINK_NOR_PIPE), "rb") as file:
-            _check_owner(os.fstat(file.fileno()), stat.S_IFREG)
+        path = self.directory / name
+        _require_trusted(self.directory.lstat(), stat.S_IFDIR)
+        if not SAFE_OPEN:
+            _require_trusted(path.lstat(), stat.S_IFREG)
+        with open(path, "rb", opener=lambda path, flags: os.open(path, flags | SAFE_OPEN)) as file:
+            _require_trusted(os.fstat(file.fileno()), stat.S_IFREG)
             content = file.read()
-        code = content[CHECKSUM:]
-        if content[:CHECKSUM] != self._checksum(name, code):
-            raise OSError(None, "it is damaged")
+        code = content[CHECKSUM_BYTES:]
+        if content[:CHECKSUM_BYTES] != self._checksum(name, code):
+            raise OSError(None, "checksum mismatch")
         return code
 
     def write(self, codes: dict[str, bytes]) -> None:
         """Store code under these names, each file atomically."""
         reason = "there is no home directory"
         try:
-            if self.folder:
-                _check_owner(self.folder.lstat(), stat.S_IFDIR)
+            if self.directory:
+                _require_trusted(self.directory.lstat(), stat.S_IFDIR)
                 for name, code in codes.items():
-                    with tempfile.NamedTemporaryFile(dir=self.folder, delete=False) as file:
+                    with tempfile.NamedTemporaryFile(dir=self.directory, delete=False) as file:
                         file.write(self._checksum(name, code) + code)
-                    Path(file.name).replace(self.folder / name)
+                    Path(file.name).replace(self.directory / name)
                 return
         except OSError as error:
-            reason = f"{self.folder}: {error.strerror}"
-        _say(f"cannot store compiled code; set PAXIOM_CACHE to a folder of your own ({reason})")
+            reason = f"{self.directory}: {error.strerror}"
+        _warn(f"cannot cache compiled code; set PAXIOM_CACHE to a directory you own ({reason})")
 
     @contextmanager
     def locked(self) -> Iterator[None]:
-        """Let only one process compile at a time; the others then find the result."""
-        handle = None
-        with suppress(OSError):  # the folder cannot be created, or the file system has no locks
-            if self.folder:
-                self.folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-                self.folder.mkdir(mode=0o700, exist_ok=True)
-                handle = os.open(self.folder, os.O_RDONLY)
-                fcntl.flock(handle, fcntl.LOCK_EX)
-        try:
+        """Create the directory and lock it, so that concurrent processes compile only once."""
+        from filelock import FileLock  # noqa: PLC0415 - slow to import, and rarely needed
+
+        with ExitStack() as stack:
+            with suppress(OSError, NotImplementedError):  # read-only, or no support for locks
+                if self.directory:
+                    self.directory.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+                    self.directory.mkdir(mode=0o700, exist_ok=True)
+                    _require_trusted(self.directory.lstat(), stat.S_IFDIR)
+                    stack.enter_context(FileLock(self.directory / "lock", mode=0o600))
             yield
-        finally:
-            if handle is not None:
-                os.close(handle)
 
     def _checksum(self, name: str, code: bytes) -> bytes:
-        """Return a checksum that also covers the names: the folder's identifies the sources."""
-        assert self.folder
-        return hashlib.sha256(f"{self.folder.name}/{name} ".encode() + code).digest()
+        """Hash the code with its name and the directory's, which identifies the sources."""
+        assert self.directory
+        return hashlib.sha256(f"{self.directory.name}/{name} ".encode() + code).digest()
 
 
-def _check_owner(found: os.stat_result, kind: int) -> None:
-    """Refuse a file of another kind, or one that another user may have written."""
-    if stat.S_IFMT(found.st_mode) != kind:
-        raise OSError(None, "it is a link or another kind of file")
-    if found.st_uid != os.getuid() or found.st_mode & WRITABLE_BY_OTHERS:
+def _require_trusted(status: os.stat_result, file_type: int) -> None:
+    """Raise OSError if a file has the wrong type, or another user may have written it."""
+    if stat.S_IFMT(status.st_mode) != file_type:
+        raise OSError(None, "it is a symbolic link or has the wrong file type")
+    if hasattr(os, "getuid") and (
+        status.st_uid != os.getuid() or status.st_mode & WRITABLE_BY_OTHERS
+    ):
         raise OSError(None, "another user may have written it")
 
 
-def _say(line: str) -> None:
-    sys.stderr.write(f"paxiom: {line}\n")
+def _warn(message: str) -> None:
+    sys.stderr.write(f"paxiom: {message}\n")

@@ -1,12 +1,12 @@
-"""The kernel, compiled ahead of time and cached for every environment and CPU model.
+"""Ahead-of-time compilation of the kernel.
 
-Python calls only a few functions of the kernel, its entries. They declare their argument types, so
-that they can be compiled before there is anything to search, together with all that they call. This
-happens in separate processes, in parallel: in the user's process, Numba keeps its settings and
-compiles nothing.
+Python calls only a few kernel functions, the *entry points*. Each declares its argument types, so
+it can be compiled, with its callees, before any model is loaded. Compilation runs in parallel
+subprocesses and targets a generic CPU. The user's process only loads the result, and its Numba
+settings are left alone.
 
-The code is stored under a digest of the sources and versions that it was built from, so all
-checkouts and virtual environments share it.
+The code is cached under a digest of the sources and library versions, so checkouts and virtual
+environments share it.
 """
 
 import hashlib
@@ -35,12 +35,12 @@ from numpy.typing import NDArray
 from paxiom.model_check.explore.engine.code_cache import CodeCache
 
 ENTRIES: dict[str, "Entry"] = {}  # of the kernel modules imported so far, by module and name
-MOST_PROCESSES = 4  # more do not help: one entry takes a third of the time
-LARGE_GROUPS, WHOLE_RUNS = "symmetry with many permutations", "properties of whole runs"
+MAX_PROCESSES = 4  # more do not help: one entry point accounts for a third of the time
+LARGE_GROUPS, TEMPORAL = "symmetry with many permutations", "temporal properties"
 ANY_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
 
 _OPTIONS = {"_nrt": False, "no_cfunc_wrapper": True}
-inner = numba.njit(**_OPTIONS, no_cpython_wrapper=True)  # for functions that only entries call
+inner = numba.njit(**_OPTIONS, no_cpython_wrapper=True)  # for functions that Python never calls
 inlined = numba.njit(**_OPTIONS, no_cpython_wrapper=True, forceinline=True)
 
 
@@ -49,9 +49,9 @@ def entry(
     only_for: str = "",
     **options: Any,
 ) -> Callable[[Callable[..., Any]], Any]:
-    """Declare a function that Python calls, with the types of its arguments.
+    """Declare an entry point with the types of its arguments.
 
-    One that is ``only_for`` models with something special is compiled when such a model comes.
+    If ``only_for`` names a feature, compilation is deferred until a model needs that feature.
     """
 
     def register(function: Callable[..., Any]) -> Any:
@@ -64,27 +64,27 @@ def entry(
 
 
 def direct(function: Any) -> Callable[..., Any]:
-    """Return an entry that takes its arguments as they are.
+    """Return an entry point that bypasses Numba's dispatch on argument types.
 
-    To look up the types of all tables takes Numba longer than a short search does.
+    Inferring the types of all tables would take longer than a small search.
     """
     return function.compile(function._cache.arguments)  # type: ignore[no-any-return]
 
 
 class Entry(NullCache):  # type: ignore[misc]  # Numba is not typed
-    """Provides Numba with the code of one function when that is first called."""
+    """A Numba cache that supplies an entry point's compiled code on its first call."""
 
     def __init__(self, name: str, function: Any, arguments: tuple[Any, ...], only_for: str) -> None:
         self.name, self.function, self.only_for, self.code = name, function, only_for, b""
         self.arguments = tuple(map(_numba_type, arguments))
 
     def load_overload(self, arguments: tuple[Any, ...], target: Any) -> Any:
-        """Load the function from its code."""
+        """Check the argument types and load the compiled function."""
         for declared, given in zip(self.arguments, arguments, strict=True):
             if declared != given:
                 raise TypeError(f"{self.name} takes {declared}, not {given}")
         if not self.code:
-            prepare(special=(self.only_for,))
+            prepare(features=(self.only_for,))
         rtsys.initialize(target)
         return CompileResult._rebuild(target, *pickle.loads(self.code))  # noqa: S301, SLF001
 
@@ -98,7 +98,7 @@ class Entry(NullCache):  # type: ignore[misc]  # Numba is not typed
 
 def _numba_type(hint: Any) -> Any:
     """Return Numba's type for a number, an array or a named tuple of these."""
-    if get_origin(hint) is NDArray:  # since NumPy 2.5 an alias that has a name
+    if get_origin(hint) is NDArray:  # since NumPy 2.5 a named type alias
         return numba.types.Array(_numba_type(*get_args(hint)), 1, "C")
     if get_origin(hint) is np.ndarray:
         shape, dtype = get_args(hint)
@@ -110,31 +110,33 @@ def _numba_type(hint: Any) -> Any:
     return numba.typeof(hint(0))
 
 
-def prepare(announce: Callable[[], None] = lambda: None, *, special: Collection[str] = ()) -> None:
-    """Load or compile the entries for all models, and those for ``special`` ones.
+def prepare(
+    on_compile: Callable[[], None] = lambda: None, *, features: Collection[str] = ()
+) -> None:
+    """Load or compile the common entry points, and those that ``features`` need.
 
-    ``announce`` precedes compiling.
+    ``on_compile`` is called first if any of them is not cached.
     """
-    if not _missing(special):
+    if not _missing(features):
         return
-    kept = CodeCache(f"kernel-{_digest()}")
-    _take(kept.read(_missing(special)))
-    if _missing(special):
-        announce()
-        with kept.locked():
-            _take(kept.read(_missing(special)))
-            if missing := _missing(special):
+    code_cache = CodeCache(f"kernel-{_digest()}")
+    _install(code_cache.read(_missing(features)))
+    if _missing(features):
+        on_compile()
+        with code_cache.locked():
+            _install(code_cache.read(_missing(features)))
+            if missing := _missing(features):
                 codes = compiled(missing)
-                _take(codes)
-                kept.write(codes)
+                _install(codes)
+                code_cache.write(codes)
 
 
-def _missing(special: Collection[str]) -> list[str]:
-    wanted = {"", *special}
+def _missing(features: Collection[str]) -> list[str]:
+    wanted = {"", *features}
     return [name for name, each in ENTRIES.items() if not each.code and each.only_for in wanted]
 
 
-def _take(codes: dict[str, bytes]) -> None:
+def _install(codes: dict[str, bytes]) -> None:
     for name, code in codes.items():
         ENTRIES[name].code = code
 
@@ -152,19 +154,21 @@ def _digest() -> str:
 
 
 def compiled(names: list[str]) -> dict[str, bytes]:
-    """Compile these entries in a few processes, the largest first."""
+    """Compile these entry points in parallel subprocesses, largest first."""
     names = sorted(names, key=lambda name: _size(ENTRIES[name].function), reverse=True)
     code = f"import sys; from {__name__} import work; work(*sys.argv[1:])"
     path = os.pathsep.join(each or str(Path.cwd()) for each in sys.path)
-    others = {name: value for name, value in os.environ.items() if not name.startswith("NUMBA_")}
-    with tempfile.TemporaryDirectory(prefix="paxiom-") as place:
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith("NUMBA_")
+    }
+    with tempfile.TemporaryDirectory(prefix="paxiom-") as directory:
         processes = [
-            subprocess.Popen(  # noqa: S603 - ourselves
-                [sys.executable, "-P", "-c", code, place, *names],
-                env=others | ANY_CPU | {"PYTHONPATH": path},
+            subprocess.Popen(  # noqa: S603 - our own interpreter
+                [sys.executable, "-P", "-c", code, directory, *names],
+                env=environment | ANY_CPU | {"PYTHONPATH": path},
                 stderr=subprocess.PIPE,
             )
-            for _ in range(min(os.cpu_count() or 1, MOST_PROCESSES, len(names)))
+            for _ in range(min(os.cpu_count() or 1, MAX_PROCESSES, len(names)))
         ]
         try:
             errors = [process.communicate()[1].decode() for process in processes]
@@ -174,22 +178,22 @@ def compiled(names: list[str]) -> dict[str, bytes]:
                 process.wait()
         if any(process.returncode for process in processes):
             raise RuntimeError("the kernel does not compile:\n" + "".join(errors))
-        return {name: Path(place, name).read_bytes() for name in names}
+        return {name: Path(directory, name).read_bytes() for name in names}
 
 
 def _size(function: Any) -> int:
-    """Estimate the effort of compiling a function and all that it calls."""
+    """Estimate the cost of compiling a function and its callees."""
     code, known = function.py_func.__code__, function.py_func.__globals__
     called = (known.get(name) for name in code.co_names)
     return len(code.co_code) + sum(_size(each) for each in called if hasattr(each, "py_func"))
 
 
-def work(place: str, *names: str) -> None:
-    """Compile, in a process of its own, those entries that no other process has started on."""
+def work(directory: str, *names: str) -> None:
+    """In a subprocess, compile each entry point that no other subprocess has claimed."""
     for name in names:
         import_module(f"{__package__}.kernel.{name.partition('.')[0]}")
     for each in ENTRIES.values():
         each.function._cache = NullCache()
     for name in names:
-        with suppress(FileExistsError), Path(place, name).open("xb") as file:
+        with suppress(FileExistsError), Path(directory, name).open("xb") as file:
             file.write(ENTRIES[name].compile())

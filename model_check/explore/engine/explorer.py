@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from paxiom.model_check.explore.coverage import covered
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
-from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, WHOLE_RUNS, prepare
+from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
 from paxiom.model_check.explore.engine.limits import Limits, Watch
 from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import folder, rarely_collecting
@@ -82,9 +82,9 @@ def explore(
         )
         many = bool(group and group.order > FEW_ELEMENTS)
         began = time.monotonic()
-        special = [LARGE_GROUPS] * many + [WHOLE_RUNS] * bool(model.is_temporal)
+        features = [LARGE_GROUPS] * many + [TEMPORAL] * bool(model.is_temporal)
         prepare(
-            lambda: on_progress(Progress("compiling")) if on_progress else None, special=special
+            lambda: on_progress(Progress("compiling")) if on_progress else None, features=features
         )
         compiled = time.monotonic() - began
         reason = _reason_for_all(model, deadlock=deadlock) if reduce else ""

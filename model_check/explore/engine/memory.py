@@ -7,6 +7,7 @@ allocated when first touched, so unused capacity costs nothing.
 import gc
 import mmap
 import os
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from tempfile import TemporaryFile, gettempdir
@@ -27,14 +28,14 @@ def zeros(count: int, dtype: DTypeLike) -> NDArray[Any]:
     size = count * np.dtype(dtype).itemsize
     if size < HUGE_PAGE or _ADVICE is None:
         return np.zeros(count, dtype)
-    pages = mmap.mmap(-1, -(-size // HUGE_PAGE) * HUGE_PAGE, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS)
+    pages = mmap.mmap(-1, -(-size // HUGE_PAGE) * HUGE_PAGE, access=mmap.ACCESS_COPY)
     pages.madvise(_ADVICE)
     return np.frombuffer(pages, dtype, count)
 
 
 def sparse(count: int, dtype: DTypeLike) -> NDArray[Any]:
     """Return an array of zeros in small pages, of which only those written to take memory."""
-    pages = mmap.mmap(-1, count * np.dtype(dtype).itemsize, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS)
+    pages = mmap.mmap(-1, count * np.dtype(dtype).itemsize, access=mmap.ACCESS_COPY)
     if _ADVICE is not None:
         pages.madvise(mmap.MADV_NOHUGEPAGE)
     return np.frombuffer(pages, dtype, count)
@@ -62,7 +63,7 @@ def in_file(file: IO[bytes], count: int, dtype: DTypeLike) -> NDArray[Any]:
     size = count * np.dtype(dtype).itemsize
     if hasattr(os, "posix_fallocate"):  # it fails now if the disk is full, not when it is used
         os.posix_fallocate(file.fileno(), 0, size)
-    else:
+    elif sys.platform != "win32":  # where mapping extends the file, and truncating would fail
         file.truncate(size)
     return np.frombuffer(mmap.mmap(file.fileno(), size), dtype, count)
 

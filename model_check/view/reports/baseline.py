@@ -6,7 +6,6 @@ blessed. Only a complete search has counts to keep.
 """
 
 import json
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from difflib import unified_diff
@@ -134,15 +133,15 @@ def _record(path: Path, name: str, new: Entry) -> Entry | None:
 
 @contextmanager
 def _locked(path: Path) -> Iterator[Path]:
-    """Keep other processes from writing the file meanwhile, by a lock on its directory."""
-    import fcntl  # noqa: PLC0415 - not on every system, and only blessing needs it
+    """Exclude other writers, with a lock file that is removed afterwards."""
+    from filelock import SoftFileLock, Timeout  # noqa: PLC0415 - slow to import
 
+    lock = path.with_name(f".{path.name}.lock")
     try:
-        folder = os.open(path.parent, os.O_RDONLY)
-        try:
-            fcntl.flock(folder, fcntl.LOCK_EX)
+        path.parent.stat()  # the lock would create a missing directory
+        with SoftFileLock(lock, timeout=60):
             yield path
-        finally:
-            os.close(folder)
+    except Timeout:
+        raise ReportError(f"cannot write {path}: remove {lock} if no check is running") from None
     except OSError as error:
         raise ReportError(f"cannot write {path}: {error.strerror}") from None

@@ -16,7 +16,7 @@ from paxiom.model_check.analyses.chain.records import (
     SpecProofs,
 )
 from paxiom.model_check.analyses.record import ResultRecord, SearchCounts
-from paxiom.model_check.explore.result import ProofVerdict as Searched
+from paxiom.model_check.explore.result import Verdict as Searched
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.source import Place
 from paxiom.model_check.view.text.chain import link_lines

@@ -14,7 +14,7 @@ import numpy as np
 from numpy import int64, uint8, uint32, uint64
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.engine.compiling import WHOLE_RUNS, entry, inlined, inner
+from paxiom.model_check.explore.engine.compiling import TEMPORAL, entry, inlined, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
     PRUNED,
     action_of,
@@ -115,7 +115,7 @@ class Kinds(NamedTuple):
     met: U32
 
 
-@entry(U64, int, Layout, int, int, U32, U32, U64, only_for=WHOLE_RUNS)
+@entry(U64, int, Layout, int, int, U32, U32, U64, only_for=TEMPORAL)
 def enter_states(words, width, layout, slots, count, table, ids, hashes):
     """Enter the first ``count`` states into an empty hash table."""
     mask = uint64(table.shape[0] - 1)
@@ -233,13 +233,13 @@ def find_packed(visited, wide, steps, k):
         place = (place + ONE) & mask
 
 
-@entry(Components, int, Layout, int, Visited, int, Steps, only_for=WHOLE_RUNS)
+@entry(Components, int, Layout, int, Visited, int, Steps, only_for=TEMPORAL)
 def steps_of(c, slots, layout, width, visited, state, steps):
     """Find all steps that change a state; return how many there are."""
     return int64(take_all(c, slots, layout, width, visited, state, steps))
 
 
-@entry(Components, int, Layout, int, Visited, Steps, U8, int, U8, only_for=WHOLE_RUNS, nogil=True)
+@entry(Components, int, Layout, int, Visited, Steps, U8, int, U8, only_for=TEMPORAL, nogil=True)
 def mark_enabled(c, slots, layout, width, visited, steps, wanted, begin, enabled):
     """Set ``enabled[k]`` if a step of a ``wanted`` kind changes state ``begin + k``."""
     for k in range(enabled.shape[0]):
@@ -270,7 +270,7 @@ class Cuts(NamedTuple):
     rows: U32  # of each: its row, and the local state that it leads to; after the last, 0
 
 
-@entry(Components, int, U64, Cuts, only_for=WHOLE_RUNS)
+@entry(Components, int, U64, Cuts, only_for=TEMPORAL)
 def list_cuts(c, limited, after, cuts):
     """List the steps that a bound may cut off: if messages are ``limited``, it may be any.
 
@@ -311,7 +311,7 @@ def list_cuts(c, limited, after, cuts):
     U32,
     U8,
     U32,
-    only_for=WHOLE_RUNS,
+    only_for=TEMPORAL,
     nogil=True,
 )
 def judge_states(c, slots, layout, width, words, begin, end, question, cuts, shown, known, ids):
@@ -415,7 +415,7 @@ def judge_beyond(c, slots, slot, question, cuts, shown, here, ids):
     U8,
     Walk,
     int,
-    only_for=WHOLE_RUNS,
+    only_for=TEMPORAL,
     nogil=True,
 )
 def find_loops(c, slots, layout, width, visited, steps, kinds, known, walk, most):
@@ -596,7 +596,7 @@ def is_starved(kinds, walk, place):
     U32,
     U32,
     int,
-    only_for=WHOLE_RUNS,
+    only_for=TEMPORAL,
     nogil=True,
 )
 def spread(c, slots, layout, width, visited, steps, known, io, order, before, most):
