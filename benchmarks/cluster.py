@@ -1,12 +1,12 @@
-"""What a search costs on a cluster, relative to one process: python benchmarks/cluster.py.
+"""The overhead of a distributed search over one process: python benchmarks/cluster.py.
 
-The machines are simulated: processes that share this one. So only the processor time means
-something, of all processes together; how fast real machines are together, it cannot tell.
+The machines are simulated: they are processes on this host. Only the total CPU time is meaningful;
+the speedup on real machines cannot be derived from it.
 """
 
 import os
 
-os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # else it leaves 127.0.0.1, and hangs
+os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # keeps Ray on 127.0.0.1; else it hangs
 os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
 
 import time
@@ -31,8 +31,8 @@ MODELS = {
 }
 
 
-def processor_seconds() -> float:
-    """Return what this process and those that it has started have used."""
+def cpu_seconds() -> float:
+    """Return the CPU time of this process and its descendants."""
     me, used = psutil.Process(), 0.0
     for each in (me, *me.children(recursive=True)):
         times = each.cpu_times()
@@ -41,15 +41,15 @@ def processor_seconds() -> float:
 
 
 def measured(search: Callable[[], Result]) -> tuple[Result, float, float]:
-    """Return a result, with the processor time and the time that it took."""
-    before, began = processor_seconds(), time.monotonic()
+    """Return the result of a search, its CPU time and its wall-clock time."""
+    before, began = cpu_seconds(), time.monotonic()
     result = search()
-    return result, processor_seconds() - before, time.monotonic() - began
+    return result, cpu_seconds() - before, time.monotonic() - began
 
 
 def main() -> None:
     """Compare one process with two and four simulated machines."""
-    shown = Table("model", "states", "one process, CPU s", "2 machines", "4 machines")
+    report = Table("model", "states", "one process, CPU s", "2 machines", "4 machines")
     rows: dict[str, list[str]] = {}
     for name, model in MODELS.items():
         explore(model, reduce=False, symmetry=False, workers=1, max_states=1_000)  # compile
@@ -58,11 +58,13 @@ def main() -> None:
         )
         rows[name] = [f"{alone.states:,}", f"{seconds:.1f}"]
     for machines in (2, 4):
-        room = {"num_cpus": 1, "object_store_memory": 500_000_000}
-        made = Cluster(initialize_head=True, head_node_args={**room, "include_dashboard": False})
+        resources = {"num_cpus": 1, "object_store_memory": 500_000_000}
+        hosts = Cluster(
+            initialize_head=True, head_node_args={**resources, "include_dashboard": False}
+        )
         for _ in range(machines - 1):
-            made.add_node(**room)
-        ray.init(made.address, log_to_driver=False)
+            hosts.add_node(**resources)
+        ray.init(hosts.address, log_to_driver=False)
         for name, model in MODELS.items():
             result, seconds, elapsed = measured(
                 lambda model=model: on_ray.explore(model, reduce=False, symmetry=False, workers=1)
@@ -70,10 +72,10 @@ def main() -> None:
             assert f"{result.states:,}" == rows[name][0]
             rows[name].append(f"{seconds:.1f} ({elapsed:.1f} s)")
         ray.shutdown()
-        made.shutdown()
+        hosts.shutdown()
     for name, row in rows.items():
-        shown.add_row(name, *row)
-    Console().print(shown)
+        report.add_row(name, *row)
+    Console().print(report)
 
 
 if __name__ == "__main__":

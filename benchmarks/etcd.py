@@ -1,7 +1,7 @@
-"""A small client of etcd, so that the load generator costs little: one connection, gRPC by hand.
+"""A minimal etcd client that keeps the load generator cheap: one connection, handwritten gRPC.
 
-HTTP/2 is RFC 9113, header fields are RFC 7541; of both, only what calls to ``Put`` and
-``Range`` need.
+It implements only the parts of HTTP/2 (RFC 9113) and HPACK (RFC 7541) that ``Put`` and ``Range``
+need.
 """
 
 import asyncio
@@ -12,8 +12,8 @@ PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 DATA, HEADERS, SETTINGS, PING, WINDOW_UPDATE = 0, 1, 4, 6, 8
 ACK = END_STREAM = 1
 END_HEADERS = 4
-HEAD_SIZE = 9  # bytes before the content of a frame
-LARGE = 2**31 - 1  # the largest window: answers are short, so it lasts
+HEAD_SIZE = 9  # bytes in a frame header
+MAX_WINDOW = 2**31 - 1  # responses are short, so this flow-control window is never used up
 
 
 def frame(kind: int, flags: int, stream: int, content: bytes) -> bytes:
@@ -22,12 +22,12 @@ def frame(kind: int, flags: int, stream: int, content: bytes) -> bytes:
 
 
 def field(name: bytes, value: bytes) -> bytes:
-    """Return a header field as text that is not indexed."""
+    """Return a literal header field without indexing."""
     return b"\x00" + bytes([len(name)]) + name + bytes([len(value)]) + value
 
 
 def text(number: int, value: bytes) -> bytes:
-    """Return a field of a protocol buffer; it has at most 127 bytes."""
+    """Return a length-delimited protobuf field of at most 127 bytes."""
     return bytes([number << 3 | 2, len(value)]) + value
 
 
@@ -53,16 +53,16 @@ class Etcd(asyncio.Protocol):
 
     def __init__(self) -> None:
         self.transport: Any = None
-        self.arrived = bytearray()
+        self.incoming = bytearray()
         self.waiting: dict[int, asyncio.Future[None]] = {}
         self.stream = -1
-        self.leaving: list[bytes] = []
+        self.outgoing: list[bytes] = []
 
     def connection_made(self, transport: Any) -> None:
-        """Begin, with windows that are large enough for ever."""
+        """Send the connection preface, and open the flow-control windows fully."""
         self.transport = transport
-        settings = frame(SETTINGS, 0, 0, struct.pack(">HI", 4, LARGE))
-        window = frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", LARGE - 65_535))
+        settings = frame(SETTINGS, 0, 0, struct.pack(">HI", 4, MAX_WINDOW))
+        window = frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", MAX_WINDOW - 65_535))
         transport.write(PREFACE + settings + window)
 
     async def put(self, key: str, value: str) -> None:
@@ -74,33 +74,33 @@ class Etcd(asyncio.Protocol):
         await self.call(RANGE, text(1, key.encode()))
 
     async def call(self, head: bytes, message: bytes) -> None:
-        """Call a method, and wait for the answer."""
+        """Call a method, and wait for the response."""
         loop = asyncio.get_running_loop()
         self.stream += 2
         done = self.waiting[self.stream] = loop.create_future()
-        if not self.leaving:
+        if not self.outgoing:
             loop.call_soon(self.flush)
-        self.leaving += (
+        self.outgoing += (
             frame(HEADERS, END_HEADERS, self.stream, head),
             frame(DATA, END_STREAM, self.stream, struct.pack(">BI", 0, len(message)) + message),
         )
         await done
 
     def flush(self) -> None:
-        """Send what was written in this turn of the loop."""
-        self.transport.write(b"".join(self.leaving))
-        self.leaving.clear()
+        """Send the frames queued in this iteration of the event loop."""
+        self.transport.write(b"".join(self.outgoing))
+        self.outgoing.clear()
 
     def data_received(self, data: bytes) -> None:
         """Handle the frames that are complete."""
-        self.arrived += data
-        while len(self.arrived) >= HEAD_SIZE:
-            high, low, kind, flags, stream = struct.unpack_from(">BHBBI", self.arrived)
+        self.incoming += data
+        while len(self.incoming) >= HEAD_SIZE:
+            high, low, kind, flags, stream = struct.unpack_from(">BHBBI", self.incoming)
             end = HEAD_SIZE + (high << 16 | low)
-            if len(self.arrived) < end:
+            if len(self.incoming) < end:
                 return
-            content = bytes(self.arrived[HEAD_SIZE:end])
-            del self.arrived[:end]
+            content = bytes(self.incoming[HEAD_SIZE:end])
+            del self.incoming[:end]
             if kind in (SETTINGS, PING) and not flags & ACK:
                 self.transport.write(frame(kind, ACK, 0, content if kind == PING else b""))
             elif kind == DATA:

@@ -1,17 +1,17 @@
-/* Single-decree Paxos, as in impl/paxos.py and model_check/models/paxos.py: NODES nodes, of which
+/* Single-decree Paxos, as in impl/paxos.py and model_check/protocols/paxos: NODES nodes, of which
  * the first PROPOSERS are each asked once for one of VALUES values and have one ballot each
  * (node b owns ballot b; a retry would be out of bounds). Unordered network, each message at
- * most once; one that its receiver takes no notice of stays in flight. Built by benchmarks/spin.py.
+ * most once; one that its receiver ignores stays in flight. Built by benchmarks/spin.py.
  *
- * One step of the explorer is one d_step here, and one state one state: nodes=3, 2 values:
+ * One step of the explorer is one d_step here, and states correspond one to one: nodes=3, 2 values:
  * 353 ** PROPOSERS, 1 value: 177 ** PROPOSERS. Spin also counts entering the initial state as a
  * transition: one more than the explorer.
  *
  * Written for speed. The state is in bit fields, ordered so that they fill words: with -DNOVSZ
  * the state vector of 3 nodes, 3 proposers and 2 values has 20 bytes, Spin's own 7 included.
  * Every possible delivery is an option of its own, so that all masks are constants. The variables
- * are global because Spin addresses those directly, and the process is one because more only
- * lengthen the vector.
+ * are global because Spin addresses those directly, and there is one process because more would
+ * only lengthen the vector.
  *
  * The fields are those of the Python states, except where one is a function of the others:
  * - All Accepts of a ballot carry the value that its proposer chose, and so do the Accepted:
@@ -165,7 +165,7 @@ ACCEPTOR(3)
             :: else -> proposal_##b = own_##b \
             fi;
 
-/* Paxos.on_accept: vote, and tell the proposer. */
+/* Paxos.on_accept: vote, and notify the proposer. */
 #define ON_ACCEPT(b, a) \
     :: d_step { \
         HAS(accept_##b, a) && promised_##a <= b -> \

@@ -1,5 +1,5 @@
 /* Single-decree Paxos: the state space of paxos.pml, step by step and state by state, but written
- * as one writes Promela without an eye on speed. What is modelled is said there: the bounds, the
+ * as one writes Promela without an eye on speed. See that file for the bounds, the
  * network, the number of states and the one transition more than the explorer's. Built by
  * benchmarks/spin.py.
  *
@@ -10,7 +10,7 @@
  *
  * As is usual in Promela, promises and votes are counted, and of the votes promised only the
  * highest is kept; no node sends a second one in a ballot. All this is forgotten as soon as the
- * Python forgets it: what nobody reads again would only tell equal states apart.
+ * Python forgets it: dead variables would only distinguish equivalent states.
  * The state vector of 3 nodes and 3 proposers has 204 bytes; that of paxos.pml has 20.
  */
 #ifndef NODES
@@ -106,7 +106,7 @@ inline on_promise(from)
     }
 }
 
-/* Paxos.on_accept: vote, and tell the proposer. */
+/* Paxos.on_accept: vote, and notify the proposer. */
 inline on_accept(b)
 {
     d_step {

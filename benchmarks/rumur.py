@@ -1,6 +1,6 @@
-"""Two-phase commit in Rumur, another peer: translate a Murphi model to C, build it and run it.
+"""Two-phase commit in Rumur, for comparison: translate a Murphi model to C, build it and run it.
 
-Rumur (Fernandez, 2022) visits every state of a Murphi model; Debian has it.
+Rumur (Fernandez, 2022) is an explicit-state model checker for Murphi; Debian packages it.
 """
 
 import re
@@ -16,15 +16,15 @@ COMPILE = ("-std=c11", "-O3", "-march=native", "-mcx16", "-w")  # as its manual 
 
 
 def run(managers: int) -> tuple[int, int, float]:
-    """Visit every state on one core; return states, rules taken, and CPU seconds to run."""
+    """Visit every state on one core; return states, rules fired, and CPU seconds."""
     with tempfile.TemporaryDirectory(prefix="paxiom-rumur-") as name:
-        folder = Path(name)
+        directory = Path(name)
         text = MODEL.read_text().replace("MANAGERS: 9;", f"MANAGERS: {managers};")
-        (folder / MODEL.name).write_text(text)
-        call(("rumur", *GENERATE, "--output=model.c", MODEL.name), folder)
-        call(("gcc", *COMPILE, "-o", "model", "model.c", "-lpthread", "-latomic"), folder)
+        (directory / MODEL.name).write_text(text)
+        call(("rumur", *GENERATE, "--output=model.c", MODEL.name), directory)
+        call(("gcc", *COMPILE, "-o", "model", "model.c", "-lpthread", "-latomic"), directory)
         before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
-        report = call((str(folder / "model"),), folder)
+        report = call((str(directory / "model"),), directory)
         seconds = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - before
     found = re.search(r"No error found.*\s(\d+) states, (\d+) rules fired", report, re.DOTALL)
     assert found, report

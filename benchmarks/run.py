@@ -1,9 +1,9 @@
-"""Speed and memory of the engine, measured together with its peers.
+"""Speed and memory of the engine, compared with Spin and Rumur.
 
-    make bench                           about eight minutes; the peers need spin, rumur and gcc
+    make bench                           about eight minutes; comparisons need spin, rumur and gcc
     python benchmarks/run.py --large     and 148 million states: five minutes more, 6 GB
 
-All of it is single-decree Paxos with three acceptors. P proposers with one ballot each and V
+The main model is single-decree Paxos with three acceptors. P proposers with one ballot each and V
 values give (1 + 176 * V) ** P states, in every explorer.
 """
 
@@ -63,29 +63,29 @@ def per_second(result: Result) -> float:
 
 def table(title: str, *columns: str) -> Table:
     """Make an empty table; all columns but the first hold numbers."""
-    made = Table(title=title, title_justify="left")
+    result = Table(title=title, title_justify="left")
     for number, column in enumerate(columns):
-        made.add_column(column, justify="right" if number else "left")
-    return made
+        result.add_column(column, justify="right" if number else "left")
+    return result
 
 
 def against_the_reference() -> None:
     """Compare with the reference explorer, on a model that it finishes in a minute."""
-    shown = table("Against the reference explorer", "explorer", "states", "transitions/s", "ratio")
+    report = table("Against the reference explorer", "explorer", "states", "transitions/s", "ratio")
     slow = reference.explore(model(2, 2))
     fast = best(5, lambda: explore(model(2, 2), symmetry=False, reduce=False, workers=1))
     large = best(3, lambda: explore(model(3, 1), symmetry=False, reduce=False, workers=1))
     for name, result in (("reference", slow), ("engine", fast), ("engine", large)):
         ratio = per_second(result) / per_second(slow)
         speed = f"{per_second(result):,.0f}"
-        shown.add_row(f"{name}, 1 core", f"{result.states:,}", speed, f"{ratio:,.0f} x")
-    CONSOLE.print(shown)
+        report.add_row(f"{name}, 1 core", f"{result.states:,}", speed, f"{ratio:,.0f} x")
+    CONSOLE.print(report)
 
 
-def against_spin(value_count: int, *, peers: dict[str, tuple[Path, Build]], rounds: int) -> None:
+def against_spin(value_count: int, *, peers: dict[str, tuple[Path, Build]], repeats: int) -> None:
     """Compare with Spin on the same states: alternating runs, the fastest of each."""
     seconds: dict[str, list[float]] = {}
-    for _ in range(rounds):
+    for _ in range(repeats):
         for name, (promela, build) in peers.items():
             peer = run(promela, build, proposers=3, values=value_count)
             assert peer.states == states(3, value_count)
@@ -97,16 +97,16 @@ def against_spin(value_count: int, *, peers: dict[str, tuple[Path, Build]], roun
             seconds.setdefault(f"paxiom, {workers} core(s)", []).append(ours.seconds)
     alone = min(seconds["paxiom, 1 core(s)"])
     title = f"Against Spin: {ours.states:,} states, {ours.transitions:,} transitions"
-    shown = table(title, "explorer", "seconds", "transitions/s", "time, paxiom on 1 core = 1")
+    report = table(title, "explorer", "seconds", "transitions/s", "time, paxiom on 1 core = 1")
     for name, taken in seconds.items():
         least = min(taken)
         rate = f"{ours.transitions / least:,.0f}"
-        shown.add_row(name, f"{least:.2f}", rate, f"{least / alone:.2f}")
-    CONSOLE.print(shown)
+        report.add_row(name, f"{least:.2f}", rate, f"{least / alone:.2f}")
+    CONSOLE.print(report)
 
 
 def against_rumur(managers: int) -> None:
-    """Compare with Rumur on two-phase commit: CPU time, which hardly depends on other work."""
+    """Compare with Rumur on two-phase commit: CPU time, which hardly depends on the load."""
     commit = import_file(Path(__file__).parents[1] / "examples" / "transaction_commit.py").model
     states, rules, theirs = rumur.run(managers)
     began = time.process_time()
@@ -114,35 +114,35 @@ def against_rumur(managers: int) -> None:
     seconds = time.process_time() - began
     assert (ours.states, ours.transitions) == (states, rules)
     title = f"Against Rumur: {states:,} states, {rules:,} transitions, one core"
-    shown = table(title, "explorer", "CPU seconds", "ratio")
-    shown.add_row("Rumur", f"{theirs:.1f}", f"{theirs / seconds:.1f}")
-    shown.add_row("paxiom", f"{seconds:.1f}", "1")
-    CONSOLE.print(shown)
+    report = table(title, "explorer", "CPU seconds", "ratio")
+    report.add_row("Rumur", f"{theirs:.1f}", f"{theirs / seconds:.1f}")
+    report.add_row("paxiom", f"{seconds:.1f}", "1")
+    CONSOLE.print(report)
 
 
 def reduced() -> None:
-    """Compare the default search with one of all states."""
-    shown = table(
+    """Compare reduced and unreduced searches."""
+    report = table(
         "Reduction, CPU time on one core",
-        *("model", "states", "reduced to", "seconds", "reduced", "times faster"),
+        *("model", "states", "reduced to", "seconds", "reduced", "speedup"),
     )
     models = {f"Paxos, {p} ballots, {v} values": model(p, v) for p, v in ((2, 2), (3, 1), (3, 2))}
     models |= {"Raft": raft(), "Viewstamped Replication": vr(), "Multi-Paxos": multi_paxos()}
     models |= {"Zab": zab(), "VR, a lost disk": vr(faults=Faults(disk_losses=1))}
     for name, each in models.items():
-        shown.add_row(name, *compared(each, each))
+        report.add_row(name, *compared(each, each))
     lossy = Network(delivery=Delivery.DUPLICATING, lossy=True)
     five = raft(nodes=5, terms=1, network=lossy)
     bounded = replace(five, network=replace(lossy, capacity=1))
-    shown.add_row("Raft, 5 servers; whole: 1 message for each", *compared(bounded, five))
-    CONSOLE.print(shown)
+    report.add_row("Raft, 5 servers; unreduced with capacity 1", *compared(bounded, five))
+    CONSOLE.print(report)
 
 
-def compared(whole: Model, less: Model) -> tuple[str, ...]:
-    """Show the states and the least times of a search of all states and of a reduced one."""
+def compared(full: Model, reducible: Model) -> tuple[str, ...]:
+    """Return the state counts and best times of an unreduced and a reduced search."""
     seconds, states = [inf, inf], [0, 0]
     for _ in range(2):
-        for at, (each, all_states) in enumerate(((whole, True), (less, False))):
+        for at, (each, all_states) in enumerate(((full, True), (reducible, False))):
             began = time.process_time()
             result = explore(each, reduce=not all_states, workers=1)
             seconds[at] = min(seconds[at], time.process_time() - began)
@@ -153,18 +153,18 @@ def compared(whole: Model, less: Model) -> tuple[str, ...]:
 
 
 def reduced_by_spin() -> None:
-    """Show what Spin's partial order reduction leaves of the same Paxos."""
-    shown = table("Spin's reduction", "model", "states", "reduced to")
+    """Measure Spin's partial-order reduction on the same Paxos models."""
+    report = table("Spin's reduction", "model", "states", "reduced to")
     for promela, proposers in ((CHANNELS, 2), (PACKED, 3)):
         left = run(promela, REDUCED, proposers=proposers, values=1).states
-        shown.add_row(promela.name, f"{states(proposers, 1):,}", f"{left:,}")
-    CONSOLE.print(shown)
+        report.add_row(promela.name, f"{states(proposers, 1):,}", f"{left:,}")
+    CONSOLE.print(report)
 
 
 def with_symmetry() -> None:
     """Compare the time with symmetry to that without, for 2 to 10 interchangeable labels."""
-    shown = table(
-        "Symmetry, CPU time on one core", "model", "states", "orbits", "without", "with", "ratio"
+    report = table(
+        "Symmetry, CPU time on one core", "model", "states", "canonical", "without", "with", "ratio"
     )
     commit = import_file(Path(__file__).parents[1] / "examples" / "transaction_commit.py").model
     models = {f"two-phase commit, {n} managers": commit(managers=n) for n in range(3, 9)}
@@ -176,21 +176,23 @@ def with_symmetry() -> None:
             began = time.process_time()
             states.append(f"{explore(each, symmetry=symmetry, reduce=False, workers=1).states:,}")
             seconds.append(time.process_time() - began)
-        without, among = seconds
-        shown.add_row(name, *states, f"{without:.2f}", f"{among:.2f}", f"{among / without:.2f}")
-    CONSOLE.print(shown)
+        without, symmetric = seconds
+        report.add_row(
+            name, *states, f"{without:.2f}", f"{symmetric:.2f}", f"{symmetric / without:.2f}"
+        )
+    CONSOLE.print(report)
 
 
 @always_eventually(Subject.NODES)
-def somebody_is_done(done: tuple[bool, ...]) -> bool:
+def some_node_is_done(done: tuple[bool, ...]) -> bool:
     """Some node has decided or committed."""
     return any(done)
 
 
-def of_whole_runs() -> None:
-    """Show how long it takes to judge what fair runs do, relative to the search before."""
-    shown = table(
-        "Whole runs, CPU time on one core", "model", "states", "search", "judging", "ratio"
+def liveness() -> None:
+    """Time the liveness check, relative to the search that precedes it."""
+    report = table(
+        "Liveness, CPU time on one core", "model", "states", "search", "liveness", "ratio"
     )
     models = {
         "Paxos, 3 ballots": replace(model(3, 1), observe=lambda server: server.decided is not None),
@@ -200,21 +202,21 @@ def of_whole_runs() -> None:
     }
     for name, each in models.items():
         seconds = []
-        for properties in ((), (somebody_is_done,)):
+        for properties in ((), (some_node_is_done,)):
             began = time.process_time()
-            asked = replace(each, properties=properties)
-            result = explore(asked, symmetry=False, reduce=False, workers=1)
+            checked = replace(each, properties=properties)
+            result = explore(checked, symmetry=False, reduce=False, workers=1)
             seconds.append(time.process_time() - began)
         searching, both = seconds
         row = f"{searching:.1f}", f"{both - searching:.1f}", f"{both / searching - 1:.2f}"
-        shown.add_row(name, f"{result.states:,}", *row)
-    CONSOLE.print(shown)
+        report.add_row(name, f"{result.states:,}", *row)
+    CONSOLE.print(report)
 
 
-def growing(*, large: bool) -> None:
+def scaling(*, large: bool) -> None:
     """Show speed and memory from 10^5 to 10^8 states, both cores."""
-    shown = table(
-        "Growing, all cores",
+    report = table(
+        "Scaling, all cores",
         "states",
         "transitions/s",
         "bytes/state",
@@ -224,13 +226,13 @@ def growing(*, large: bool) -> None:
     for proposers, value_count in sizes:
         result = explore(model(proposers, value_count), symmetry=False, reduce=False)
         assert result.states == states(proposers, value_count)
-        shown.add_row(
+        report.add_row(
             f"{result.states:,}",
             f"{per_second(result):,.0f}",
             f"{result.memory / result.states:.1f}",
             f"{result.handler_calls:,}",
         )
-    CONSOLE.print(shown)
+    CONSOLE.print(report)
 
 
 def main() -> None:
@@ -243,14 +245,14 @@ def main() -> None:
     against_the_reference()
     try:
         reduced_by_spin()
-        against_spin(1, peers=PEERS, rounds=3)
-        against_spin(2, peers={"Spin, packed by hand": (PACKED, FASTEST)}, rounds=1)
+        against_spin(1, peers=PEERS, repeats=3)
+        against_spin(2, peers={"Spin, packed by hand": (PACKED, FASTEST)}, repeats=1)
         against_rumur(9 if large else 8)
     except SpinError as error:
         CONSOLE.print(f"no comparison with Spin and Rumur: {error}")
     with_symmetry()
-    of_whole_runs()
-    growing(large=large)
+    liveness()
+    scaling(large=large)
 
 
 if __name__ == "__main__":

@@ -1,13 +1,13 @@
-"""Durable writes to a replicated key-value store, and reads, beside etcd and PySyncObj.
+"""Throughput and latency of a replicated key-value store, compared with etcd and PySyncObj.
 
-    python benchmarks/service.py              those of the two that are installed
-    python benchmarks/service.py --reads      linearizable reads, by ReadIndex and under leases
+    python benchmarks/service.py              durable writes; the others only if installed
+    python benchmarks/service.py --reads      linearizable reads, by ReadIndex and with leases
     python benchmarks/service.py --groups     writes, with the keys in one group or in several
-    python benchmarks/service.py --failover   how long a killed leader leaves writes unanswered
+    python benchmarks/service.py --failover   write unavailability after the leader is killed
 
-Three nodes and the clients run on this machine. Each client has one call under way at a time.
-Compare the processor time per call, of all nodes and clients together: it depends least on what
-else the machine does.
+Three nodes and the clients run on this machine. Each client has one call in flight at a time.
+Compare the CPU time per call, of all nodes and clients members: it depends least on the
+machine's other load.
 """
 
 import argparse
@@ -47,27 +47,27 @@ Call = Callable[[str], Awaitable[object]]  # for a key
 
 @dataclass(frozen=True)
 class Load:
-    """What a number of clients measured."""
+    """The measurements for one number of clients."""
 
     clients: int
     times: list[float]  # of each call
     seconds: float
-    processor: float  # seconds
+    cpu: float  # seconds
 
     def row(self) -> tuple[str, ...]:
-        """Return the cells of a table."""
+        """Return the cells of a table row."""
         count, points = len(self.times), quantiles(self.times, n=100)
         return (
             str(self.clients),
             f"{count / self.seconds:,.0f}",
             f"{points[49] * 1000:.1f}",
             f"{points[98] * 1000:.1f}",
-            f"{self.processor / count * 1e6:,.0f}",
+            f"{self.cpu / count * 1e6:,.0f}",
         )
 
 
 async def load(clients: int, seconds: float, call: Call, nodes: Sequence[int]) -> Load:
-    """Let ``clients`` call for some ``seconds``; ``nodes`` are processes."""
+    """Run ``clients`` closed-loop clients for ``seconds``; ``nodes`` are process IDs."""
     times: list[float] = []
     end = time.perf_counter() + seconds
 
@@ -76,24 +76,24 @@ async def load(clients: int, seconds: float, call: Call, nodes: Sequence[int]) -
             await call(f"k{number:05}")
             times.append(time.perf_counter() - start)
 
-    def processor() -> float:
+    def cpu() -> float:
         spent = [psutil.Process(each).cpu_times() for each in nodes]
         return time.process_time() + sum(each.user + each.system for each in spent)
 
-    before, start = processor(), time.perf_counter()
+    before, start = cpu(), time.perf_counter()
     await asyncio.gather(*map(client, range(clients)))
-    return Load(clients, times, time.perf_counter() - start, processor() - before)
+    return Load(clients, times, time.perf_counter() - start, cpu() - before)
 
 
-# --- ours ---------------------------------------------------------------------------------------
+# --- paxiom-------------------------------------------------------------------------------------
 
 
 @asynccontextmanager
-async def paxiom(*words: str, spread: bool = False) -> AsyncIterator[tuple[AsyncClient, Processes]]:
-    """Run a key-value store with these words for ``paxiom cluster start``."""
+async def paxiom(*args: str, spread: bool = False) -> AsyncIterator[tuple[AsyncClient, Processes]]:
+    """Run a key-value store with these arguments for ``paxiom cluster start``."""
     addresses = {node: f"127.0.0.1:{PORT + at}" for at, node in enumerate(node_ids(3))}
-    with TemporaryDirectory() as folder:
-        nodes = Processes(["kv", *words], addresses, Path(folder))
+    with TemporaryDirectory() as directory:
+        nodes = Processes(["kv", *args], addresses, Path(directory))
         try:
             for node in addresses:
                 nodes.start(node)
@@ -106,10 +106,10 @@ async def paxiom(*words: str, spread: bool = False) -> AsyncIterator[tuple[Async
 
 
 async def measure_paxiom(
-    words: Sequence[str], seconds: float, *, reads: bool = False, spread: bool = False
+    args: Sequence[str], seconds: float, *, reads: bool = False, spread: bool = False
 ) -> list[Load]:
-    """Measure our own nodes."""
-    async with paxiom(*words, spread=spread) as (store, nodes):
+    """Measure paxiom."""
+    async with paxiom(*args, spread=spread) as (store, nodes):
         pids = [process.pid for process in nodes.running.values()]
 
         async def call(key: str) -> None:
@@ -119,11 +119,11 @@ async def measure_paxiom(
 
 
 async def failover() -> None:
-    """Kill the leader again and again, and wait for the next answer."""
+    """Kill the leader repeatedly, and time the next successful write."""
     found = []
     async with paxiom() as (store, nodes):
         for number in range(KILLS):
-            await asyncio.sleep(2)  # until the last one is back
+            await asyncio.sleep(2)  # until the previous leader has restarted
             status = await store.status()
             leader = next(each.leader for each in status.values() if each and each.leader)
             nodes.running[leader].kill()
@@ -133,8 +133,8 @@ async def failover() -> None:
             nodes.running[leader].wait()
             nodes.start(leader)
     print(
-        f"seconds without an answer, {KILLS} times: median {median(found):.2f}, "
-        f"least {min(found):.2f}, most {max(found):.2f}"
+        f"seconds of unavailability in {KILLS} failovers: median {median(found):.2f}, "
+        f"min {min(found):.2f}, max {max(found):.2f}"
     )
 
 
@@ -146,15 +146,15 @@ async def measure_etcd(program: str, seconds: float, *, reads: bool) -> list[Loa
     peers = {f"e{at}": f"http://127.0.0.1:{PORT + 10 + at}" for at in range(3)}
     ports = range(PORT + 20, PORT + 23)
     clients = {name: f"http://127.0.0.1:{port}" for name, port in zip(peers, ports, strict=True)}
-    together = ",".join(f"{name}={address}" for name, address in peers.items())
-    with TemporaryDirectory() as folder:
+    members = ",".join(f"{name}={address}" for name, address in peers.items())
+    with TemporaryDirectory() as directory:
         nodes = [
             subprocess.Popen(  # noqa: ASYNC220, S603 - before anything is measured
                 [
-                    *(program, "--name", name, "--data-dir", f"{folder}/{name}"),
+                    *(program, "--name", name, "--data-dir", f"{directory}/{name}"),
                     *("--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer),
                     *("--listen-client-urls", clients[name], "--advertise-client-urls"),
-                    *(clients[name], "--initial-cluster", together),
+                    *(clients[name], "--initial-cluster", members),
                 ],
                 stderr=subprocess.DEVNULL,
             )
@@ -164,11 +164,11 @@ async def measure_etcd(program: str, seconds: float, *, reads: bool) -> list[Loa
             await asyncio.sleep(5)  # until it has a leader
             (leader,) = (port for port in ports if b"is_leader 1" in metrics(port))
             loop = asyncio.get_running_loop()
-            _, line = await loop.create_connection(Etcd, "127.0.0.1", leader)
+            _, connection = await loop.create_connection(Etcd, "127.0.0.1", leader)
             pids = [node.pid for node in nodes]
 
             async def call(key: str) -> None:
-                await (line.get(key) if reads else line.put(key, VALUE))
+                await (connection.get(key) if reads else connection.put(key, VALUE))
 
             return [await load(each, seconds, call, pids) for each in CLIENTS]
         finally:
@@ -178,23 +178,23 @@ async def measure_etcd(program: str, seconds: float, *, reads: bool) -> list[Loa
 
 
 def metrics(port: int) -> bytes:
-    """Return how a node of etcd is."""
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics") as answer:
-        content: bytes = answer.read()
+    """Return the Prometheus metrics of an etcd node."""
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics") as response:
+        content: bytes = response.read()
         return content
 
 
 # --- PySyncObj ----------------------------------------------------------------------------------
 
-# With a journal, which it never syncs. Its clients are in the process of a node: here, the leader.
+# With a journal, which it never syncs. Clients run inside a node's process: here, the leader's.
 NODE = """
 import sys
 from pysyncobj import SyncObj, SyncObjConf
 from pysyncobj.batteries import ReplDict
 
-def node(own, others, journal, patience):
+def node(own, others, journal, timeout):
     conf = SyncObjConf(appendEntriesUseBatch=False, journalFile=journal,
-                       raftMinTimeout=patience, raftMaxTimeout=patience + 0.5,
+                       raftMinTimeout=timeout, raftMaxTimeout=timeout + 0.5,
                        connectionTimeout=6)
     data = ReplDict()
     return SyncObj(own, others, conf, [data]), data
@@ -207,14 +207,14 @@ async def measure_pysyncobj(seconds: float) -> list[Load]:
     exec(NODE, names)  # noqa: S102 - the same for all three
     own, *others = addresses = [f"127.0.0.1:{PORT + 30 + at}" for at in range(3)]
     loop = asyncio.get_running_loop()
-    with TemporaryDirectory() as folder:
+    with TemporaryDirectory() as directory:
         nodes = []
         for at, each in enumerate(others):
             rest = [address for address in addresses if address != each]
-            code = f"{NODE}\nimport time\nrun = node({each!r}, {rest}, '{folder}/{at}', 5)\n"
+            code = f"{NODE}\nimport time\nrun = node({each!r}, {rest}, '{directory}/{at}', 5)\n"
             command = [sys.executable, "-c", f"{code}time.sleep(10**6)"]
             nodes.append(subprocess.Popen(command))  # noqa: ASYNC220, S603 - before the measurement
-        running, data = names["node"](own, others, f"{folder}/own", 0.5)
+        running, data = names["node"](own, others, f"{directory}/own", 0.5)
         try:
             while not (running.isReady() and running._isLeader()):  # noqa: ASYNC110, SLF001 - its API
                 await asyncio.sleep(0.1)
@@ -255,7 +255,7 @@ def main() -> None:
         elif reads:
             measured = {
                 "ReadIndex": measure_paxiom([], seconds, reads=True),
-                "ReadIndex, all nodes": measure_paxiom([], seconds, reads=True, spread=True),
+                "ReadIndex, follower reads": measure_paxiom([], seconds, reads=True, spread=True),
                 "leases": measure_paxiom(["--protocol", "raft-leases"], seconds, reads=True),
             }
         else:

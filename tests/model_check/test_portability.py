@@ -14,8 +14,8 @@ import filelock, platformdirs, psutil  # these choose a backend by the real plat
 
 for name in ("fcntl", "grp", "pty", "pwd", "resource", "termios", "tty"):
     sys.modules[name] = None
-missing = {
-    os: "O_CLOEXEC O_DIRECTORY O_NOFOLLOW O_NONBLOCK fork geteuid getuid killpg posix_fallocate "
+missing = {  # O_NONBLOCK stays, for the POSIX backend of filelock
+    os: "O_CLOEXEC O_DIRECTORY O_NOFOLLOW fork geteuid getuid killpg posix_fallocate "
     "sched_getaffinity",
     mmap: "MADV_DONTNEED MADV_HUGEPAGE MADV_NOHUGEPAGE MAP_ANONYMOUS MAP_PRIVATE",
     signal: "SIGALRM SIGHUP SIGKILL SIGPIPE alarm setitimer",

@@ -124,39 +124,14 @@ def path(before: Paths, state: int) -> tuple[tuple[int, Kind], ...]:
 
 
 def sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
-    """Yield the strongly connected components of ``region`` (Tarjan 1972, without recursion)."""
-    index: dict[int, int] = {}
-    low: dict[int, int] = {}
-    stack: list[int] = []
-    open_ = set[int]()
+    """Yield the strongly connected components of ``region``."""
+    import networkx as nx  # noqa: PLC0415 - slow to import
 
-    def enter(state: int) -> tuple[int, Iterator[int]]:
-        index[state] = low[state] = len(index)
-        stack.append(state)
-        open_.add(state)
-        return state, iter([to for to, _ in graph.changes(state) if to in region])
-
-    for root in region:
-        visiting = [] if root in index else [enter(root)]
-        while visiting:
-            state, following = visiting[-1]
-            for to in following:
-                if to not in index:
-                    visiting.append(enter(to))
-                    break
-                if to in open_:
-                    low[state] = min(low[state], index[to])
-            else:
-                visiting.pop()
-                if visiting:
-                    parent = visiting[-1][0]
-                    low[parent] = min(low[parent], low[state])
-                if low[state] == index[state]:
-                    component = set[int]()
-                    while state not in component:
-                        component.add(stack.pop())
-                    open_ -= component
-                    yield component
+    edges = ((state, to) for state in region for to, _ in graph.changes(state) if to in region)
+    subgraph = nx.DiGraph()
+    subgraph.add_nodes_from(region)
+    subgraph.add_edges_from(edges)
+    yield from nx.strongly_connected_components(subgraph)
 
 
 def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:

@@ -136,7 +136,7 @@ class Interned(NativeTables):
         if number == self.shown.shape[0]:
             self.shown = larger(self.shown, 0)
         if number == self.c.idle_flags.shape[0]:
-            self.c = self.c._replace(silent=larger(self.c.idle_flags, 0))
+            self.c = self.c._replace(idle_flags=larger(self.c.idle_flags, 0))
         if slot == self.budget_slot:
             return number
         seen = self._observation(value) if isinstance(value, LocalState) else value
