@@ -83,16 +83,12 @@ def ending(document: TraceDocument) -> str | None:
     if loop is None:
         return None
     if loop.first > last:
-        return (
-            f"after step {last} nothing more has to happen"
-            if last
-            else "nothing ever has to happen"
-        )
+        return f"stuttering after step {last}" if last else "stuttering in the initial state"
     link = "and" if last == loop.first + 1 else "to"
     which = (
         f"steps {loop.first} {link} {last} repeat" if loop.first < last else f"step {last} repeats"
     )
-    return f"{which} for ever{', each time in higher rounds' if loop.raises else ''}"
+    return f"{which} forever (lasso){', each time in higher rounds' if loop.raises else ''}"
 
 
 def _seeds(document: TraceDocument) -> Iterator[int]:

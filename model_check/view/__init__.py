@@ -1,1 +1,1 @@
-"""How results and traces are shown: as text, pages, reports, and files of other tools."""
+"""How results and traces are shown: text, HTML, CI reports, and other tools' formats."""

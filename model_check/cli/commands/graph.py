@@ -14,7 +14,7 @@ def graph(
     *model: ModelWords,
     form: Annotated[str | None, Parameter(name="--format")] = None,
     out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
-    max_states: Quantity = state_graph.MOST_STATES,
+    max_states: Quantity = state_graph.MAX_STATES,
 ) -> None:
     """Draw all states of MODEL and the steps between them, for Graphviz or a graph viewer.
 

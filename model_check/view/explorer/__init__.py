@@ -1,1 +1,1 @@
-"""``paxiom explore``: stepping through a model in the browser, with the page that shows a trace."""
+"""``paxiom explore``: stepping through a model interactively in the trace viewer."""

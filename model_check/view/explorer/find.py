@@ -1,4 +1,4 @@
-"""Finding the nearest violation or witness from any state."""
+"""Search from any state for the nearest violation, or example of a reachability property."""
 
 from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.explore.result import RAISED, Verdict
@@ -11,7 +11,7 @@ class GoalError(UserError):
 
 
 def goals(model: Model) -> list[str]:
-    """Return the names of what can be searched for."""
+    """Return the names of the properties that can be search goals."""
     return [*(prop.name for prop in model.properties), RAISED]
 
 
@@ -22,14 +22,14 @@ def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | Non
         raise GoalError(f"{session.model.name} has no property {goal!r}")
     state = session.end(start)
     if state is None:
-        return "the run ends here", None
+        return "the trace ends here", None
     result = nearest(session.model, prop, state)
     if result.violation:
         outcome = RAISED if result.violation.name == RAISED else "found"
         return outcome, session.path_of(start, result.violation.trace.steps)
     if result.verdict is Verdict.INCONCLUSIVE:
-        return "not known: a run leaves the bounds before", None
+        return "inconclusive: a behaviour leaves the bounds first", None
     return (
-        f"not found: {result.stopped}" if result.stopped else "impossible within the bounds",
+        f"not found: {result.stopped}" if result.stopped else "unreachable within the bounds",
         None,
     )

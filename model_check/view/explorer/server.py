@@ -1,6 +1,6 @@
-"""The web server of ``paxiom explore``, for one reader on the same machine.
+"""The web server of ``paxiom explore``, for one user on the same machine.
 
-It listens on the loopback interface only. Every address begins with a secret token, and a request
+It listens on the loopback interface only. Every URL path begins with a secret token, and a request
 must come from the page itself: the Host header is checked against DNS rebinding, the Origin header
 against requests from other pages.
 """
@@ -22,7 +22,7 @@ from paxiom.model_check.view.page.page import page
 HOST = "127.0.0.1"
 TOKEN_BYTES = 24
 REQUEST_MAX = 200_000  # bytes
-TIMEOUT = 30  # seconds until a silent connection is closed
+TIMEOUT = 30  # seconds until an idle connection is closed
 HEADERS = {
     "Cache-Control": "no-store",
     "Content-Security-Policy": "frame-ancestors 'none'",
@@ -42,7 +42,7 @@ class RequestError(UserError):
 
 
 class Server(ThreadingHTTPServer):
-    """Serves a session at a secret address."""
+    """Serves a session at a secret URL."""
 
     daemon_threads = True
 
@@ -67,8 +67,8 @@ class Server(ThreadingHTTPServer):
         data = self.session.shown(()) | {"goals": goals(self.session.model)}
         return page(data, start="explore.js", connects=True)
 
-    def answer(self, name: str, request: dict[str, Json]) -> Json:
-        """Answer a request of the page's scripts: ``name`` is one of REQUESTS."""
+    def respond(self, name: str, request: dict[str, Json]) -> Json:
+        """Handle an API request; ``name`` is one of REQUESTS."""
         path = _path(request)
         if name == "run":
             return self.session.shown(path)
@@ -104,39 +104,39 @@ class Handler(BaseHTTPRequestHandler):
             self._send(HTTPStatus.INTERNAL_SERVER_ERROR, str(error).encode(), "text/plain")
 
     def do_POST(self) -> None:
-        """Answer a request of the page's scripts."""
+        """Handle an API request from the page."""
         if not self._is_allowed(REQUESTS):
             return
         try:
             name = self.path.rpartition("/")[2]
-            self._send_json(HTTPStatus.OK, self.server.answer(name, self._request()))
+            self._send_json(HTTPStatus.OK, self.server.respond(name, self._request()))
         except UserError as error:
             self._send_json(HTTPStatus.BAD_REQUEST, {"error": str(error)})
         except Exception as error:  # noqa: BLE001 - reported in the page and on the terminal
             traceback.print_exc()
-            text = f"this is a bug of paxiom: {type(error).__name__}: {error}"
+            text = f"this is a bug in paxiom: {type(error).__name__}: {error}"
             self._send_json(HTTPStatus.INTERNAL_SERVER_ERROR, {"error": text})
 
     # --- requests ------------------------------------------------------------------------------
 
     def _is_allowed(self, names: tuple[str, ...]) -> bool:
-        """Refuse a request that another page has sent, or for none of ``names``."""
+        """Reject cross-origin requests, wrong tokens, and endpoints other than ``names``."""
         hosts = (f"{HOST}:{self.server.server_port}", f"localhost:{self.server.server_port}")
         origins = (None, *(f"http://{host}" for host in hosts))
         if self.headers.get("Host") not in hosts or self.headers.get("Origin") not in origins:
-            self._refuse(HTTPStatus.FORBIDDEN)
+            self._reject(HTTPStatus.FORBIDDEN)
             return False
         folder, _, name = self.path.rpartition("/")
         has_token = secrets.compare_digest(folder.encode(), f"/{self.server.token}".encode())
         if not has_token or name not in names:
-            self._refuse(HTTPStatus.NOT_FOUND)
+            self._reject(HTTPStatus.NOT_FOUND)
             return False
         return True
 
     def _request(self) -> dict[str, Json]:
-        """Read the JSON object that a request consists of."""
+        """Read the request body, a JSON object."""
         length = self.headers.get("Content-Length", "")
-        closes, self.close_connection = self.close_connection, True  # until all of it is read
+        closes, self.close_connection = self.close_connection, True  # until the body is read
         if self.headers.get("Content-Type") != "application/json" or not length.isdecimal():
             raise RequestError("a request needs the type application/json and a Content-Length")
         if int(length) > REQUEST_MAX:
@@ -153,10 +153,10 @@ class Handler(BaseHTTPRequestHandler):
 
     # --- responses -----------------------------------------------------------------------------
 
-    def _send_json(self, status: HTTPStatus, answer: Json) -> None:
-        self._send(status, json.dumps(answer).encode(), "application/json")
+    def _send_json(self, status: HTTPStatus, body: Json) -> None:
+        self._send(status, json.dumps(body).encode(), "application/json")
 
-    def _refuse(self, status: HTTPStatus) -> None:
+    def _reject(self, status: HTTPStatus) -> None:
         self.close_connection = True  # the body is not read
         self._send(status, status.phrase.encode(), "text/plain")
 
@@ -172,4 +172,4 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(content)
 
     def log_message(self, format: str, *args: Any) -> None:  # noqa: A002 - the name in http.server
-        """Log nothing: the address contains the token."""
+        """Log nothing: the URL contains the token."""

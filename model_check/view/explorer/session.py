@@ -1,7 +1,7 @@
-"""Stepping through a model: where a path leads, and what can happen there.
+"""Stepping through a model: the state that a path leads to, and the steps enabled there.
 
-A path is a sequence of numbers: the place of each step among the successors of its state. The order
-of successors is deterministic, so that a path can be kept and shared.
+A path is a sequence of indices, one per step, into the successors of the current state. The order
+of successors is deterministic, so a path can be saved and shared.
 """
 
 from collections.abc import Sequence
@@ -28,11 +28,11 @@ PATH_MAX = 5_000  # steps
 
 
 class PathError(UserError):
-    """A path that the model does not have."""
+    """A path that is not a behaviour of the model."""
 
 
 class Session:
-    """A model, and the successors of the states visited last."""
+    """A model, with an LRU cache of successors."""
 
     def __init__(self, model: Model) -> None:
         self.model = model
@@ -45,10 +45,10 @@ class Session:
         if len(path) > PATH_MAX:
             raise PathError(f"a path has at most {PATH_MAX:,} steps, not {len(path):,}")
         for number, place in enumerate(path, start=1):
-            possible = self._successors(state)
-            step = possible[place] if 0 <= place < len(possible) else None
+            enabled = self._successors(state)
+            step = enabled[place] if 0 <= place < len(enabled) else None
             if step is None or step.pruned_by or (steps and steps[-1].target is None):
-                raise PathError(f"step {number} of this path is not possible in {self.model.name}")
+                raise PathError(f"step {number} of this path is not enabled in {self.model.name}")
             steps.append(step)
             state = step.target or state
         return Trace(self.initial, tuple(steps))
@@ -59,12 +59,12 @@ class Session:
         return steps[-1].target if steps else self.initial
 
     def shown(self, path: Path) -> dict[str, Json]:
-        """Return the run along a path as page data."""
+        """Return the trace along a path as page data."""
         document = behaviour_document(self.model, self.trace(path))
         return page_data([Shown(title=self.model.name, document=document)])
 
     def choices(self, path: Path) -> list[Json]:
-        """Return the steps that can follow a path; ``pruned_by`` names the bound that excludes one."""
+        """Return the steps enabled after a path, including those pruned by a bound."""
         state = self.end(path)
         if state is None:
             return []

@@ -3,11 +3,11 @@
 ``FORMATS`` is what the command line offers. ``choose`` finds a format by its name or by the suffix
 of the file to write, ``write`` returns the content for standard output, ``save`` writes a file::
 
-    name = choose(to, out, {name: each.suffix for name, each in FORMATS.items()})
+    name = choose(form, out, {name: each.suffix for name, each in FORMATS.items()})
     FORMATS[name].write(trace)  # bytes
     save(trace, name, out)
 
-A new format is a new row.
+To add a format, add an entry to ``FORMATS``.
 """
 
 from collections.abc import Callable, Mapping
@@ -26,7 +26,7 @@ from paxiom.model_check.view.text.trace import trace_lines
 
 
 class ExportError(UserError):
-    """A trace or graph cannot be written as asked; the message says why and what to do."""
+    """A trace or graph cannot be written in the requested format or location."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +35,7 @@ class Format:
 
     suffix: str
     write: Callable[[TraceDocument], bytes]
-    needs: str | None = None  # a format in which the trace is saved beside it, by the same name
+    needs: str | None = None  # the format of a companion file with the same stem
 
 
 def _text(trace: TraceDocument) -> bytes:
@@ -70,7 +70,7 @@ def choose(name: str | None, out: Path | None, suffixes: Mapping[str, str]) -> s
 
 
 def save(trace: TraceDocument, name: str, out: Path) -> None:
-    """Write ``trace`` to ``out``, and beside it the file that the format needs."""
+    """Write ``trace`` to ``out``, and its companion file if the format has one."""
     form = FORMATS[name]
     save_bytes(form.write(trace), out)
     if form.needs:

@@ -1,10 +1,10 @@
 """Traces in the Informal Trace Format, which Apalache, Quint and their viewers read.
 
-After ADR-015 of Apalache (docs/src/adr/015adr-trace.md in its repository). The variables of a
+Follows ADR-015 of Apalache (docs/src/adr/015adr-trace.md in its repository). The variables of a
 state are ``action`` (what led to it), ``nodes``, ``flight`` and ``history``. The forms of
 :mod:`paxiom.model_check.model.json_values` become expressions:
 
-- a tuple is a tuple, a set a set, a map a map, a whole number a bigint;
+- a tuple is a tuple, a set a set, a map a map, an integer a bigint;
 - a dataclass is a variant ``{"tag": its name, "value": {its fields}}``, as Quint writes them;
 - the format has no null, floats, enums or bytes: they are text; so is a dataclass without fields.
 """
@@ -28,7 +28,7 @@ HEXADECIMAL = re.compile(r"-?0x[0-9a-f]{1,1000}")
 
 def to_itf(trace: TraceDocument) -> dict[str, Json]:
     """Return a trace in ITF."""
-    what = f"{plain(trace.property.name)} is violated" if trace.property else "a run"
+    what = f"{plain(trace.property.name)} is violated" if trace.property else "a trace"
     if how := ending(trace):
         what += f", {plain(how)}"
     nodes: dict[str, LocalRecord] = {each.node: each for each in trace.initial.nodes}
@@ -60,7 +60,7 @@ def to_itf(trace: TraceDocument) -> dict[str, Json]:
         },
         "vars": VARIABLES,
         "states": states,
-        # After the last state comes the one that the first step of the loop leads to.
+        # After the last state comes the one that the first step of the cycle leads to.
         **({"loop": min(loop.first, len(trace.steps))} if loop and not loop.raises else {}),
     }
 
@@ -71,7 +71,7 @@ def _local(local: LocalRecord) -> dict[str, Json]:
 
 
 def expression(value: Json) -> Json:
-    """Return a JSON form of the codec as an expression of ITF."""
+    """Convert a value in its JSON form to an ITF expression."""
     match value:
         case bool():
             return value
@@ -92,12 +92,12 @@ def expression(value: Json) -> Json:
             return {"tag": plain(name), "value": record} if record else plain(name)
         case dict() if not any(field.startswith("$") for field in value):
             return _record(value)
-        case _:  # what the format has no expression for
+        case _:  # ITF has no such type
             return short(value)
 
 
 def _record(value: Mapping[Any, Json]) -> dict[str, Json]:
-    """Return a record; no name of a field may begin with #, as the forms of ITF do."""
+    """Return a record; ITF reserves field names that begin with #."""
     return {
         plain(field).lstrip("#"): expression(each)
         for field, each in value.items()

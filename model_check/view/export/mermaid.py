@@ -1,7 +1,7 @@
-"""Traces as sequence diagrams of Mermaid.
+"""Traces as Mermaid sequence diagrams.
 
-Mermaid draws every arrow level. So a message is drawn where it arrives or is lost, with the step
-that sent it, and at the end if it is still in flight. Anything else is a note at its node.
+Mermaid's arrows are horizontal, so a message is drawn at the step that delivers or loses it and is
+labelled with the step that sent it. Messages still in flight come last. Other events become notes.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -13,33 +13,33 @@ from paxiom.model_check.traces.messages import End, Message, discards
 from paxiom.model_check.traces.story import Story, story
 from paxiom.model_check.view.text.layout import count
 
-MOST_TEXT = 50_000  # mermaid's own limit, maxTextSize
-LONGEST = 120  # text at an arrow
-HARMLESS = frozenset(" ,.()=_/'+-")
+MAX_TEXT = 50_000  # mermaid's own limit, maxTextSize
+MAX_LABEL = 120  # characters
+UNESCAPED = frozenset(" ,.()=_/'+-")
 ARROWS = {"delivered": "->>", "discarded": "--)", "lost": "--x", "in flight": "-)"}
 
 
 def to_mermaid(document: TraceDocument) -> bytes:
-    """Write a trace as a sequence diagram; one that is too long, without what does not matter."""
+    """Write a trace as a sequence diagram; omit irrelevant steps if it is too long."""
     run = story(document)
-    for whole in (True, False):
-        text = "\n".join(["sequenceDiagram", *_lines(document, run, whole=whole)]) + "\n"
-        if len(text) <= MOST_TEXT:
+    for all_steps in (True, False):
+        text = "\n".join(["sequenceDiagram", *_lines(document, run, all_steps=all_steps)]) + "\n"
+        if len(text) <= MAX_TEXT:
             return text.encode()
     raise UserError(
         f"a trace of {count(len(run.moments), 'step')} is more than mermaid draws "
-        f"({MOST_TEXT:,} characters), even without those that do not matter; html has no limit"
+        f"({MAX_TEXT:,} characters), even without the irrelevant ones; html has no limit"
     )
 
 
-def _lines(document: TraceDocument, run: Story, *, whole: bool) -> Iterator[str]:
+def _lines(document: TraceDocument, run: Story, *, all_steps: bool) -> Iterator[str]:
     names = {node: f"p{number}" for number, node in enumerate(_participants(run), start=1)}
     for node, name in names.items():
         yield f"    participant {name} as {_text(node)}"
     ended = {end.step: (message, end) for message in run.messages for end in message.ends}
     skipped = 0
     for step, moment in zip(document.steps, run.moments, strict=True):
-        if not (whole or moment.matters):
+        if not (all_steps or moment.matters):
             skipped += 1
             continue
         yield from _skipped(names.values(), skipped)
@@ -47,7 +47,7 @@ def _lines(document: TraceDocument, run: Story, *, whole: bool) -> Iterator[str]
         yield from _step(step, names, ended.get(moment.number))
     yield from _skipped(names.values(), skipped)
     for message in run.messages:
-        if whole and not message.ends:
+        if all_steps and not message.ends:
             yield _arrow(message, "in flight", names, f"still in flight: {short(message.body)}")
     if prop := document.property:
         yield _note(names.values(), f"{prop.name} is violated: {prop.sentence}")
@@ -93,7 +93,7 @@ def _label(step: StepRecord) -> str:
 
 
 def _outcomes(step: StepRecord) -> Iterator[str]:
-    """Describe the effects that are neither sent nor stored, then what goes wrong."""
+    """Describe effects other than sends and disk writes, then any fault or exception."""
     for effect in step.effects:
         match effect:
             case {"$": "Send" | "Persist"}:
@@ -111,7 +111,7 @@ def _outcomes(step: StepRecord) -> Iterator[str]:
 
 def _skipped(names: Iterable[str], skipped: int) -> Iterator[str]:
     if skipped:
-        yield _note(names, f"{count(skipped, 'step')} left out: they do not matter")
+        yield _note(names, f"{count(skipped, 'step')} omitted as irrelevant")
 
 
 def _note(names: Iterable[str], text: str) -> str:
@@ -127,5 +127,7 @@ def _arrow(message: Message, how: str, names: Mapping[str, str], text: str) -> s
 
 def _text(text: str) -> str:
     """Escape text for Mermaid: entities by number, no HTML."""
-    cut = plain(text if len(text) <= LONGEST else text[: LONGEST - 3] + "...")
-    return "".join(each if each.isalnum() or each in HARMLESS else f"#{ord(each)};" for each in cut)
+    cut = plain(text if len(text) <= MAX_LABEL else text[: MAX_LABEL - 3] + "...")
+    return "".join(
+        each if each.isalnum() or each in UNESCAPED else f"#{ord(each)};" for each in cut
+    )

@@ -20,11 +20,11 @@ def test_{name}() -> None:
 def to_pytest(trace: TraceDocument) -> bytes:
     """Return a test that replays ``trace``; a model in a user's file is named in the test."""
     if trace.property is None:
-        raise UserError("this run violates nothing, so there is nothing to test for")
+        raise UserError("this trace violates nothing, so there is nothing to test for")
     if trace.property.kind.is_temporal and trace.cycle is None:
         raise UserError(
-            f"{trace.property.name!r} is about all that can follow this run, and a test would only "
-            "repeat the run: check the whole model under pytest, as in docs/how-to/ci.md"
+            f"{trace.property.name!r} depends on every continuation of this trace, and a test only "
+            "replays the trace: check the whole model under pytest, as in docs/how-to/ci.md"
         )
     name = re.sub(r"[^0-9a-z]+", "_", trace.property.name.lower()).strip("_") or "property"
     origin = trace.made_by

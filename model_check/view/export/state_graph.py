@@ -1,9 +1,9 @@
-"""The graph of all states of a small model, as DOT and as GraphML.
+"""The state graph of a small model, as DOT and as GraphML.
 
-A node of the graph is a state: its number in the order found, its ``depth``, what each node of
-the protocol shows to properties, the history, and the properties that the state ``violates``. An
-edge is a step: its ``action``, and the properties that the step ``violates``. A step whose handler
-raises leads to a node of its own, without a depth.
+Vertices are states, numbered in breadth-first order. Each has its ``depth``, every node's
+observation, the history variable, and the properties that it ``violates``. Edges are transitions,
+each with its ``action`` and the properties that it ``violates``. A transition whose handler raises
+leads to a separate vertex without a depth.
 """
 
 from collections.abc import Callable, Mapping
@@ -26,12 +26,12 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.view.text.layout import count
 from paxiom.spec.property import visible
 
-MOST_STATES = 2000  # a larger picture is unreadable
+MAX_STATES = 2000  # a larger picture is unreadable
 ALERT = "#b00020"
 
 
-def state_graph(model: Model, most: int = MOST_STATES) -> nx.MultiDiGraph:
-    """Return all states of ``model``, at most ``most``; its bounds apply, its symmetry does not."""
+def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
+    """Return the unreduced state graph of ``model``; raise UserError above ``limit`` states."""
     start = initial_state(model)
     numbers, graph, waiting = {start: 0}, nx.MultiDiGraph(name=plain(model.name)), [start]
     graph.add_node(0, depth=0, **_attributes(model, start))
@@ -44,8 +44,8 @@ def state_graph(model: Model, most: int = MOST_STATES) -> nx.MultiDiGraph:
                 graph.add_node(goal, violates=RAISED)
             elif step.target in numbers:
                 goal = numbers[step.target]
-            elif len(numbers) == most:
-                raise UserError(_too_many(model, most))
+            elif len(numbers) == limit:
+                raise UserError(_too_many(model, limit))
             else:
                 goal = numbers[step.target] = len(numbers)
                 depth = graph.nodes[number]["depth"] + 1
@@ -55,15 +55,15 @@ def state_graph(model: Model, most: int = MOST_STATES) -> nx.MultiDiGraph:
     return graph
 
 
-def _too_many(model: Model, most: int) -> str:
+def _too_many(model: Model, limit: int) -> str:
     return (
-        f"{plain(model.name)} has more than {count(most, 'state')} within its bounds, too many for "
-        f"a picture: give it fewer nodes or tighter bounds, or allow more with --max-states"
+        f"{plain(model.name)} has more than {count(limit, 'state')} within its bounds, too many "
+        "to draw: give it fewer nodes or tighter bounds, or allow more with --max-states"
     )
 
 
 def _attributes(model: Model, state: GlobalState) -> dict[str, str]:
-    """Return what is known of a state: observations, history, violations."""
+    """Return a state's attributes: observations, history, violations."""
     found = {}
     for node, local in zip(model.nodes, state.locals, strict=True):
         is_up = local.status is Status.UP
@@ -117,7 +117,7 @@ def _styled(lines: list[str], violates: str) -> dict[str, str]:
 
 
 def _quoted(text: str) -> str:
-    """Quote text for DOT: no HTML, and no escape but the end of a line."""
+    """Quote text for DOT: no HTML, and no escape sequence except for newlines."""
     escaped = text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
     return f'"{escaped}"'
 

@@ -1,1 +1,1 @@
-"""A trace as one page of HTML."""
+"""The trace viewer, a self-contained HTML page."""

@@ -1,4 +1,4 @@
-"""The page of a mutant: its run beside the same schedule with the rule in place."""
+"""The page of a mutant: its counterexample beside the same schedule with the rule in place."""
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import ReplayComparison
@@ -11,7 +11,7 @@ from paxiom.model_check.view.page.page import Shown, page, page_data
 def page_of_bug(
     bug: Bug, second: ReplayComparison, trace: TraceDocument, late: PointOfNoReturn | None = None
 ) -> str:
-    """Return the page of a bug; ``second`` is the run with the rule."""
+    """Return the page of a mutant; ``second`` is the replay with the rule in place."""
     traces = (
         Shown(title=bug.number, document=trace),
         Shown(title=f"with {bug.rule}", document=second.document, taken=second.taken),

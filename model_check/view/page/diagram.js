@@ -13,7 +13,7 @@ const REACH = { flight: 0.42, lost: 0.72 }; // how far messages that do not arri
 const yOf = (row) => (row + 0.5) * ROW;
 
 /**
- * The rows of all runs side by side. Hidden steps that follow each other share one.
+ * The rows shared by all traces. Consecutive hidden steps collapse into one row.
  * @returns {Array<{from: number, to: number, hidden: boolean}>}
  */
 export function rowsOf(runs, onlyMatters) {
@@ -32,7 +32,7 @@ export const placesOf = (rows) =>
   rows.flatMap(({ from, to }, at) => new Array(to - from + 1).fill(at));
 
 /**
- * The arrows of a run: from where a message was last sent to each of its ends, by step.
+ * The arrows of a trace: from a message's latest send to each delivery, loss or discard.
  * `how` is "delivered", "duplicated", "lost", "discarded" or "flight".
  */
 export function arrowsOf({ messages }) {
@@ -50,7 +50,7 @@ export function arrowsOf({ messages }) {
   });
 }
 
-/** Draw a run; `notes` are texts by step, `side` is its place among the runs. */
+/** Draw a trace; `notes` maps steps to labels, and `side` is the trace's index. */
 export function diagram(run, rows, { title, notes, side }) {
   const xOf = new Map(run.nodes.map((node, at) => [node, ((at + 0.5) / run.nodes.length) * 100]));
   const places = placesOf(rows);
@@ -84,7 +84,7 @@ export function diagram(run, rows, { title, notes, side }) {
         "svg",
         { class: "picture", "aria-hidden": "true" },
         run.nodes.map((node) => lane(run, node, rows, `${xOf.get(node)}%`)),
-        arrows.map((arrow) => arrowLine(arrow, xOf, places, isLie(run, arrow))),
+        arrows.map((arrow) => arrowLine(arrow, xOf, places, isByzantine(run, arrow))),
         rows.map(({ to, hidden }, at) => !hidden && to > 0 && mark(run.moments[to], xOf, yOf(at))),
       ),
     ),
@@ -117,7 +117,7 @@ function rowOf(run, { from, to, hidden }, { note, side }) {
       "div",
       { ...option, id, class: hidden ? "row fold" : "row absent" },
       h("span", { class: "number" }, hidden ? "⋮" : to),
-      h("span", { class: "headline" }, hidden ? hiding : "not possible"),
+      h("span", { class: "headline" }, hidden ? hiding : "not enabled"),
       !hidden && note && h("span", { class: "chip note" }, note),
     );
   }
@@ -142,7 +142,7 @@ export const headlineOf = ({ headline }) =>
     headline.map(([text, style]) => h("span", { class: style }, text)),
   );
 
-/** The outcome of a step as labels: what nodes decide, apply or lead, and what properties say. */
+/** The outcome of a step as labels: its effects, and the properties that it reaches or violates. */
 export const chips = ({ effects, violates, witnesses }) => [
   effects
     .filter(({ $ }) => $ !== "Send" && $ !== "Persist")
@@ -166,9 +166,9 @@ function lane(run, node, rows, x) {
   );
 }
 
-const isLie = (run, { how, to }) => how !== "flight" && run.moments[to].untrusted;
+const isByzantine = (run, { how, to }) => how !== "flight" && run.moments[to].untrusted;
 
-function arrowLine({ how, from, to, source, target, body }, xOf, places, lie) {
+function arrowLine({ how, from, to, source, target, body }, xOf, places, byzantine) {
   const [x1, y1] = [xOf.get(source), yOf(places[from])];
   const height = how === "flight" ? ROW * 0.75 : yOf(places[to]) - y1;
   const reach = REACH[how] ?? 1;
@@ -184,7 +184,7 @@ function arrowLine({ how, from, to, source, target, body }, xOf, places, lie) {
   const label = { class: "label", x: `${(x1 + x2) / 2}%`, y: (y1 + y2) / 2 - 4 };
   return s(
     "g",
-    { class: lie ? "message lie" : "message", "data-from": from, "data-to": to },
+    { class: byzantine ? "message byzantine" : "message", "data-from": from, "data-to": to },
     line,
     how !== "flight" && s("text", label, kindOf(body)),
   );

@@ -33,7 +33,7 @@ export function put(element, ...children) {
 
 const closed = new Set(["history", "flight", "cut"]);
 
-/** Create a section that stays open or closed as the reader left it. */
+/** Create a section that stays open or closed as the user left it. */
 export function section(name, title, ...children) {
   const toggled = ({ target }) => (target.open ? closed.delete(name) : closed.add(name));
   const attributes = { class: `section ${name}`, open: !closed.has(name), toggle: toggled };
@@ -48,7 +48,7 @@ export const stepLink = (step, text = step) =>
     text,
   );
 
-/** A text in which the steps that it names are links. */
+/** Turn each "step N" in a text into a link. */
 export const linked = (text) =>
   plain(text)
     .split(/\bstep (\d+)\b/)

@@ -1,4 +1,4 @@
-// Exploring: what can happen in each state, answered by the server that the page comes from.
+// The interactive explorer: fetches each state's enabled steps from paxiom explore's server.
 
 import { chips, headlineOf } from "./diagram.js";
 import { $, h, put, section } from "./dom.js";
@@ -7,27 +7,27 @@ import { plain } from "./values.js";
 
 const ORDER = ["ClientRequest", "Fire", "Deliver", "Recover", "Fail", "Lose"]; // of the choices
 
-/** Send a request to the server; a refusal is an error with its reason. */
-async function ask(name, question) {
+/** Send a request to the server; throw an Error with the reason if it fails. */
+async function request(name, body) {
   const response = await fetch(name, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
-    body: JSON.stringify(question),
+    body: JSON.stringify(body),
   }).catch(() => {
     throw new Error(
       "paxiom explore has ended. Start it again, and add what follows # to its address.",
     );
   });
-  const answer = await response.json();
-  if (!response.ok) throw new Error(answer.error);
-  return answer;
+  const result = await response.json();
+  if (!response.ok) throw new Error(result.error);
+  return result;
 }
 
-/** The viewer of a run that grows. Each path that was taken is an entry of the browser's history. */
+/** A viewer whose trace can be extended. Each path taken is an entry in the browser's history. */
 class Explorer extends Viewer {
-  path = []; // of the run shown: the place of each step among its choices
+  path = []; // of the trace shown: the index of each step among its choices
   choices = new Map(); // by path
-  wanted = null; // the path that was asked for last: answers may come in another order
+  wanted = null; // the path requested last; responses may arrive out of order
   outcome = null; // of the last search
 
   /** The path to the state that is shown. */
@@ -49,11 +49,11 @@ class Explorer extends Viewer {
     if (this.wanted === asked) super.follow(fragment);
   }
 
-  /** Show the run along a path, at its end, unless another one is asked for in the meantime. */
+  /** Show the last state of a path, unless another path is requested meanwhile. */
   async show(path) {
     this.wanted = path;
     await this.trying(async () => {
-      const run = await ask("run", { path });
+      const run = await request("run", { path });
       if (this.wanted !== path) return;
       this.load(run);
       this.path = path;
@@ -62,8 +62,8 @@ class Explorer extends Viewer {
   }
 
   async trying(action) {
-    this.complain(null);
-    await action().catch((error) => this.complain(error.message));
+    this.showError(null);
+    await action().catch((error) => this.showError(error.message));
   }
 
   render() {
@@ -75,21 +75,21 @@ class Explorer extends Viewer {
 
   extra() {
     return [
-      section("next", "What can happen next", this.choiceList()),
-      section("seek", "Find a violation or witness", this.searchForm()),
+      section("next", "Enabled steps", this.choiceList()),
+      section("seek", "Find a violation or example", this.searchForm()),
     ];
   }
 
   // --- choices -----------------------------------------------------------------------------------
 
-  /** The choices in the state that is shown; null until the server has answered. */
+  /** The choices in the state that is shown; null until the server has responded. */
   choicesHere() {
     const path = this.here;
     const key = path.join();
     if (!this.choices.has(key)) {
       this.choices.set(key, null);
       this.trying(async () => {
-        const found = await ask("choices", { path }).finally(() => this.choices.delete(key));
+        const found = await request("choices", { path }).finally(() => this.choices.delete(key));
         const rank = ({ event }) => ORDER.indexOf(event.$);
         this.choices.set(
           key,
@@ -104,14 +104,14 @@ class Explorer extends Viewer {
   choiceList() {
     const found = this.choicesHere();
     if (!found) return h("p", { class: "hint" }, "…");
-    if (!found.length) return h("p", { class: "hint" }, "nothing: the run ends here");
+    if (!found.length) return h("p", { class: "hint" }, "none: the trace ends here");
     const cut = found.filter((each) => each.pruned_by);
     return [
       found.filter((each) => !each.pruned_by).map((each) => this.choice(each)),
       cut.length > 0 &&
         section(
           "cut",
-          `beyond the bounds: ${cut.length}`,
+          `pruned by a bound: ${cut.length}`,
           cut.map((each) => this.choice(each)),
         ),
     ];
@@ -166,13 +166,13 @@ class Explorer extends Viewer {
     ];
   }
 
-  /** Search from the state that is shown, and show the run that is found. */
+  /** Search from the state that is shown, and show the resulting trace. */
   async find(goal) {
     this.outcome = "searching …";
     this.render();
     await this.trying(async () => {
-      const question = { goal, path: this.here };
-      const { outcome, path } = await ask("find", question).finally(() => (this.outcome = null));
+      const query = { goal, path: this.here };
+      const { outcome, path } = await request("find", query).finally(() => (this.outcome = null));
       this.outcome = `${plain(goal)}: ${outcome}`;
       if (!path) return this.render();
       history.pushState(null, "", location.href);
@@ -180,11 +180,11 @@ class Explorer extends Viewer {
     });
   }
 
-  /** Download the run that is shown as a trace file. */
+  /** Download the current trace. */
   save() {
     const text = JSON.stringify(this.runs[0].document, null, 1);
     const href = URL.createObjectURL(new Blob([text], { type: "application/json" }));
-    h("a", { href, download: "run.json" }).click();
+    h("a", { href, download: "trace.json" }).click();
   }
 }
 
@@ -192,5 +192,5 @@ const { hash } = location;
 const data = JSON.parse($("data").textContent);
 const explorer = new Explorer(data);
 explorer.goals = data.goals;
-put($("more"), h("button", { type: "button", click: () => explorer.save() }, "Save run"));
+put($("more"), h("button", { type: "button", click: () => explorer.save() }, "Save trace"));
 explorer.follow(hash).then(() => (document.documentElement.dataset.ready = "yes"));

@@ -1,18 +1,19 @@
-// All states of a protocol, coloured by what can still be decided. The reader is the network.
+// The state graph of a protocol, coloured by valency. The user schedules the messages.
 
 import { $, h, put, s } from "./dom.js";
 
 const WIDTH = 1000;
-const ROW = 34; // between states that are one step further from the start
+const ROW = 34; // vertical distance per step of depth
 const EDGE = 24;
 const TOP = 60; // of the first row, below the headings
 const REGIONS = { 0: [0, 0.44], "0 or 1": [0.48, 0.74], 1: [0.78, 1] }; // from left to right
 const COLOURS = { 0: "zero", "0 or 1": "open", 1: "one" };
-const TOLD = { 0: "only 0 is possible", "0 or 1": "0 or 1 is possible", 1: "only 1 is possible" };
+const LABELS = { 0: "0-valent", "0 or 1": "bivalent", 1: "1-valent" };
 const INTRODUCTION = [
   "Three nodes are to agree on 0 or 1. You are the network: you choose which message arrives next.",
-  "Each dot is a state. In the middle, either value can still be decided, and there is no way back " +
-    "into it. The thick line is a run that stays there for ever, though every message arrives: → follows it.",
+  "Each dot is a state. Those in the middle are bivalent: either value can still be decided. From a " +
+    "0-valent or 1-valent state, only that value can. The thick line is a behaviour that stays " +
+    "bivalent forever, although every message arrives: → follows it.",
 ];
 const KEYS = { ArrowRight: 1, j: 1, ArrowLeft: -1, k: -1 };
 
@@ -22,7 +23,7 @@ let here = 0;
 
 // --- the map -------------------------------------------------------------------------------------
 
-/** Place each state below those that lead to it, as far as there is room. */
+/** Place each state as close below its predecessors as space allows. */
 function placesOf() {
   const rows = Map.groupBy(states.keys(), (at) => states[at].depth);
   const last = Math.max(...states.map(({ depth }) => depth ?? 0)) + 1;
@@ -55,7 +56,7 @@ const line = (from, to, name) => {
   return s("line", { class: name, x1: one.x, y1: one.y, x2: other.x, y2: other.y });
 };
 
-/** The state after the step that the arrow takes. */
+/** The state after the step that the right arrow key takes. */
 const after = (at) => states[at].steps[states[at].next].to;
 
 function map() {
@@ -74,7 +75,7 @@ function map() {
   while (run.length === 1 || run.at(-1) !== 0) run.push(after(run.at(-1)));
   const loop = run.slice(1).map((to, at) => line(run[at], to, "way run open"));
   const headings = Object.entries(REGIONS).map(([can, [left, right]]) =>
-    s("text", { x: ((left + right) / 2) * WIDTH, y: EDGE }, TOLD[can]),
+    s("text", { x: ((left + right) / 2) * WIDTH, y: EDGE }, LABELS[can]),
   );
   const ends = states.flatMap(({ can, steps }, at) =>
     steps.length ? [] : s("text", { x: places[at].x, y: places[at].y + 28 }, `${can} is decided`),
@@ -113,12 +114,12 @@ function choice({ to, text }, place) {
     "button",
     { type: "button", class: "choice", click: () => take(place) },
     text,
-    h("span", { class: `chip ${COLOURS[can]}` }, TOLD[can]),
+    h("span", { class: `chip ${COLOURS[can]}` }, LABELS[can]),
   );
 }
 
 function render() {
-  const { can, steps, nodes: told } = states[here];
+  const { can, steps, nodes: descriptions } = states[here];
   const before = taken.findLastIndex(({ from }) => from === here);
   put(
     $("now"),
@@ -132,19 +133,19 @@ function render() {
       "div",
       { class: "step" },
       h("h2", {}, h("span", { class: "number" }, taken.length), taken.at(-1)?.text ?? "the start"),
-      h("p", { class: COLOURS[can] }, h("b", {}, steps.length ? TOLD[can] : `${can} is decided`)),
+      h("p", { class: COLOURS[can] }, h("b", {}, steps.length ? LABELS[can] : `${can} is decided`)),
       before >= 0 &&
         h(
           "p",
           { class: "hint" },
-          `All is as after step ${before}, a round later. So it can go on for ever.`,
+          `The same state as after step ${before}, one round later: the cycle can repeat forever.`,
         ),
     ),
-    told &&
+    descriptions &&
       h(
         "div",
         { class: "section cards" },
-        nodes.map((node, at) => h("section", { class: "card" }, h("h3", {}, node), told[at])),
+        nodes.map((node, at) => h("section", { class: "card" }, h("h3", {}, node), descriptions[at])),
       ),
     steps.length > 0 &&
       h("div", { class: "section" }, h("b", {}, "What can arrive next"), steps.map(choice)),
@@ -154,7 +155,7 @@ function render() {
   $("next").disabled = !steps.length;
 }
 
-document.title = "A run that never decides";
+document.title = "A behaviour that never decides";
 $("title").textContent = document.title;
 put(
   $("why"),

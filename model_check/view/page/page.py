@@ -2,12 +2,12 @@
 
 The page is page.html with the style sheet, the scripts and the data inserted. The scripts are ES
 modules, so that Node can test them; here they are joined into one. The content security policy of
-the page allows this script and this style sheet, by their hashes, and nothing else: whatever a
-trace contains is shown and never run.
+the page allows this script and this style sheet, by their hashes, and nothing else: the contents of
+a trace are displayed, never executed.
 
-The data is embedded as JSON; ``paxiom explore`` serves the same::
+The data is embedded as JSON; ``paxiom explore`` serves the same. There are one or two traces::
 
-    {"traces": [{"title", "document", "story", "headlines", "constraints", "taken"}, ...],  # one or two
+    {"traces": [{"title", "document", "story", "headlines", "constraints", "taken"}, ...],
      "parts_at": step | null, "parts_why": "..." | null,   # where the two differ
      "no_return": step | null, "no_return_note": "..." | null}
 """
@@ -43,8 +43,8 @@ CLASSES = {WHO: "node", BAD: "bad", "bold": "value"}  # of the parts of a headli
 class Shown:
     """A trace and its title.
 
-    A trace that repeats the schedule of the one beside it, as far as that is possible, has in
-    ``taken`` the numbers that its steps have there.
+    If the trace replays another's schedule, skipping disabled steps, ``taken`` gives each step's
+    number in that other trace.
     """
 
     title: str
@@ -52,7 +52,7 @@ class Shown:
     taken: Sequence[int] | None = None
 
     def data(self) -> dict[str, Json]:
-        """Return the trace with what follows from it, for the scripts of the page."""
+        """Return the trace and its derived data, for the page's scripts."""
         return {
             "title": self.title,
             "document": msgspec.to_builtins(self.document),
@@ -99,7 +99,7 @@ def _first_difference(one: list[StepRecord], other: list[StepRecord]) -> int | N
 
 
 def parts_of(line: Text) -> list[Json]:
-    """Split a headline into texts, each with the class that the style sheet knows it by."""
+    """Split a headline into spans, each with its CSS class."""
     styles = {span.start: CLASSES.get(str(span.style), "") for span in line.spans}
     edges = {0, len(line), *styles, *(span.end for span in line.spans)}
     return [
@@ -110,7 +110,7 @@ def parts_of(line: Text) -> list[Json]:
 def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = False) -> str:
     """Return the page that shows ``data``; ``start`` is the module that it runs.
 
-    With ``connects``, its scripts may send requests to the server that it comes from.
+    With ``connects``, its scripts may send requests to the server that served it.
     """
     style, script = text_of("page.css"), joined(start)
     policy = [
@@ -138,7 +138,7 @@ def page_of(trace: TraceDocument, late: PointOfNoReturn | None = None) -> str:
 
 
 def embedded(data: Mapping[str, Json]) -> str:
-    """Return data as JSON without a character that HTML gives a meaning to."""
+    """Return data as JSON with HTML's special characters escaped."""
     try:
         text = json.dumps(data, ensure_ascii=True, allow_nan=False, separators=(",", ":"))
     except ValueError:
@@ -161,7 +161,7 @@ def text_of(name: str) -> str:
 
 @cache
 def joined(start: str) -> str:
-    """Join a module and all that it imports into one script, each after what it needs."""
+    """Join a module and its imports into one script, in dependency order."""
     return "\n".join(_as_function(name) for name in _in_order(start, set()))
 
 

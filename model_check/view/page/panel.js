@@ -9,7 +9,7 @@ import { plain, short } from "./values.js";
 const PAIRS_MAX = 6;
 const STEPS_MAX = 3; // named for each property
 
-/** The sections for the state of `run` after `step`; `other` is the run beside it. */
+/** The sections for the state of `run` after `step`; `other` is the trace to compare with. */
 export function panelOf(run, step, { other, extra }) {
   const quorums = run.quorums(step);
   const { flight, history } = run.at(step);
@@ -24,9 +24,9 @@ export function panelOf(run, step, { other, extra }) {
     section("nodes", "Nodes", cards(run, step)),
     run.document.properties.length > 0 &&
       section("props", "Properties", propertyTable(run.properties(step))),
-    run.document.cycle && section("fair", "Why this run is fair", fairnessTable(run)),
+    run.document.cycle && section("fair", "Fairness constraints", fairnessTable(run)),
     section("flight", `In flight: ${copies}`, flightList(flight)),
-    history !== null && section("history", "Recorded history", valueOf(history)),
+    history !== null && section("history", "History variable", valueOf(history)),
   ];
 }
 
@@ -34,7 +34,7 @@ function stepHead(run, step) {
   const moment = run.moments[step];
   const number = h("span", { class: "number" }, step);
   if (!moment)
-    return h("header", { class: "step" }, h("h2", {}, number, "not possible in this run"));
+    return h("header", { class: "step" }, h("h2", {}, number, "not enabled in this trace"));
   const { violates, examples, error, changes, quorums, causes, matters } = moment;
   return h(
     "header",
@@ -78,7 +78,7 @@ function effectsOf({ effects }) {
   );
 }
 
-/** How the nodes differ from those of another run after the same step. */
+/** How the nodes differ from those of another trace after the same step. */
 function comparison(run, other, step) {
   const [here, there] = [run, other].map((each) => each.at(step).locals);
   const found = run.nodes
@@ -87,7 +87,7 @@ function comparison(run, other, step) {
     .filter(([, changes]) => changes.length);
   if (!found.length) return h("p", { class: "hint" }, "all nodes are in the same state");
   return [
-    h("p", { class: "hint" }, "this run → the other"),
+    h("p", { class: "hint" }, "this trace → the other"),
     found.map(([node, changes]) => [
       h("b", {}, plain(node)),
       h("ul", { class: "tree" }, changes.map(drawnChange)),
@@ -97,13 +97,13 @@ function comparison(run, other, step) {
 
 // --- logs ----------------------------------------------------------------------------------------
 
-/** What a node shows to properties; what it showed last if it is down. */
+/** A node's observation, or its last one if the node is down. */
 function shownBy(run, node, step) {
   const isShown = (moment) => moment.locals.get(node).shows !== null;
   return run.until(step).findLast(isShown)?.locals.get(node).shows ?? null;
 }
 
-/** The entries of a log that a node shows, or null: its entries have terms. */
+/** The log in an observation, recognized by entries with terms, or null. */
 function logOf(shown) {
   const log = shown?.log;
   return Array.isArray(log) && log.every((each) => each?.term !== undefined) ? log : null;
@@ -133,13 +133,13 @@ function logCell(entry, at, shown) {
   if (!entry) return h("td", { class: edge });
   const command = entry.command ?? null;
   const isApplied = at <= shown.applied;
-  const said = [
+  const parts = [
     `entry ${at}: term ${short(entry.term)}`,
     command === null ? "no-op" : short(command),
     at <= shown.commit && "committed",
     isApplied && "applied",
   ];
-  const label = said.filter(Boolean).join(", ");
+  const label = parts.filter(Boolean).join(", ");
   const cell = h(
     "td",
     { class: `entry ${edge}`, title: label, "aria-label": label },
@@ -171,7 +171,7 @@ function quorumTable(run, quorums) {
     apart
       .slice(0, PAIRS_MAX)
       .map((pair) =>
-        h("p", { class: "violated" }, `✗ ${pair.map(named).join(" and ")} share no node`),
+        h("p", { class: "violated" }, `✗ ${pair.map(named).join(" and ")} do not intersect`),
       ),
   ];
 }
@@ -179,11 +179,11 @@ function quorumTable(run, quorums) {
 function propertyTable(properties) {
   const rows = properties.map(({ name, sentence, kind, steps }) => {
     const [word, style] = !["always", "step", "reachable"].includes(kind)
-      ? ["○ about whole runs", ""]
+      ? ["○ temporal", ""]
       : kind === "reachable"
         ? steps.length
-          ? ["✓ seen", "good"]
-          : ["○ not seen yet", ""]
+          ? ["✓ reached", "good"]
+          : ["○ not reached yet", ""]
         : steps.length
           ? ["✗ violated", "bad"]
           : ["✓ holds so far", "good"];
@@ -194,7 +194,7 @@ function propertyTable(properties) {
   return table("properties", [], rows);
 }
 
-/** What must happen in a loop, and where it does, or why not. */
+/** The fairness constraints of a lasso, and how each is satisfied. */
 function fairnessTable({ constraints }) {
   if (!constraints.length)
     return h("p", { class: "hint" }, "no message can arrive, and no timer can fire");

@@ -1,10 +1,10 @@
-// A trace, indexed by step: what each node was, and what was known, after any of them.
+// A trace, indexed by step: the state of every node and property after each one.
 
 import { isObject } from "./values.js";
 
 /**
- * One run. `moments[n]` is step n with the state after it, `moments[0]` the initial state. A run
- * that repeats the schedule of another has no moment where it could not take the step.
+ * One trace. `moments[n]` is step n with the state after it, `moments[0]` the initial state. If
+ * the trace replays another's schedule, `moments` has a hole at each step that was not enabled.
  */
 export class Run {
   constructor({ title, document, story, headlines, constraints, taken }) {
@@ -34,21 +34,21 @@ export class Run {
     }));
     this.last = this.moments.length - 1;
     const first = document.cycle?.first;
-    /** The first step that is repeated for ever, or null. */
+    /** The first step of the lasso's cycle, or null. */
     this.repeats = first <= document.steps.length ? scheduled(first) : null;
     this.persists = this.moments.some((each) =>
       [...each.locals.values()].some(({ disk }) => disk !== null),
     );
   }
 
-  /** The last step that this run took up to `number`. */
+  /** The last step that this trace took up to `number`. */
   at(number) {
     let at = Math.min(number, this.last);
     while (!this.moments[at]) at -= 1;
     return this.moments[at];
   }
 
-  /** All steps that this run took up to `number`, the initial state first. */
+  /** All steps that this trace took up to `number`, the initial state first. */
   until(number) {
     return this.moments.filter((each) => each.number <= number);
   }
@@ -66,7 +66,7 @@ export class Run {
       });
   }
 
-  /** The properties, each with the steps up to `number` that violate it, or that it was seen at. */
+  /** The properties, each with the steps up to `number` that violate or reach it. */
   properties(number) {
     const until = this.until(number);
     return this.document.properties.map((property) => {
@@ -87,7 +87,7 @@ export const leads = ({ status, shows }) =>
 /** The headline of a step as one text. */
 export const textOf = ({ headline }) => headline.map(([text]) => text).join("");
 
-/** Pairs of quorums that should share a node and do not: those of two purposes, or of the only one. */
+/** Disjoint pairs of quorums from different quorum systems, or from the only one. */
 export function disjoint(quorums) {
   const isOnly = new Set(quorums.map(({ field }) => field)).size === 1;
   return quorums.flatMap((one, at) =>

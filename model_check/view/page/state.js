@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { leads } from "./run.js";
 import { fieldsOf, isEmpty, isObject, plain, same, shapeOf, short } from "./values.js";
 
-const LONG = 64; // letters; longer values are opened field by field
+const LONG = 64; // characters; longer values are expanded field by field
 const SHORT = 32; // shorter ones are compared as a whole
 
 const field = (name) => h("span", { class: "field" }, plain(name));
@@ -51,7 +51,7 @@ export function drawnChange({ path, before, after, added = [], removed = [] }) {
   );
 }
 
-/** The differences of two values as changes, each at the innermost field that says it. */
+/** The differences of two values as changes, each at the innermost field that differs. */
 export function differences(before, after, path = "") {
   if (same(before, after)) return [];
   const isRecord = shapeOf(before) === "record" && before.$ === after?.$;

@@ -1,4 +1,4 @@
-// Values in the JSON form of paxiom.model_check.model.json_values, as short text: what the terminal shows too.
+// Formats the JSON values of paxiom.model_check.model.json_values as the terminal does.
 
 const BARE = /^(?!(?:None|True|False)$)[\p{L}_][\p{L}\p{N}_.:@/-]*$/u;
 const INVISIBLE = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu;
@@ -22,7 +22,7 @@ export function shapeOf(value) {
 /** The names of a record's fields. */
 export const fieldsOf = (value) => Object.keys(value).filter((name) => !name.startsWith("$"));
 
-/** Escape what is invisible or turns text around. */
+/** Escape non-printable and bidirectional control characters. */
 export const plain = (text) =>
   text.replace(INVISIBLE, (each) => {
     const code = each.codePointAt(0);
@@ -89,7 +89,7 @@ export function isEmpty(value) {
   return Array.isArray(members) && members.length === 0;
 }
 
-/** Text that is the same for equal values and only for them; the order of fields counts. */
+/** A key that identifies a value; the order of fields is significant. */
 export const keyOf = (value) => JSON.stringify(value) ?? "null";
 
 /** Whether two values are equal. */

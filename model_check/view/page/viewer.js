@@ -1,4 +1,4 @@
-// The viewer: which step of which run is shown.
+// The viewer: tracks the selected trace and step.
 
 import { diagram, placesOf, rowsOf, select, ROW } from "./diagram.js";
 import { $, h, linked, put } from "./dom.js";
@@ -40,12 +40,12 @@ export class Viewer {
   #pressed(event) {
     const { key, target, altKey, ctrlKey, metaKey } = event;
     if (altKey || ctrlKey || metaKey || !Object.hasOwn(KEYS, key)) return;
-    if (target.closest("select, .wide")) return; // the keys are theirs
+    if (target.closest("select, .wide")) return; // these handle keys themselves
     event.preventDefault();
     KEYS[key](this);
   }
 
-  /** Take other page data. */
+  /** Replace the page data. */
   load(data) {
     this.data = data;
     this.runs = data.traces.map((each) => new Run(each));
@@ -65,16 +65,16 @@ export class Viewer {
     const diagrams = this.runs.map((run, side) => {
       const notes = new Map();
       if (last !== null && !side) notes.set(last, "⚑ point of no return");
-      if (parts !== null) notes.set(parts, "≠ the runs differ");
+      if (parts !== null) notes.set(parts, "≠ the traces differ");
       if (run.repeats) notes.set(run.last, `↻ back to step ${run.repeats}`);
       else if (run.ending)
-        notes.set(run.last, run.document.bound ? "leaves the bounds" : "stays here for ever");
+        notes.set(run.last, run.document.bound ? "leaves the bounds" : "stutters forever");
       return diagram(run, this.rows, { title: this.runs[1] && run.title, notes, side });
     });
     put($("stage"), diagrams);
   }
 
-  /** Show the state after a step, and of which run. */
+  /** Show the state after `step` in the trace at `side`. */
   go(step, side = this.side) {
     this.step = Math.max(0, Math.min(step, this.places.length - 1));
     this.side = side;
@@ -82,7 +82,7 @@ export class Viewer {
     else this.render();
   }
 
-  /** Go to the next step that is not hidden, or to the previous; a loop begins again. */
+  /** Go to the next step that is not hidden, or to the previous; a lasso wraps around. */
   move(direction) {
     let at = this.places[this.step] + direction;
     while (this.rows[at]?.hidden) at += direction;
@@ -91,7 +91,7 @@ export class Viewer {
     else if (this.rows[at]) this.go(this.rows[at].to);
   }
 
-  /** Show only the steps that matter, or all. */
+  /** Show only the relevant steps, or all. */
   filter(onlyMatters) {
     this.onlyMatters = onlyMatters;
     this.#layOut();
@@ -124,7 +124,7 @@ export class Viewer {
     return null;
   }
 
-  /** What is shown, as the fragment of a link. */
+  /** The current view as a URL fragment. */
   address() {
     const parts = new URLSearchParams({ step: this.step });
     if (this.side) parts.set("run", 2);
@@ -132,7 +132,7 @@ export class Viewer {
     return parts;
   }
 
-  /** Show what the fragment of a link says; by default the last step. */
+  /** Restore the view from a URL fragment; by default the last step. */
   follow(fragment) {
     const parts = new URLSearchParams(fragment.slice(1));
     const onlyMatters = parts.get("only") === "matters";
@@ -143,7 +143,7 @@ export class Viewer {
   }
 
   /** Show an error, or hide it. */
-  complain(text) {
+  showError(text) {
     $("problem").textContent = text ?? "";
     $("problem").hidden = !text;
   }
@@ -153,8 +153,8 @@ export class Viewer {
 
 function titleOf({ property, steps, model, shortest, verdict }) {
   const what = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(model.name)}`;
-  if (!property) return `A run: ${what}`;
-  if (verdict === "OPEN") return `A run that ends before ${plain(property.name)}: ${what}`;
+  if (!property) return `Trace: ${what}`;
+  if (verdict === "OPEN") return `Inconclusive trace for ${plain(property.name)}: ${what}`;
   const kind = shortest === false ? "Counterexample" : "Shortest counterexample";
   return `${kind} to ${plain(property.name)}: ${what}`;
 }
@@ -180,7 +180,7 @@ function whatIsWrong({ property, made_by: origin, model }) {
     property && h("p", { class: "sentence" }, plain(property.sentence)),
     bug && h("p", {}, h("b", {}, text(bug.number)), ` ${text(bug.title)} (${text(bug.source)})`),
     bug &&
-      h("p", {}, "It breaks the rule ", h("code", {}, text(bug.rule)), `: ${text(bug.rule_doc)}`),
+      h("p", {}, "It mutates the rule ", h("code", {}, text(bug.rule)), `: ${text(bug.rule_doc)}`),
     h("details", {}, h("summary", {}, "The model"), h("dl", {}, settings)),
   );
 }
@@ -188,13 +188,13 @@ function whatIsWrong({ property, made_by: origin, model }) {
 function reasons({ traces, no_return_note: note, parts_at: parts, parts_why: why }) {
   const { why: explained, ending } = traces[0].story;
   const { calm } = traces[0].document;
-  const found = ending ? [`In the end, ${ending}.`, ...explained] : [...explained];
+  const found = ending ? [`Ending: ${ending}.`, ...explained] : [...explained];
   if (typeof calm === "number")
-    found.unshift(calm ? `After step ${calm} the network is calm.` : "The network is always calm.");
+    found.unshift(calm ? `GST occurs after step ${calm}.` : "GST occurs in the initial state.");
   if (note) found.push(`⚑ ${note}`);
-  if (traces[1] && parts === null) found.push("≠ The two runs are the same.");
+  if (traces[1] && parts === null) found.push("≠ The two traces are the same.");
   if (parts !== null)
-    found.push(`≠ The runs differ from step ${parts} on${why ? `: ${why}` : "."}`);
+    found.push(`≠ The traces differ from step ${parts} on${why ? `: ${why}` : "."}`);
   return h(
     "div",
     {},

@@ -1,1 +1,1 @@
-"""What was found, as people, CI systems and other programs read it."""
+"""Reports for CI: JUnit XML, GitHub annotations, and baselines of state counts."""

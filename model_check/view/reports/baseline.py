@@ -1,8 +1,8 @@
-"""A baseline: the counts that searches had when somebody last accepted them.
+"""Baselines: snapshot tests of the size of a state space.
 
-A change of behaviour changes the state space, even where no property notices it. So the counts of a
-search are kept in a file, beside what it claims, and one that differs is a failure until it is
-blessed. Only a complete search has counts to keep.
+A change to a protocol usually changes its state space, even if every property still holds. A
+baseline file records each search's counts with the model's bounds and properties (its claim). Any
+difference fails until the baseline is updated. Only exhaustive searches are recorded.
 """
 
 import json
@@ -18,14 +18,15 @@ from paxiom.model_check.analyses.record import ResultRecord
 from paxiom.model_check.model.json_values import Json, plain, read_json
 from paxiom.model_check.view.reports.suites import Case, Outcome, ReportError
 
+VERSION = 2
 FOUND = ("states", "transitions", "depth", "local_states", "actions", "pruned")
-BLESS = "--update-baseline (with pytest: --paxiom-update-baseline)"
+UPDATE = "--update-baseline (with pytest: --paxiom-update-baseline)"
 SAME_CLAIM = "The claim is the same, so the protocol or its model has changed."
 OTHER_CLAIM = "The claim has changed, so these are the counts of a different search."
 
 
 class Entry(msgspec.Struct, frozen=True):
-    """A claim, what was found, and the version of paxiom that counted."""
+    """One search: the version of paxiom, the claim that was checked, and the counts."""
 
     paxiom: str
     claim: dict[str, Json]
@@ -36,16 +37,16 @@ class Baseline(msgspec.Struct, frozen=True):
     """The file: an entry for each model and its options, such as "paxos --nodes 3"."""
 
     format: Literal["paxiom baseline"]
-    version: Literal[1]
+    version: int
     models: dict[str, Entry]
 
 
 def require_usable(path: Path, name: str, *, update: bool) -> None:
-    """Refuse, before the search, a damaged baseline, and one without counts to compare with."""
+    """Raise ReportError, before the search, if the baseline is invalid or lacks ``name``."""
     known = _read(path)
     if not update and name not in known:
         has = f"it has {', '.join(known)}" if known else "it has none"
-        raise ReportError(f"{path} has no counts of {name}; {has}. To add them: {BLESS}")
+        raise ReportError(f"{path} has no counts of {name}; {has}. To add them: {UPDATE}")
 
 
 def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Case:
@@ -57,11 +58,11 @@ def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Cas
         diff.append(SAME_CLAIM if old.claim == new.claim else OTHER_CLAIM)
         if old.paxiom != new.paxiom:
             diff.append(f"They were counted by paxiom {plain(old.paxiom)}: that may be the reason.")
-        diff.append(f"If this is intended: {BLESS}")
+        diff.append(f"If this is intended: {UPDATE}")
     return Case(
         name="baseline",
         outcome=Outcome.FAILED if diff and not update else Outcome.PASSED,
-        verdict=("blessed" if update else "changed") if diff else "unchanged",
+        verdict=("updated" if update else "changed") if diff else "unchanged",
         sentence=f"The counts are those in {path}.",
         detail="\n".join(diff),
     )
@@ -106,17 +107,23 @@ def _text(value: object) -> str:
 
 
 def _read(path: Path) -> dict[str, Entry]:
-    """Read the entries; there need not be a file."""
+    """Read the entries; a missing file has none."""
     try:
-        return msgspec.convert(read_json(path.read_bytes()), Baseline).models
+        baseline = msgspec.convert(read_json(path.read_bytes()), Baseline)
     except FileNotFoundError:
         return {}
     except OSError as error:
         raise ReportError(f"cannot read {path}: {error.strerror}") from None
-    except ValueError as error:  # msgspec's are, too
+    except ValueError as error:  # includes msgspec's errors
         raise ReportError(
             f"{path} is not a valid baseline, and was left unchanged: {error}"
         ) from None
+    if baseline.version != VERSION:
+        raise ReportError(
+            f"{path} has baseline format version {baseline.version}, not {VERSION}, and was left "
+            f"unchanged. Delete it and record the counts again: {UPDATE}"
+        )
+    return baseline.models
 
 
 def _record(path: Path, name: str, new: Entry) -> Entry | None:
@@ -124,7 +131,7 @@ def _record(path: Path, name: str, new: Entry) -> Entry | None:
     with _locked(path.resolve()) as target:
         known = _read(path)
         if known.get(name) != new:
-            baseline = Baseline("paxiom baseline", 1, known | {name: new})
+            baseline = Baseline("paxiom baseline", VERSION, known | {name: new})
             temporary = target.with_name(f".{target.name}.new")
             temporary.write_text(f"{_text(baseline)}\n", encoding="ascii")
             temporary.replace(target)

@@ -2,7 +2,7 @@
 
 Annotations are workflow commands on standard error, one per line:
 ``::error file=F,line=N,title=T::MESSAGE``. Their escapes are those of actions/toolkit
-(packages/core/src/command.ts). A step may have ten of each kind, each cut at 4,096 characters
+(packages/core/src/command.ts). A step may have ten of each kind, each truncated at 4,096 characters
 (actions/runner, ExecutionContext.cs), and a summary of 1 MiB.
 """
 
@@ -22,14 +22,14 @@ MARKDOWN = str.maketrans({mark: f"\\{mark}" for mark in string.punctuation})
 
 
 def annotations(suites: Iterable[Suite]) -> Iterator[str]:
-    """Write failures and unknowns as errors, then warnings, or the counts if all is well."""
+    """Write failures and unknowns as errors, then warnings, or a notice with the counts."""
     for suite in suites:
         failed, unknown = suite.having(Outcome.FAILED), suite.having(Outcome.UNKNOWN)
         for case in failed:
             yield _command("error", suite, f"{case.name}: {case.verdict}", _message(case))
         if unknown:
             names = ", ".join(case.name for case in unknown)
-            yield _command("error", suite, suite.verdict, f"{suite.summary}\nNot known: {names}")
+            yield _command("error", suite, suite.verdict, f"{suite.summary}\nUnknown: {names}")
         for warning in suite.warnings:
             yield _command("warning", suite, suite.verdict, warning)
         if not failed and not unknown:
@@ -37,7 +37,7 @@ def annotations(suites: Iterable[Suite]) -> Iterator[str]:
 
 
 def _message(case: Case) -> str:
-    """Return a counterexample, or its end, which says what breaks the property."""
+    """Return a counterexample; if it is too long, keep the end, which explains the violation."""
     text = case.detail or case.sentence
     if len(text) <= MESSAGE_MAX:
         return text
@@ -53,7 +53,7 @@ def _command(kind: str, suite: Suite, title: str, message: str) -> str:
 
 
 def refusal(message: str) -> str:
-    """Write the error that nothing was run at all."""
+    """Return the annotation for a usage error that prevented any check."""
     return _line("error", {"title": "paxiom: nothing was checked"}, message)
 
 
@@ -71,16 +71,16 @@ def _escaped(text: str, marks: dict[str, str]) -> str:
 # --- the summary -------------------------------------------------------------------------------
 
 
-def summary(suites: Sequence[Suite], room: int = SUMMARY_MAX) -> str:
+def summary(suites: Sequence[Suite], max_bytes: int = SUMMARY_MAX) -> str:
     """Write a summary in Markdown: with counterexamples if they fit, and empty if nothing fits.
 
-    GitHub drops all summaries of a step that has too many bytes of them.
+    GitHub drops a step's whole summary if it exceeds the size limit.
     """
     for with_details in (True, False):
         text = "".join(
             line + "\n" for suite in suites for line in _suite(suite, with_details=with_details)
         )
-        if len(text.encode()) <= room:
+        if len(text.encode()) <= max_bytes:
             return text
     return ""
 
@@ -103,7 +103,7 @@ def _suite(suite: Suite, *, with_details: bool) -> Iterator[str]:
 
 
 def _folded(title: str, text: str) -> str:
-    """Fold text behind a title, in HTML, where escapes of Markdown do not work."""
+    """Return a collapsible section; its title is HTML, where Markdown escapes do not apply."""
     return f"<details><summary>{escape(plain(title))}</summary>\n\n{_fenced(text)}\n</details>\n"
 
 

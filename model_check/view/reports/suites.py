@@ -1,7 +1,7 @@
-"""Results as suites of cases: the form in which CI systems know tests.
+"""Results as test suites, the form that CI systems expect.
 
-A search is a suite with a case for each property, the proofs of a spec one with a case for each
-obligation, a chain one with a case for each link. :mod:`.junit` and :mod:`.github` write suites.
+Each property of a search, proof obligation of a spec, or link of a refinement chain is one test
+case. :mod:`.junit` and :mod:`.github` write the suites.
 """
 
 from collections.abc import Iterator, Mapping
@@ -27,7 +27,7 @@ from paxiom.model_check.view.text.trace import trace_lines
 
 
 class ReportError(UserError):
-    """A report cannot be written, or what it is to be compared with cannot be read."""
+    """A report cannot be written, or a baseline cannot be read."""
 
 
 class Outcome(Enum):
@@ -35,17 +35,17 @@ class Outcome(Enum):
 
     PASSED = "passed"
     FAILED = "failed"
-    UNKNOWN = "unknown"  # the search was cut short, or a solver gave up: nothing is claimed
+    UNKNOWN = "unknown"  # the search was incomplete, or a solver gave up
     SKIPPED = "skipped"  # not decided: a failure elsewhere came first
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Case:
-    """One question and its answer."""
+    """A test case: one property, proof obligation or link."""
 
     name: str
     outcome: Outcome
-    verdict: str  # the answer in the words of what gave it
+    verdict: str  # as the checker or prover words it
     sentence: str = ""
     detail: str = ""  # a counterexample, line by line
     seconds: float | None = None
@@ -53,7 +53,7 @@ class Case:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Suite:
-    """What one run has found; ``name`` is that of the model, spec or test."""
+    """The cases of one search or proof; ``name`` is that of the model, spec or test."""
 
     name: str
     verdict: str
@@ -89,7 +89,7 @@ PROPERTIES = {
 
 
 def suite_of(name: str, result: ResultRecord, place: Place | None = None) -> Suite:
-    """Make a suite of the result of a search."""
+    """Convert a search result to a suite."""
     rest = Outcome.UNKNOWN if result.verdict is Searched.INCOMPLETE else Outcome.SKIPPED
     trace = as_text(trace_lines(result.trace, WIDTH_PIPED)) if result.trace else ""
     stopped = f"; stopped: {result.stopped}" if result.stopped else ""
@@ -115,7 +115,7 @@ def suite_of(name: str, result: ResultRecord, place: Place | None = None) -> Sui
 
 
 def _facts(result: ResultRecord, place: Place | None) -> dict[str, str]:
-    """Describe the model, and what the search has counted."""
+    """Describe the model, and the search statistics."""
     facts = {"model": result.model.name, "verdict": result.verdict.value}
     counts = {name: getattr(result, name) for name in SearchCounts.__struct_fields__}
     facts |= {name: str(each) for name, each in counts.items() if isinstance(each, int | str)}
@@ -142,7 +142,7 @@ THE_REST = Case(name="the rest", outcome=Outcome.UNKNOWN, verdict="interrupted")
 
 
 def suite_of_spec(spec: SpecProofs) -> Suite:
-    """Make a suite of what is known about a spec."""
+    """Convert a spec's proofs to a suite."""
     return Suite(
         name=spec.name,
         verdict=spec.verdict,
@@ -160,7 +160,7 @@ def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
         yield Case(
             name=proof.name,
             outcome=PROOFS.get(verdict, Outcome.FAILED),
-            verdict=proof.verdict if agreed else f"proved, but cvc5 says {proof.second}",
+            verdict=proof.verdict if agreed else f"proved, but cvc5 reports {proof.second}",
             detail=as_text(failure_lines(proof, WIDTH_PIPED)).strip("\n"),
             seconds=proof.seconds,
         )
@@ -181,7 +181,7 @@ def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
 
 
 def suite_of_quorums(quorums: QuorumProofs) -> Suite:
-    """Make a suite of the theorems about quorums."""
+    """Convert the quorum theorems to a suite."""
     proved = sum(each.verdict is ProofVerdict.PROVED for each in quorums.theorems)
     cases = [
         Case(
@@ -207,7 +207,7 @@ def suite_of_quorums(quorums: QuorumProofs) -> Suite:
 
 
 def suite_of_chain(chain: ChainRecord) -> Suite:
-    """Make a suite of a chain, a case for each link."""
+    """Convert a refinement chain to a suite with one case per link."""
     holding = sum(each.verdict is ChainVerdict.HOLDS for each in chain.links)
     return Suite(
         name=chain.name,

@@ -25,7 +25,7 @@ from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.text.compare_replay import departure_lines
 from paxiom.model_check.view.text.layout import count, duration, hang, row
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
-from paxiom.model_check.view.text.result import result_lines
+from paxiom.model_check.view.text.result import distinct_states, result_lines
 from paxiom.model_check.view.text.trace import DEFAULT, View, rule_text, trace_lines
 
 HEAD = "bold"
@@ -34,7 +34,7 @@ LABEL = 15  # width of the first column
 
 
 def zoo_lines(zoo: ZooRecord, width: int) -> Iterator[Text]:
-    """List all bugs, by protocol."""
+    """List all mutants, by protocol."""
     survivors = [(each.number, each.title) for each in zoo.survivors]
     omitted = [(each.number, each.reason) for each in zoo.omitted]
     numbers = [bug.number for bug in zoo.bugs] + [number for number, _ in (*survivors, *omitted)]
@@ -47,33 +47,33 @@ def zoo_lines(zoo: ZooRecord, width: int) -> Iterator[Text]:
                 yield from hang(head, _summary(bug), width)
                 yield from hang(" " * head.cell_len, Text(bug.title, DIM), width)
         yield Text()
-    for title, listed in (("harmless", survivors), ("omitted", omitted)):
+    for title, listed in (("surviving mutants", survivors), ("omitted", omitted)):
         if listed:
             yield Text(title, HEAD)
             for number, text in listed:
                 yield from hang(f"  {number:<{digits}}  ", text, width)
             yield Text()
-    yield from hang("", "paxiom bugs NUMBER finds a bug and shows its shortest run.", width)
+    yield from hang("", "paxiom bugs NUMBER shows a mutant's shortest counterexample.", width)
 
 
 def _summary(bug: BugRecord) -> str:
-    change = f"with {_words(bug.wrong)}" if bug.wrong else f"without {bug.rule}"
+    change = f"with {_flags(bug.wrong)}" if bug.wrong else f"without {bug.rule}"
     slow = ", slow to find" if bug.slow else ""
-    return f"{change}: {bug.violates} breaks in {count(bug.length, 'step')}{slow}"
+    return f"{change}: violates {bug.violates} in {count(bug.length, 'step')}{slow}"
 
 
 def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
-    """Show what is recorded of a bug."""
+    """Show a mutant's catalogue entry."""
     record = bug_record(bug)
     head = Text.assemble((f"{bug.number}  ", HEAD), f"{record.protocol}: ")
     yield from hang(head, bug.title, width)
     if bug.explanation:
         yield from hang("  ", bug.explanation, width)
     yield Text()
-    yield from row("breaks", f"{bug.violates}: {_property(bug)}", width, LABEL)
-    yield from row("shortest run", count(bug.length, "step"), width, LABEL)
-    yield from row("shown by", _bounds(bug, bug.found_at), width, LABEL)
-    yield from row("not shown by", _bounds(bug, bug.missed_at), width, LABEL)
+    yield from row("violates", f"{bug.violates}: {_property(bug)}", width, LABEL)
+    yield from row("shortest trace", count(bug.length, "step"), width, LABEL)
+    yield from row("found at", _bounds(bug, bug.found_at), width, LABEL)
+    yield from row("missed at", _bounds(bug, bug.missed_at), width, LABEL)
     if bug.examples is not None or bug.random_miss:
         within = f"find it within {count(bug.examples or 0, 'example')}"
         tests = f"may miss it: {bug.random_miss}" if bug.random_miss else within
@@ -84,17 +84,17 @@ def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
     yield from row("rule", f"{bug.rule}, {rule_of(bug).place}", width, LABEL)
     yield from rule_text(rule_of(bug).text, " " * (LABEL + 2), width)
     target = bug.model.__name__.replace("_", "-")
-    check = f"paxiom check {target} {_words(record.found_at)}".rstrip()
+    check = f"paxiom check {target} {_flags(record.found_at)}".rstrip()
     yield from row("with the rule", check, width, LABEL)
 
 
 def why_lines(name: str, rule: Rule, width: int) -> Iterator[Text]:
-    """Show a rule, and the bugs of protocols without it."""
+    """Show a rule, and the mutants that remove it."""
     yield Text.assemble((f"{name}.{rule.name}", HEAD), f"  {rule.place}")  # never wrapped: a path
     yield from rule_text(rule.text, "  ", width)
     yield Text()
     for each in rule.survivors:
-        yield from hang("", f"{each.number} changes it without harm: {each.title}", width)
+        yield from hang("", f"{each.number} changes it and survives: {each.title}", width)
     found = rule.without_it
     if not rule.bugs:
         rest = ", but one removes a part of it:" if found else "."
@@ -107,11 +107,11 @@ def why_lines(name: str, rule: Rule, width: int) -> Iterator[Text]:
     if others:
         numbers = ", ".join(f"{bug.number} ({bug.title.rstrip('.')})" for bug in others)
         yield from hang("", f"See also {numbers}.", width)
-    yield from row("shown by", _bounds(easiest, easiest.found_at), width, LABEL)
+    yield from row("found at", _bounds(easiest, easiest.found_at), width, LABEL)
 
 
 def found_lines(found: BugSearch, width: int, view: View = DEFAULT) -> list[Text]:
-    """Show the run that a search for a bug has found, or how it differs from what is recorded."""
+    """Show a mutant's counterexample, or how the result differs from the catalogue."""
     result = found.result
     if result.verdict is Verdict.INCOMPLETE:
         return [Text(), *result_lines(found.record, width, view)]
@@ -120,7 +120,7 @@ def found_lines(found: BugSearch, width: int, view: View = DEFAULT) -> list[Text
             ("NOT AS RECORDED", "bold red"), f"  {found.bug.number}: {found.difference}"
         )
         return [Text(), *hang("", notice, width), *result_lines(found.record, width, view)]
-    states = count(result.states, "orbit" if result.symmetry > 1 else "state")
+    states = distinct_states(result.states, result.symmetry)
     cost = f"after visiting {states} in {duration(result.seconds)}"
     assert found.record.trace is not None, "a bug that was found has a violation"
     run = run_lines(found.record.trace, found.second, found.late, width, view)
@@ -134,7 +134,7 @@ def run_lines(
     width: int,
     view: View,
 ) -> Iterator[Text]:
-    """Show a run, its first difference from the run with the rule, and the point of no return."""
+    """Show a trace, where it diverges with the rule in place, and its point of no return."""
     yield from trace_lines(trace, width, replace(view, rule=False))
     yield Text()
     yield from departure_lines("With the rule in place", trace, second, width)
@@ -143,7 +143,7 @@ def run_lines(
 
 
 def rules_lines(name: str, protocol: type[Protocol[Any, Any]], width: int) -> Iterator[Text]:
-    """List the rules of a protocol, with the bugs that remove them."""
+    """List the rules of a protocol, with the mutants that remove them."""
     for rule in rules(protocol):
         numbers = ", ".join(bug.number for bug in rule.bugs)
         head = Text.assemble(
@@ -155,7 +155,7 @@ def rules_lines(name: str, protocol: type[Protocol[Any, Any]], width: int) -> It
 
 
 def overridden_lines(kind: type, width: int) -> Iterator[Text]:
-    """Show the rules that a protocol overrides, as they are in the one that it extends."""
+    """Show the rules that a protocol overrides, as its base class defines them."""
     original = kind.__mro__[1]
     for name in overridden(kind):
         rule = Rule(name, original)
@@ -172,16 +172,16 @@ def _property(bug: Bug) -> str:
 
 
 def _bounds(bug: Bug, bounds: Mapping[str, Any]) -> str:
-    """Return bounds of a bug's model as options, with the wrong one if there is one."""
-    return _words(options(bug, {**bug.wrong, **bounds})) or "the model's defaults"
+    """Format a mutant's bounds as flags, including any deliberately wrong option."""
+    return _flags(options(bug, {**bug.wrong, **bounds})) or "the model's defaults"
 
 
-def _words(found: Mapping[str, Json]) -> str:
-    """Return options as they are typed."""
-    words = []
+def _flags(found: Mapping[str, Json]) -> str:
+    """Format options as command-line flags."""
+    flags = []
     for name, value in found.items():
         if isinstance(value, bool):
-            words.append(f"--{name}" if value else f"--no-{name}")
+            flags.append(f"--{name}" if value else f"--no-{name}")
         else:
-            words.append(f"--{name} {'none' if value is None else value}")
-    return " ".join(words)
+            flags.append(f"--{name} {'none' if value is None else value}")
+    return " ".join(flags)

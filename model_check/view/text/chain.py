@@ -1,4 +1,4 @@
-"""What ``paxiom verify`` prints: a chain, link by link."""
+"""What ``paxiom verify`` prints: the refinement chain, link by link."""
 
 from collections.abc import Iterator
 
@@ -23,14 +23,14 @@ STYLES = {ChainVerdict.HOLDS: "bold green", ChainVerdict.FAILED: "bold red"}
 UNDECIDED = "bold yellow"
 SENTENCES = {
     ChainVerdict.HOLDS: "every link of the chain holds",
-    ChainVerdict.FAILED: "the chain is broken",
+    ChainVerdict.FAILED: "a link of the chain failed",
     ChainVerdict.INCOMPLETE: "the chain is incomplete; nothing is claimed about the missing links",
     ChainVerdict.INTERRUPTED: "the chain is incomplete; it was interrupted",
 }
 
 
 def chain_lines(chain: ChainRecord, width: int, view: View = DEFAULT) -> Iterator[Text]:
-    """Print the verdict, then each link with its evidence."""
+    """Render the verdict, then each link with its evidence."""
     head = Text.assemble(_styled(chain.verdict), "  ")
     yield from hang(head, f"{plain(chain.name)}: {SENTENCES[chain.verdict]}", width)
     for number, link in enumerate(chain.links, 1):
@@ -44,7 +44,7 @@ def _styled(verdict: ChainVerdict) -> tuple[str, str]:
 
 
 def link_lines(link: ChainLink, width: int, view: View = DEFAULT) -> Iterator[Text]:
-    """Print what a link claims and assumes, and what shows that it is broken."""
+    """Render what a link claims and assumes, and its counterexample if it failed."""
     yield from rows(_rows(link), width)
     if link.search and link.search.trace:
         yield Text()
@@ -59,7 +59,7 @@ def _rows(link: ChainLink) -> Iterator[Row]:
     if link.search:
         yield from _search(link.search)
     if link.broken:
-        yield Text("broken", STYLES[ChainVerdict.FAILED]), link.broken
+        yield Text("failed", STYLES[ChainVerdict.FAILED]), link.broken
     for each in link.definitions:
         yield "where", each
     if link.proofs:

@@ -17,15 +17,15 @@ from paxiom.model_check.view.text.layout import hang
 Cell = tuple[str, str]  # a character and its style
 
 SPACING_MIN, SPACING_MAX = 4, 10
-SHARE_MAX = 0.55  # of a line, for lanes
+SHARE_MAX = 0.55  # the largest fraction of a line that lanes may take
 INDENT = "  "
 LANE = "cyan"
-STRUCK = "bold red"
+FAULT = "bold red"
 
 
 @dataclass(frozen=True, slots=True)
 class Glyphs:
-    """What lanes are drawn with."""
+    """The characters that lanes are drawn with."""
 
     up: str = "│"
     down: str = "┆"
@@ -34,7 +34,7 @@ class Glyphs:
     tails: str = "├┤"  # of an arrow to the right, to the left
     heads: str = "►◄"
     step: str = "●"
-    struck: str = "✗"  # a node by a fault, a message by the network
+    fault: str = "✗"  # a fault or a lost message
     restart: str = "○"
     skipped: str = "⋮"
 
@@ -47,26 +47,26 @@ class Lanes:
     """The lanes of a trace, drawn step by step."""
 
     def __init__(self, document: TraceDocument, width: int, glyphs: Glyphs) -> None:
-        """Assign a lane to each node; ``fits`` is False if no room is left for text."""
+        """Assign a lane to each node; ``fits`` is False if too little width is left for text."""
         nodes = [each.node for each in document.initial.nodes]
         actors = [each.node for each in document.steps]
         senders = [each.source for each in document.steps if each.source]
-        self.places = {
+        self.columns = {
             name: at for at, name in enumerate(dict.fromkeys([*nodes, *actors, *senders]))
         }
-        self.names = [plain(name) for name in self.places]
+        self.names = [plain(name) for name in self.columns]
         self.up = {each.node: each.status is Status.UP for each in document.initial.nodes}
         self.glyphs = glyphs
         self.digits = len(str(len(document.steps)))
         wanted = max((len(name) for name in self.names), default=0) + 2
-        room = int(width * SHARE_MAX) - self.digits - 2
-        fitting = room // max(len(self.names), 1)
+        available = int(width * SHARE_MAX) - self.digits - 2
+        fitting = available // max(len(self.names), 1)
         self.spacing = max(SPACING_MIN, min(wanted + 1, SPACING_MAX, fitting))
         self.fits = fitting >= SPACING_MIN
         self.width = width
 
     @property
-    def room(self) -> int:
+    def text_width(self) -> int:
         """The width beside the lanes, for the text below the first line of a step."""
         return self.width - self.digits - 2 - len(self._idle()) - len(INDENT)
 
@@ -89,21 +89,21 @@ class Lanes:
         yield from self._beside(Text(f"{step.number:>{self.digits}}. ", "bold"), drawn, text)
 
     def note(self, text: Text) -> Iterator[Text]:
-        """Write a text between two steps."""
+        """Write a note between two steps."""
         cells = [(self.glyphs.skipped, "dim") for _ in self.names]
         yield from self._beside(Text(" " * (self.digits + 2)), self._spread(cells), [text])
 
     def _beside(self, head: Text, drawn: list[Cell], text: Iterable[Text]) -> Iterator[Text]:
         margin = Text(" " * (self.digits + 2))
-        room = self.room + len(INDENT)
+        available = self.text_width + len(INDENT)
         for number, line in enumerate(text):
             indent = INDENT if number else ""
-            for wrapped in hang(indent, line, room):
+            for wrapped in hang(indent, line, available):
                 yield self._row(head, drawn) + wrapped
                 head, drawn = margin, self._idle()
 
     def _row(self, head: Text, cells: list[Cell]) -> Text:
-        return Text.assemble(head, *cells)  # a copy of the head would lend its style to the row
+        return Text.assemble(head, *cells)  # head.copy() would apply its style to the whole row
 
     def _spread(self, marks: list[Cell]) -> list[Cell]:
         cells: list[Cell] = []
@@ -113,20 +113,20 @@ class Lanes:
 
     def _idle(self) -> list[Cell]:
         shapes = (
-            self.glyphs.up if self.up.get(name, True) else self.glyphs.down for name in self.places
+            self.glyphs.up if self.up.get(name, True) else self.glyphs.down for name in self.columns
         )
         return self._spread([(shape, "dim") for shape in shapes])
 
     def _drawn(self, step: StepRecord) -> list[Cell]:
         """Draw the arrow of a step and the mark of its node."""
         cells, glyphs = self._idle(), self.glyphs
-        here = self.places[step.node] * self.spacing
+        here = self.columns[step.node] * self.spacing
         kind = step.event.get("$")
         lost = kind == "Lose"
-        if step.source in self.places and kind in ("Deliver", "Lose"):
-            self._arrow(cells, self.places[step.source] * self.spacing, here, lost=lost)
+        if step.source in self.columns and kind in ("Deliver", "Lose"):
+            self._arrow(cells, self.columns[step.source] * self.spacing, here, lost=lost)
         if step.fault is not None or step.error is not None:
-            cells[here] = glyphs.struck, STRUCK
+            cells[here] = glyphs.fault, FAULT
         elif kind == "Recover":
             cells[here] = glyphs.restart, LANE
         elif not lost and not discards(step):
@@ -137,14 +137,14 @@ class Lanes:
         glyphs, leftward = self.glyphs, to < source
         if source == to:
             if lost:
-                cells[to + 1] = glyphs.struck, STRUCK
+                cells[to + 1] = glyphs.fault, FAULT
             return
-        style = STRUCK if lost else LANE
+        style = FAULT if lost else LANE
         first, last = min(source, to), max(source, to)
         for at in range(first + 1, last):
             cells[at] = (glyphs.shaft if at % self.spacing else glyphs.crossing), style
         cells[source] = glyphs.tails[leftward], style
         cells[to + (1 if leftward else -1)] = (
-            (glyphs.struck if lost else glyphs.heads[leftward]),
+            (glyphs.fault if lost else glyphs.heads[leftward]),
             style,
         )

@@ -1,7 +1,7 @@
 """Lines of styled text: labels, tables, hanging indents, and numbers.
 
-No markup is ever parsed and nothing is padded, so that hostile text stays text and piped output
-has no trailing blanks.
+Markup is never parsed, so untrusted text cannot inject styles. Lines are never padded, so piped
+output has no trailing spaces.
 """
 
 import os
@@ -16,7 +16,7 @@ from paxiom.model_check.model.json_values import plain
 WIDTH_MAX = 120  # longer lines are hard to read
 WIDTH_MIN = 60
 WIDTH_PIPED = 80
-ROOM_MIN = 20  # for text beside a label
+BODY_MIN = 20  # minimum width of the text beside a label
 COLUMN = 14  # width of a column of labels
 HEAD, DIM, BAD = "bold", "dim", "bold red"
 
@@ -35,13 +35,13 @@ def hang(head: Text | str, body: Text | str, width: int) -> Iterator[Text]:
     """Wrap ``body`` after ``head`` with a hanging indent."""
     head = Text(head) if isinstance(head, str) else head
     body = Text(body) if isinstance(body, str) else body
-    room = max(width - head.cell_len, ROOM_MIN)
+    available = max(width - head.cell_len, BODY_MIN)
     indent = Text(" " * head.cell_len)
-    for number, line in enumerate(body.wrap(_MEASURE, room) or [Text()]):
+    for number, line in enumerate(body.wrap(_MEASURE, available) or [Text()]):
         line.rstrip()
-        whole = (indent if number else head) + line
-        whole.rstrip()
-        yield whole
+        joined = (indent if number else head) + line
+        joined.rstrip()
+        yield joined
 
 
 def row(label: Text | str, body: Text | str, width: int, column: int = COLUMN) -> Iterator[Text]:
@@ -62,7 +62,7 @@ def rows(pairs: Iterable[Row], width: int) -> Iterator[Text]:
 def table(
     heads: tuple[str, ...], lines: Sequence[tuple[str, ...]], good: Sequence[bool] | None = None
 ) -> Iterator[Text]:
-    """Write lines of cells under their heads, those that are not good in red."""
+    """Render a table; rows whose entry in ``good`` is False are red."""
     cells = [heads, *(tuple(map(plain, line)) for line in lines)]
     widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     for number, line in enumerate(cells):
@@ -71,11 +71,11 @@ def table(
         yield Text("  ".join(padded).rstrip(), BAD if bad else "" if number else DIM)
 
 
-def packed(parts: Iterable[Text], room: int) -> Iterator[Text]:
+def packed(parts: Iterable[Text], width: int) -> Iterator[Text]:
     """Join short texts with commas, as many per line as fit."""
     line = Text()
     for part in parts:
-        if line and line.cell_len + 2 + part.cell_len > room:
+        if line and line.cell_len + 2 + part.cell_len > width:
             yield line
             line = Text()
         line = Text.assemble(line, ", ", part) if line else part
@@ -87,7 +87,7 @@ _MEASURE = Console(width=WIDTH_MAX, height=1)  # Text.wrap needs one, for tab st
 
 
 def write(console: Console, lines: Iterable[Text]) -> None:
-    """Print lines as they are."""
+    """Print lines without wrapping them again."""
     for line in lines:
         console.print(line, soft_wrap=True)
 
@@ -98,23 +98,23 @@ def as_text(lines: Iterable[Text]) -> str:
 
 
 def count(number: int, noun: str, plural: str | None = None) -> str:
-    """Write a number with its noun: 1 state, 1,225 states."""
+    """Format a number with its noun: 1 state, 1,225 states."""
     return f"{number:,} {noun if number == 1 else plural or noun + 's'}"
 
 
 def size(number: float) -> str:
-    """Write a number of bytes: 62.1 MB."""
+    """Format a number of bytes: 62.1 MB."""
     return filesize.decimal(round(number))
 
 
 def rate(number: float, noun: str) -> str:
-    """Write how many there are per second: 1.3k states/s."""
+    """Format a rate: 1.3k states/s."""
     unit, suffix = filesize.pick_unit_and_suffix(round(number), ["", "k", "M", "G"], 1000)
     return f"{round(number / unit, 1):g}{suffix} {noun}/s"
 
 
 def duration(seconds: float) -> str:
-    """Write a time: 0.49 s, 12.3 s, 2 min 05 s, 3 h 07 min."""
+    """Format a duration: 0.49 s, 12.3 s, 2 min 05 s, 3 h 07 min."""
     if round(seconds, 1) < 60:  # noqa: PLR2004 - a minute
         return f"{seconds:.2f} s" if seconds < 10 else f"{seconds:.1f} s"  # noqa: PLR2004
     minutes, rest = divmod(round(seconds), 60)

@@ -11,24 +11,24 @@ from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import count, hang
 
 DIM = "dim"
-VERDICTS = {Verdict.HOLDS: "holds", Verdict.INCOMPLETE: "not known"}
+VERDICTS = {Verdict.HOLDS: "holds", Verdict.INCOMPLETE: "unknown"}
 
 
 def shrink_lines(done: Shrinking, before: int, width: int) -> Iterator[Text]:
-    """List the smallest bounds found, and what is known of smaller values."""
+    """List the smallest bounds found, and the verdicts at smaller values."""
     name, steps = plain(done.violation.name), len(done.violation.trace)
-    summary = f" is violated after {count(steps, 'step')} (recorded run: {before})"
+    summary = f" is violated after {count(steps, 'step')} (recorded trace: {before})"
     yield from hang("", Text.assemble((name, "bold"), summary), width)
     rows = list(_rows(done))
-    room = max((len(name) for name, _, _ in rows), default=0)
+    column = max((len(name) for name, _, _ in rows), default=0)
     for name, change, below in rows:
-        head = Text.assemble(f"  {name:<{room}}  ", (f"{change:<12}", "bold"), "  ")
+        head = Text.assemble(f"  {name:<{column}}  ", (f"{change:<12}", "bold"), "  ")
         yield from hang(head, Text(below, DIM), width)
     yield from hang("", Text(_verdict(done)), width)
 
 
 def _rows(done: Shrinking) -> Iterator[tuple[str, str, str]]:
-    """Yield the name of an axis, its change, and what is known of smaller values."""
+    """Yield the name of an axis, its change, and the verdicts at smaller values."""
     for option in done.values:
         old, new = _spelled(done.family.values[option]), _spelled(done.values[option])
         tried = [each for each in done.tried.get(option.name, ()) if each.verdict in VERDICTS]
@@ -45,10 +45,10 @@ def _below(tried: Tried) -> str:
 
 def _verdict(done: Shrinking) -> str:
     if not done.tried:
-        return "The model has no options that are bounds: only steps were left out."
+        return "The model has no bounds to lower: only the trace was shortened."
     if done.is_smallest:
-        return "No smaller value of any one of these shows it: all states were visited there."
-    return "Smaller values may show it too: some of the searches were incomplete."
+        return "Lowering any one bound hides the violation: those searches were exhaustive."
+    return "Smaller bounds may reproduce it too: some searches were incomplete."
 
 
 def _spelled(value: object) -> str:

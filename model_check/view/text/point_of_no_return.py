@@ -5,12 +5,12 @@ from paxiom.model_check.view.text.layout import count
 
 
 def no_return_text(late: PointOfNoReturn, steps: int) -> str:
-    """Describe the point of no return of a run with ``steps`` steps."""
+    """Describe the point of no return of a trace with ``steps`` steps."""
     visited = count(late.states, "state")
     if late.step is None:
         return (
             f"Point of no return: step {late.doomed} at the latest; "
-            f"{visited} do not tell where exactly."
+            f"{visited} were not enough to locate it exactly."
         )
     if late.step == steps:
         return f"Point of no return: the last step ({visited} visited)."

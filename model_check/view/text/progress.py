@@ -1,4 +1,4 @@
-"""Progress on standard error: a live line on a terminal, otherwise a plain one now and then."""
+"""Progress on standard error: a live line on a terminal, otherwise periodic plain lines."""
 
 import time
 from collections import deque
@@ -20,7 +20,7 @@ PHASES = {
     "starting": "starting the engine",
     "reference": "exploring with the reference explorer, which reports its counts at the end",
     "compiling": "compiling the search kernel: once per machine, about ten seconds",
-    "judging": "all states are visited; judging what fair runs do for ever",
+    "judging": "all states visited; checking temporal properties",
     "tracing": "replaying the trace through the handlers",
 }
 
@@ -35,7 +35,7 @@ class ProgressLine:
         self.recent = deque([(self.began, 0)], RATE_SNAPSHOTS)  # times, and states or steps
 
     def update(self, progress: Progress) -> None:
-        """Take the next snapshot."""
+        """Record a snapshot."""
         now, self.last = self.clock(), progress
         total = progress.steps or progress.states
         if total < self.recent[-1][1]:
@@ -105,7 +105,7 @@ def _plain(console: Console, line: ProgressLine) -> Watch:
 
 @contextmanager
 def counting(*, quiet: bool) -> Iterator[Counting]:
-    """Show on a terminal how many proofs are done while the block runs."""
+    """Show on a terminal the number of finished proofs while the block runs."""
     terminal = Console(stderr=True)
     with terminal.status("", spinner="line") as status:
         if quiet or not terminal.is_terminal:

@@ -21,13 +21,13 @@ ASSUMED = (
 )
 ASSUMED_OF_QUORUMS = "Assumed: the solver and our translation to it."
 UNREACHABLE = (
-    "Possibly unreachable: the state before satisfies axioms and invariants, which does not say "
-    "that a run leads there. Either the protocol is wrong or an invariant is missing."
+    "Possibly unreachable: this is a counterexample to induction, whose pre-state need only "
+    "satisfy the axioms and invariants. Either the protocol is wrong or an invariant is missing."
 )
 
 
 def formula_lines(texts: Mapping[str, Sequence[str]]) -> Iterator[Text]:
-    """Print specs as mathematics."""
+    """Render specs as mathematics."""
     for number, lines in enumerate(texts.values()):
         if number:
             yield Text()
@@ -39,7 +39,7 @@ def formula_lines(texts: Mapping[str, Sequence[str]]) -> Iterator[Text]:
 
 
 def specs_lines(specs: Sequence[SpecProofs], width: int) -> Iterator[Text]:
-    """Print a table of specs, what failed, and what is assumed."""
+    """Render a table of specs, what failed, and what is assumed."""
     heads = ("spec", "obligations", "proved", "time", "EPR", "cvc5", "checks", "slowest")
     cells = [*map(_cells, specs), *([_total(specs)] if len(specs) > 1 else [])]
     yield from table(heads, cells, [*(each.verdict is ProofVerdict.PROVED for each in specs), True])
@@ -88,7 +88,7 @@ def _passed(specs: Sequence[SpecProofs]) -> str:
 
 
 def spec_details(spec: SpecProofs, width: int) -> Iterator[Text]:
-    """Print what is wrong with a spec, and the result of an audit."""
+    """Render a spec's failed obligations and checks, and its audit."""
     lines = list(_details(spec, width))
     if lines or spec.verdict is not ProofVerdict.PROVED:
         style = HEAD if spec.verdict is ProofVerdict.PROVED else BAD
@@ -113,24 +113,24 @@ def _details(spec: SpecProofs, width: int) -> Iterator[Text]:
             yield from row("vacuous", f"impossible: {check.name}", width)
     if spec.audit:
         needed = sum(each.needed is True for each in spec.audit)
-        text = f"{needed} of {len(spec.audit)} are needed: without each of them, a proof breaks"
+        text = f"{needed} of {len(spec.audit)} are needed: removing any one of them breaks a proof"
         yield from row("audit", text, width)
     for omission in spec.audit:
         yield from _omission(omission, width)
 
 
 def failure_lines(proof: ProofRecord, width: int) -> Iterator[Text]:
-    """Print why an obligation is not proved, if it is not."""
+    """Render why an obligation is not proved, if it is not."""
     if proof.verdict is ProofVerdict.PROVED:
         if not proof.holds:
-            yield from row("cvc5", f"says {proof.second} of {proof.name}", width)
+            yield from row("cvc5", f"reports {proof.second} for {proof.name}", width)
         return
     yield Text()
     if proof.verdict is ProofVerdict.UNKNOWN:
         yield from row("unknown", f"{proof.name}: {proof.reason or 'no reason'}", width)
         return
     yield from row("refuted", proof.name, width)
-    no_example = "Z3 says sat, and no structure was found that is small enough to show"
+    no_example = "Z3 reports sat, but found no model that is small enough to show"
     explanation = UNREACHABLE if proof.counterexample else proof.reason or no_example
     yield from row("", explanation, width)
     for label, line in proof.counterexample:
@@ -152,7 +152,7 @@ def _omission(omission: OmissionRecord, width: int) -> Iterator[Text]:
 
 
 def quorums_lines(quorums: QuorumProofs, width: int, *, details: bool) -> Iterator[Text]:
-    """Print numbers; with ``details``, each theorem, else only what failed."""
+    """Render totals and failed theorems; with ``details``, every theorem."""
     theorems = quorums.theorems
     agreed = sum(each.second is ProofVerdict.PROVED for each in theorems)
     cells = (
@@ -177,16 +177,16 @@ def quorums_lines(quorums: QuorumProofs, width: int, *, details: bool) -> Iterat
 
 
 def theorem_lines(theorem: Theorem, width: int) -> Iterator[Text]:
-    """Print a theorem, and for each of its rules why nothing looser is enough."""
+    """Render a theorem, and the counterexamples that show each hypothesis to be tight."""
     style = HEAD if theorem.verdict is ProofVerdict.PROVED else BAD
     head = Text.assemble((theorem.outcome.upper(), style), "  ")
     yield from hang(head, Text(theorem.name, HEAD), width)
     yield from row("", theorem.sentence, width)
-    yield from row("says", theorem.statement, width)
+    yield from row("statement", theorem.statement, width)
     if theorem.counterexample:
         yield from row("but", theorem.counterexample, width)
     if theorem.second not in (None, ProofVerdict.PROVED):
-        yield from row("cvc5", f"says {theorem.second}", width)
+        yield from row("cvc5", f"reports {theorem.second}", width)
     yield from row("source", theorem.source, width)
     for each in theorem.looser:
         if each.outcome is ProofVerdict.REFUTED:

@@ -1,7 +1,7 @@
 """What ``paxiom check`` prints.
 
-The verdict comes first, then warnings, what exactly was checked, each property, how often each kind
-of step was taken, what the search cost, and the trace.
+In order: the verdict, warnings, the model's bounds and assumptions, each property, action coverage,
+search statistics, and the trace.
 """
 
 from collections.abc import Iterator
@@ -44,18 +44,18 @@ PROPERTY_STYLES = {
     "violated": BAD,
     "never reached": BAD,
 }
-ENOUGH = 10_000  # states for memory per state to mean anything
+PER_STATE_THRESHOLD = 10_000  # with fewer states, fixed costs dominate the memory per state
 
 
 def result_lines(result: ResultRecord, width: int, view: View = DEFAULT) -> list[Text]:
-    """Print all of a result."""
+    """Render a result."""
     lines = [*verdict_lines(result, width), Text(), Text("Checked", HEAD)]
     lines += [*rows(checked(result), width), Text(), Text("Properties", HEAD)]
     lines += rows(_properties(result), width)
     if result.actions and result.verdict is not Verdict.VIOLATED:
         counts = [f"{name}: {taken:,}" for name, taken in result.actions.items()]
         steps = ", ".join(result.actions) if result.reduced else "; ".join(counts)
-        lines += [Text(), Text("Steps taken", HEAD), *hang("  ", plain(steps), width)]
+        lines += [Text(), Text("Action coverage", HEAD), *hang("  ", plain(steps), width)]
     lines += [Text(), Text("Search", HEAD), *rows(_search(result), width)]
     if result.trace:
         lines += [Text(), *trace_lines(result.trace, width, view)]
@@ -63,7 +63,7 @@ def result_lines(result: ResultRecord, width: int, view: View = DEFAULT) -> list
 
 
 def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
-    """Print the verdict and the warnings."""
+    """Render the verdict and the warnings."""
     sentences = []
     match result.verdict:
         case Verdict.VIOLATED:
@@ -82,7 +82,7 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
         case Verdict.INCONCLUSIVE:
             owed = [each for each in result.properties if each.verdict == "inconclusive"]
             names = ", ".join(each.name for each in owed)
-            reason = f"{names}: still to come when a run leaves the bounds"
+            reason = f"{names}: still pending when a behaviour leaves the bounds"
             sentences = [each.sentence for each in owed]
         case Verdict.INCOMPLETE:
             stopped = result.stopped or "stopped"
@@ -105,7 +105,7 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
 
 
 def _claim(result: ResultRecord) -> str:
-    """Say where the properties hold."""
+    """Return the scope of a HOLDS verdict."""
     liveness = any(Kind(each.kind).is_liveness for each in result.properties)
     where = "every reachable state and fair behaviour" if liveness else "every reachable state"
     limits = "bounds and assumptions" if result.model.assumptions else "bounds"
@@ -116,7 +116,7 @@ def checked(result: ResultRecord) -> Iterator[Row]:
     """Describe the model that was searched."""
     model = result.model
     yield from (("scope", line) for line in model.scope)
-    if not model.scope or len(model.nodes) > 1:  # otherwise one node stands for others
+    if not model.scope or len(model.nodes) > 1:  # otherwise its one node models a whole system
         yield from _environment(result)
     yield from model.assumptions.items()
 
@@ -135,13 +135,13 @@ def _environment(result: ResultRecord) -> Iterator[Row]:
         yield "requests", f"{nodes}: {each} for {_names(requests.commands, 'or')}"
     for name in model.bounds:
         steps = result.pruned.get(name, 0)
-        effect = f"cut off {count(steps, 'step')}" if steps else "cut nothing off"
-        effect = "cut steps off" if steps and result.reduced else effect
+        effect = f"pruned {count(steps, 'transition')}" if steps else "pruned nothing"
+        effect = "pruned transitions" if steps and result.reduced else effect
         yield "bound", f"{name} ({effect})"
     if sets := "; ".join(_names(each) for each in model.symmetry if each):
-        orbits = f"states are orbits under {result.symmetry:,} permutations"
+        group = f"{result.symmetry:,} permutations"
         used = result.symmetry > 1
-        yield "symmetry", f"{sets} interchangeable: {orbits}" if used else f"not used ({sets})"
+        yield "symmetry", f"{sets} interchangeable: {group}" if used else f"not used ({sets})"
 
 
 def _names(values: list[Json], last: str = "and") -> str:
@@ -169,15 +169,15 @@ def _network(network: NetworkSummary) -> str:
 
 def _faults(faults: dict[str, int]) -> str:
     allowed = {each: limit for each in FAULTS if (limit := faults.get(each.plural, 0))}
-    liars = allowed.pop(BYZANTINE, 0)
-    said = [f"up to {count(liars, 'Byzantine node')}"] if liars else []
+    byzantine = allowed.pop(BYZANTINE, 0)
+    parts = [f"up to {count(byzantine, 'Byzantine node')}"] if byzantine else []
     if allowed:
         limits = (
             count(limit, each.label, each.plural.replace("_", " "))
             for each, limit in allowed.items()
         )
-        said.append(f"up to {', '.join(limits)}, between steps or between two effects of a step")
-    return "; ".join(said) or "none"
+        parts.append(f"up to {', '.join(limits)}, between steps or between two effects of a step")
+    return "; ".join(parts) or "none"
 
 
 def _properties(result: ResultRecord) -> Iterator[Row]:
@@ -189,25 +189,24 @@ def _properties(result: ResultRecord) -> Iterator[Row]:
 
 
 def visited(result: ResultRecord) -> str:
-    """Count what a search has visited."""
-    reduced = "reduced " if result.reduced else ""
-    return f"{count(result.states, reduced + _noun(result))}, {_extent(result)}"
+    """Summarize the size of the explored state space."""
+    reduced = ", with partial-order reduction" if result.reduced else ""
+    return f"{_states(result)}, {count(result.transitions, 'transition')}{reduced}"
 
 
-def _noun(result: ResultRecord) -> str:
-    """Say what was counted."""
-    return "orbit" if result.symmetry > 1 else "state"
+def distinct_states(number: int, symmetry: int) -> str:
+    """Format a state count; ``symmetry`` is the number of permutations in use."""
+    return count(number, "distinct state") + (" (up to symmetry)" if symmetry > 1 else "")
 
 
-def _extent(result: ResultRecord) -> str:
-    transitions = count(result.transitions, "transition")
-    return f"{transitions}, {count(result.depth, 'step')} deep"
+def _states(result: ResultRecord) -> str:
+    return f"{distinct_states(result.states, result.symmetry)}, depth {result.depth:,}"
 
 
 def _search(result: ResultRecord) -> Iterator[Row]:
     states = result.states
     if not states:
-        yield "states", f"not known: the {result.explorer} ended before it could tell"
+        yield "states", "unknown: the search stopped without a count"
         return
     searching = max(result.seconds, 1e-3)
     if result.simulation:
@@ -215,29 +214,29 @@ def _search(result: ResultRecord) -> Iterator[Row]:
         speed = rate(result.transitions / searching, "steps")
         yield "time", f"{duration(result.seconds)}, {speed}"
     else:
-        noun = _noun(result)
+        yield "visited", _states(result)
+        yield "transitions", f"{result.transitions:,}"
         if result.reduced:
-            yield "reduced to", f"{count(states, noun)}, {_extent(result)}"
-        else:
-            yield f"{noun}s", f"{states:,}, {_extent(result)}"
+            yield "reduction", "partial-order"
         if calm := result.states_after_gst:
-            yield "once calm", count(calm, "state")
+            yield "after GST", count(calm, "state")
         if reason := result.unreduced_reason:
             yield "not reduced", reason
         if ends := result.deadlocks:
-            yield "dead ends", f"{count(ends, noun)} without a next step; --deadlock shows one"
+            yield "deadlocks", f"{count(ends, 'state')} with no enabled step; --deadlock shows one"
         elif result.reduced:
-            yield "dead ends", "not counted; --deadlock looks for one"
+            yield "deadlocks", "not counted; --deadlock looks for one"
         ready = result.compile_seconds
         loading = f", after {duration(ready)} to load the kernel" if ready else ""
         yield "time", f"{duration(result.seconds)}{loading}"
         speeds = (
-            rate(states / searching, f"{noun}s"),
+            rate(states / searching, "states"),
             rate(result.transitions / searching, "transitions"),
         )
         yield "rate", ", ".join(speeds)
         if memory := result.memory:
-            share = f", {memory / states:.1f} bytes per {noun}" if states >= ENOUGH else ""
+            is_large = states >= PER_STATE_THRESHOLD
+            share = f", {memory / states:.1f} bytes per state" if is_large else ""
             elsewhere = f", and {size(result.disk)} on disk" if result.disk else ""
             yield "memory", f"{size(memory)}{share}{elsewhere}; {size(result.tables)} for tables"
     if calls := result.handler_calls:
@@ -249,11 +248,11 @@ def _search(result: ResultRecord) -> Iterator[Row]:
 
 
 def _walks(result: ResultRecord, simulation: Walks) -> Iterator[Row]:
-    stuck = f"; {simulation.stuck:,} ended where no step was possible" if simulation.stuck else ""
+    stuck = f"; {simulation.stuck:,} ended in a terminal state" if simulation.stuck else ""
     limit = count(simulation.limit, "step")
     yield "walks", f"{simulation.walks:,} of up to {limit}{stuck}"
     yield "steps", f"{result.transitions:,}; the longest walk took {result.depth:,}"
     yield "states", f"{'' if simulation.exact else 'about '}{result.states:,} distinct"
-    rarity = f", faults, losses and steps without effect {simulation.rarity:,} times rarer"
-    choice = f"uniform among all possible steps{rarity if simulation.rarity > 1 else ''}"
+    rarity = f", faults, losses and stuttering steps {simulation.rarity:,} times rarer"
+    choice = f"uniform among all enabled steps{rarity if simulation.rarity > 1 else ''}"
     yield "choice", f"{choice}; seed {simulation.seed}"

@@ -1,4 +1,4 @@
-"""Where a replayed run departs from its record, as text."""
+"""The first difference between a replay and the recorded trace, as text."""
 
 from collections.abc import Iterator
 
@@ -10,18 +10,18 @@ from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.view.text.layout import hang
 from paxiom.model_check.view.text.trace import headline
 
-DIFFERENCES_MAX = 3  # named of a step
+DIFFERENCES_MAX = 3  # listed per step
 
 
 def departure_lines(
     where: str, recorded: TraceDocument, second: ReplayComparison, width: int
 ) -> Iterator[Text]:
-    """Describe the first difference; ``where`` says what is special about the second run."""
+    """Describe the first difference; ``where`` is a phrase that introduces the replay."""
     line = Text(f"{where}, ", "bold")
     if second.changed:
         line.append(f"the steps are the same, but {second.changed}.")
     elif second.departs_at is None:
-        line.append("the run is the same.")
+        line.append("the trace is the same.")
     elif second.departs_at == 0:
         line.append("the initial state differs.")
     else:
@@ -35,7 +35,7 @@ def _difference(step: StepRecord, instead: StepRecord | None) -> Text:
         what = f"{plain(step.node)} ignores {short(step.message)} from {source}"
         return Text(f"{what} at step {step.number}.")
     if instead is None:
-        return Text.assemble(f"step {step.number} is not possible: ", headline(step), ".")
+        return Text.assemble(f"step {step.number} is not enabled: ", headline(step), ".")
     found = _differences(step, instead)
     more = "; ..." if len(found) > DIFFERENCES_MAX else "."
     differences = "; ".join(found[:DIFFERENCES_MAX])

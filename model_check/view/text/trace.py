@@ -1,4 +1,4 @@
-"""Traces as text: numbered steps, each with who did what and what changed."""
+"""Traces as text: numbered steps, each with its node, event and state changes."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -27,7 +27,7 @@ from paxiom.model_check.view.text.lanes import UNICODE, Glyphs, Lanes
 from paxiom.model_check.view.text.layout import count, hang, packed, rows
 from paxiom.spec.property import Kind
 
-ABBREVIATED = 40  # a longer old value is shown by its kind alone: an earlier step has it
+ABBREVIATED = 40  # characters; a longer old value shows only its class name
 WHO = "bold cyan"
 BAD = "bold red"
 DIM = "dim"
@@ -36,8 +36,8 @@ DIM = "dim"
 class Detail(Enum):
     """How much of a trace to show."""
 
-    LANES = "lanes"  # the steps that matter to what went wrong, and what they change
-    ALL = "all"  # the other steps too
+    LANES = "lanes"  # the steps that the violation depends on, with their state changes
+    ALL = "all"  # every step
     DETAILS = "details"  # no lanes, but every effect and state
 
 
@@ -46,7 +46,7 @@ class View:
     """How to show a trace."""
 
     detail: Detail = Detail.LANES
-    rule: bool = True  # with the rule that a mutant leaves out
+    rule: bool = True  # whether to quote the rule that a mutant removes
     glyphs: Glyphs = UNICODE
 
 
@@ -54,7 +54,7 @@ DEFAULT = View()
 
 
 def trace_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> list[Text]:
-    """Render a trace; refuse one whose values are nested too deeply."""
+    """Render a trace; raise TraceFileError if its values are nested too deeply."""
     try:
         return list(_sections(document, width, view))
     except RecursionError:
@@ -87,12 +87,12 @@ def _title(document: TraceDocument, width: int) -> Iterator[Text]:
     prop, steps = document.property, count(len(document.steps), "step")
     name = plain(document.model.name)
     if prop is None:
-        yield from hang("", f"Run: {steps} of {name}", width)
+        yield from hang("", f"Trace: {steps} of {name}", width)
         return
     violated = plain(prop.name)
     kind = "Shortest counterexample to " if document.shortest else "Counterexample to "
     title = Text.assemble(
-        kind if document.verdict == "VIOLATED" else "A run that ends before ",
+        kind if document.verdict == "VIOLATED" else "Inconclusive trace for ",
         (f'"{violated}"' if " " in violated else violated, "bold"),
         f": {steps} of {name}",
     )
@@ -121,15 +121,15 @@ def _margin(document: TraceDocument) -> str:
 
 
 def _notes(document: TraceDocument, run: Story) -> dict[int, Text]:
-    """Return what to say between steps: before the one with each number, or at the end."""
+    """Return the notes between steps, keyed by the number of the step that follows."""
     notes: dict[int, str] = {}
-    if document.verdict == "RUN":  # what it shows; a counterexample is not about that
+    if document.verdict == "RUN":  # only example traces name the goals they reach
         shown = (each for each in document.steps if each.examples)
         notes |= {each.number + 1: ", ".join(each.examples) for each in shown}
     if document.gst is not None:
         at = document.gst + 1
         before = f"{notes[at]}; " if at in notes else ""
-        notes[at] = f"{before}from here on the network is calm"
+        notes[at] = f"{before}GST: the network is synchronous from here on"
     if run.ending:
         end = len(document.steps) + 1
         at = document.cycle.first if document.cycle else end
@@ -160,7 +160,7 @@ def _steps(document: TraceDocument, notes: dict[int, Text], width: int) -> Itera
 
 
 def _lane_lines(document: TraceDocument, run: Story, lanes: Lanes, view: View) -> Iterator[Text]:
-    """Draw the steps that matter beside their lanes."""
+    """Draw the relevant steps beside their lanes."""
     yield from _flight(document, _margin(document), lanes.width)
     yield from lanes.heading()
     pairs, notes = zip(document.steps, run.moments, strict=True), _notes(document, run)
@@ -171,7 +171,7 @@ def _lane_lines(document: TraceDocument, run: Story, lanes: Lanes, view: View) -
             for step, moment in group:
                 if note := notes.get(step.number):
                     yield from lanes.note(note)
-                yield from lanes.step(step, _step_lines(step, moment, run, lanes.room))
+                yield from lanes.step(step, _step_lines(step, moment, run, lanes.text_width))
         else:
             numbers = [moment.number for _, moment in group]
             yield from lanes.note(_omitted(numbers))
@@ -181,16 +181,16 @@ def _lane_lines(document: TraceDocument, run: Story, lanes: Lanes, view: View) -
 
 def _omitted(numbers: list[int]) -> Text:
     first, last = numbers[0], numbers[-1]
-    which = f"step {first} does" if first == last else f"steps {first} to {last} do"
-    return Text(f"{which} not matter here (--detail all)", DIM)
+    which = f"step {first} is" if first == last else f"steps {first} to {last} are"
+    return Text(f"{which} not relevant (--detail all)", DIM)
 
 
-def _step_lines(step: StepRecord, moment: CausalStep, run: Story, room: int) -> Iterator[Text]:
-    """Describe a step, its changes, and those of its messages that do not simply arrive."""
+def _step_lines(step: StepRecord, moment: CausalStep, run: Story, width: int) -> Iterator[Text]:
+    """Describe a step, its changes, and its messages that are not delivered exactly once."""
     sent = run.messages[moment.received - 1].sent[0] if moment.received else 0
     earlier = sent not in (0, moment.number - 1) and not step.untrusted
     yield headline(step, sent if earlier else None)
-    yield from packed(map(_change, step.changes), room)
+    yield from packed(map(_change, step.changes), width)
     for kind, group in groupby(step.effects, key=_group_key):
         effects = list(group)
         if kind[0] not in ("send", "Persist"):
@@ -241,7 +241,7 @@ def headline(step: StepRecord, sent: int | None = None) -> Text:
 
 
 def event_text(step: EventRecord) -> Text:
-    """Describe what happens at a node."""
+    """Describe the event that a node handles."""
     node = (plain(step.node), WHO)
     message = (short(step.message), "bold")
     match step.event:
@@ -302,7 +302,7 @@ def _group_key(effect: Json) -> tuple[Json, ...]:
 
 
 def _persist(disk: Json, record: Json, listed: list[tuple[str, Json]]) -> Text:
-    """Describe what is new on disk; of what ``listed`` has already, only the name."""
+    """Describe the changes on disk; those already in ``listed`` are only named."""
     verb = ("persist ", DIM)
     if disk is None:
         return Text.assemble(verb, short(record))
@@ -317,7 +317,7 @@ def _persist(disk: Json, record: Json, listed: list[tuple[str, Json]]) -> Text:
 
 
 def _outcome(step: StepRecord) -> Iterator[Text]:
-    """Describe what an error, a fault or a restart left of the node."""
+    """Describe the node after an exception, a fault or a restart."""
     if step.error is not None:
         yield Text(plain(step.error), BAD)
     elif step.after is None:
@@ -355,57 +355,57 @@ def _abbreviated(value: Json) -> str:
     return text
 
 
-# --- the end -----------------------------------------------------------------------------------
+# --- the violation -----------------------------------------------------------------------------
 
 
 def _explanation(
     document: TraceDocument, prop: ViolatedProperty, run: Story, width: int, view: View
 ) -> Iterator[Text]:
-    """Explain the violation; in detail, or without an explanation, show what the property read."""
-    yield from hang("", _what_is_wrong(document, prop), width)
+    """Explain the violation, falling back on the values that the property read."""
+    yield from hang("", _violation_heading(document, prop), width)
     for sentence in run.why:
         yield from hang("  ", plain(sentence), width)
     if view.detail is Detail.DETAILS or not run.why:
         yield from _evidence(document, width)
 
 
-def _what_is_wrong(document: TraceDocument, prop: ViolatedProperty) -> str:
+def _violation_heading(document: TraceDocument, prop: ViolatedProperty) -> str:
     last = len(document.steps)
     where = f"after step {last}" if last else "in the initial state"
     if last and document.steps[-1].error is not None:
         return "The state in which it was raised"
     match prop.kind:
         case Kind.EVENTUALLY | Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
-            return f"Still to come, {where}"
+            return f"Still pending, {where}"
         case Kind.EVENTUALLY_ALWAYS:
-            return f"Still not settled, {where}"
+            return f"Still not stable, {where}"
         case Kind.STAYS_REACHABLE if document.verdict == "VIOLATED":
-            return f"No run leads to it any more, {where}"
+            return f"No longer reachable, {where}"
         case Kind.STAYS_REACHABLE:
-            return f"No run within the bounds leads to it, {where}"
+            return f"Not reachable within the bounds, {where}"
         case Kind.DEAD_END:
             return f"Deadlock, {where}"
         case _:
-            return f"What breaks the property, {where}"
+            return f"Violation, {where}"
 
 
 def _constraints(loop: CycleRecord, width: int) -> Iterator[Text]:
-    """Say why a run is fair: of each step that may have to happen, that it does, or why not."""
-    yield from hang("", "This run is fair: it leaves out no step that must happen", width)
+    """Show that a lasso is fair: each constrained action is taken in the cycle, or disabled."""
+    yield from hang("", "This behaviour satisfies every fairness constraint", width)
     if not loop.constraints:
         yield Text("  No message has to arrive, and no timer can fire.")
     yield from rows([(why_fair(each), event_text(each)) for each in loop.constraints], width)
 
 
 def why_fair(constraint: FairnessRecord) -> str:
-    """Say why a fair run owes no other step like this one."""
+    """Return the reason why a lasso satisfies a fairness constraint."""
     if constraint.taken:
         return f"step {constraint.taken}"
     if constraint.fairness is None:
-        return "may happen, and need not"
+        return "no fairness assumed"
     if constraint.fairness is Fairness.STRONG:
-        return "not possible any more"
-    return f"not possible after step {constraint.disabled}"
+        return "never enabled in the cycle"
+    return f"disabled after step {constraint.disabled}"
 
 
 def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:
@@ -419,13 +419,13 @@ def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:
 
 
 def rule_text(text: str, indent: str, width: int) -> Iterator[Text]:
-    """Render what a rule says, paragraph by paragraph."""
+    """Render a rule's docstring, paragraph by paragraph."""
     for paragraph in text.split("\n\n"):
         yield from hang(indent, Text(plain(" ".join(paragraph.split())), "italic"), width)
 
 
 def _value_lines(head: Text, value: Json, width: int) -> Iterator[Text]:
-    """Show a record with one field a line, and any other value on one line."""
+    """Show a record with one field per line, and any other value on one line."""
     parts = {}
     if isinstance(value, dict) and "$" in value and "$text" not in value:
         parts = {name: each for name, each in value.items() if not name.startswith("$")}

@@ -37,8 +37,8 @@ def test_every_bug_is_listed_with_its_rule_and_what_it_breaks(paxiom: Run) -> No
 
     assert ran.code == 0
     assert ran.err == ""
-    assert "P03 without may_vote: agreement breaks in 18 steps An acceptor votes" in listed
-    assert "P13 with --phase1 1: agreement breaks in 14 steps Quorums" in listed
+    assert "P03 without may_vote: violates agreement in 18 steps An acceptor votes" in listed
+    assert "P13 with --phase1 1: violates agreement in 14 steps Quorums" in listed
     for bug in zoo.BUGS:
         assert f" {bug.number} " in listed
     for number, reason in zoo.OMITTED.items():
@@ -93,8 +93,8 @@ def test_a_bug_is_found_and_shown_step_by_step(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert ran.out.startswith("P13  paxos: Quorums of the two phases need not intersect.\n")
-    assert "breaks agreement: No two nodes decide different values." in text
-    assert "shown by --ballots 2 --phase1 1 not shown by --ballots 1 --phase1 1" in text
+    assert "violates agreement: No two nodes decide different values." in text
+    assert "found at --ballots 2 --phase1 1 missed at --ballots 1 --phase1 1" in text
     assert "source Whittaker et al. 2021" in text
     assert "Every quorum of phase1 must intersect every quorum of phase2" in text
     assert "learners are told" not in text  # of another field
@@ -150,7 +150,7 @@ def test_with_no_search_nothing_is_searched(paxiom: Run, monkeypatch: pytest.Mon
     document = json.loads(paxiom("bugs", "P11", "--no-search", "--json").out)
 
     assert ran.code == 0
-    assert "shortest run 28 steps" in one_line(ran.out)
+    assert "shortest trace 28 steps" in one_line(ran.out)
     assert document["as_recorded"] is document["result"] is None
 
 
@@ -286,7 +286,7 @@ def test_a_rule_made_of_others_is_explained_by_them(paxiom: Run) -> None:
 def test_a_harmless_deviation_is_reported_as_harmless(paxiom: Run) -> None:
     out = one_line(paxiom("why", "multi-paxos.steps_down", "--no-search").out)
 
-    assert "MPC1 changes it without harm: A leader ignores higher ballots" in out
+    assert "MPC1 changes it and survives: A leader ignores higher ballots" in out
 
 
 def test_a_protocol_shows_its_rules(paxiom: Run) -> None:
@@ -370,7 +370,7 @@ def test_why_explains_the_rules_that_a_users_protocol_overrides(
     assert text.startswith("Impatient.timers impatient.py:8 overrides TwoPhaseCommit.timers, ")
     assert "Shortest counterexample to atomicity: 7 steps of 2PC" in text
     assert re.search(
-        r"With the rule in place, step \d is not possible: timer timeout fires at n\d", text
+        r"With the rule in place, step \d is not enabled: timer timeout fires at n\d", text
     )
     assert "Point of no return: " in text
 

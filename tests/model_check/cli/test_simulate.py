@@ -89,7 +89,7 @@ def test_nothing_found_passes_and_claims_nothing(simulate: Run) -> None:
     assert out.startswith("PASSED")
     assert "no violation in 500 random walks; nothing is claimed" in " ".join(out.split())
     assert "holds" not in out.lower()
-    assert "uniform among all possible steps, faults, losses and" in out
+    assert "uniform among all enabled steps, faults, losses and" in out
     assert "distinct" in out
 
 

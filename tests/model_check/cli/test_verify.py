@@ -151,7 +151,7 @@ def test_a_broken_protocol_breaks_link_1(paxiom: Run, own: str, name: str, guard
 
     assert ran.code == 1
     assert Path("run.json").exists()
-    assert ran.out.startswith(f"FAILED  {own}:{name}: the chain is broken\n")
+    assert ran.out.startswith(f"FAILED  {own}:{name}: a link of the chain failed\n")
     assert "1 the code refines the spec FAILED" in out
     assert f"or changes nothing in it. {guard}" in out
     assert "2 the spec is safe HOLDS" in out

@@ -246,7 +246,7 @@ def test_a_spec_is_checked_at_the_given_size(paxiom: Run) -> None:
     assert ran.out.startswith("HOLDS  spec:consensus")
     assert "Value: value0, value1, value2" in ran.out
     # 8 sets of proposals, and 3 * 4 with a chosen value; 3 proposals in each state, and 12 choices.
-    assert "states        20, 72 transitions, 4 steps deep" in ran.out
+    assert "20 distinct states, depth 4\n  transitions   72\n" in ran.out
     assert "network" not in ran.out
 
 

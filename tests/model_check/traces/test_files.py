@@ -64,7 +64,7 @@ def test_each_step_describes_who_did_what_and_what_changed(
 @pytest.mark.thorough
 def test_the_end_shows_what_breaks_the_property(stubborn: tuple[Result, dict[str, Any]]) -> None:
     _, document = stubborn
-    end = text_of(document).split("What breaks the property, after step 18")[1]
+    end = text_of(document).split("Violation, after step 18")[1]
 
     assert "proposed = {a, b}" in end
     assert {"Decision(n1, a)", "Decision(n2, b)"} <= set(re.findall(r"Decision\(.*?\)", end)) or {
@@ -157,7 +157,7 @@ def test_a_violation_in_the_initial_state_has_no_steps() -> None:
 
     assert document["steps"] == []
     assert "0 steps of counter" in text_of(document)
-    assert "What breaks the property, in the initial state" in text_of(document)
+    assert "Violation, in the initial state" in text_of(document)
 
 
 @pytest.mark.parametrize(

@@ -177,12 +177,12 @@ def test_a_loop_without_one_of_its_steps_owes_it(models: dict[str, Any]) -> None
     ("name", "code", "says"),
     [
         ("reliable", 0, "HOLDS  asking: in every reachable state and fair behaviour"),
-        ("polite", 1, "VIOLATED  polite: somebody goes: steps 1 and 2 repeat for ever"),
-        ("asking", 1, "VIOLATED  asking: somebody goes: after step 1 nothing more has to happen"),
+        ("polite", 1, "VIOLATED  polite: somebody goes: steps 1 and 2 repeat forever (lasso)"),
+        ("asking", 1, "VIOLATED  asking: somebody goes: stuttering after step 1"),
         (
             "counting",
             3,
-            "INCONCLUSIVE  counting: somebody goes: still to come when a run leaves the bounds",
+            "INCONCLUSIVE  counting: somebody goes: still pending when a behaviour leaves the bounds",
         ),
     ],
 )
@@ -199,7 +199,7 @@ def test_a_saved_loop_is_shown_replayed_and_shrunk(paxiom: Run) -> None:
 
     for view in ("lanes", "details"):
         assert (
-            "steps 1 and 2 repeat for ever:\n"
+            "steps 1 and 2 repeat forever (lasso):\n"
             in paxiom("trace", "show", "run.json", "--detail", view).out
         )
     assert paxiom("trace", "replay", "run.json", target).code == 1
@@ -214,7 +214,7 @@ def test_a_loop_becomes_a_test_that_fails_until_it_is_gone(
     assert paxiom("trace", "show", "run.json", "-o", "test_it.py").code == 0
     document = parse("run.json", Path("test_it.json").read_bytes())
 
-    with pytest.raises(AssertionError, match="nothing more has to happen"):
+    with pytest.raises(AssertionError, match="stuttering after step"):
         require_holds(models["asking"](), document)
     require_holds(models["asking"](patient=False), document)
 

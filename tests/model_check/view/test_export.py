@@ -10,7 +10,7 @@ import pytest
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.export.formats import FORMATS
-from paxiom.model_check.view.export.mermaid import MOST_TEXT, to_mermaid
+from paxiom.model_check.view.export.mermaid import MAX_TEXT, to_mermaid
 from support.checkout import SOURCE
 from support.tools import missing, tool
 from support.traces import read
@@ -103,7 +103,7 @@ def long_run(steps: int) -> dict[str, Any]:
 def test_a_diagram_that_is_too_long_leaves_out_what_does_not_matter() -> None:
     text = to_mermaid(read(long_run(1000))).decode()
 
-    assert len(text) <= MOST_TEXT
+    assert len(text) <= MAX_TEXT
     assert "999 steps left out" in text
 
 

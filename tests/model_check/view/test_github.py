@@ -107,7 +107,7 @@ def test_a_violation_is_an_error_at_the_rule_that_was_changed(paxiom: Run, on_gi
     assert pairs["title"] == "mine.py: agreement: violated"
     assert len(message) <= MESSAGE_MAX
     assert message.rstrip() in ran.out
-    assert "What breaks the property, after step 18" in message
+    assert "Violation, after step 18" in message
     assert "Shortest counterexample to agreement: 18 steps" in on_github.read_text()
 
 

@@ -60,7 +60,7 @@ def test_a_model_that_holds_is_a_suite_that_passes(paxiom: Run) -> None:
     assert known["transitions"] == str(expected.transitions)
     assert known["depth"] == str(expected.depth)
     assert known["explorer"] == "reference"
-    assert known["bound"].startswith("ballots <= 1 (cut off ")
+    assert known["bound"].startswith("ballots <= 1 (pruned ")
     assert known["network"] == "in any order, each message at most once, none lost"
 
 

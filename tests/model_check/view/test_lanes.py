@@ -122,7 +122,7 @@ Shortest counterexample to peace: 7 steps of drawn
 7. │    ○    │  n2 restarts
    │    │    │    now: 7
 
-What breaks the property, after step 7
+Violation, after step 7
   n2 is not well."""
 
 
@@ -144,7 +144,7 @@ def test_steps_that_do_not_matter_are_left_out_but_named() -> None:
         "6. ●◄───┤    │  n1 receives ouch from n2",
         "   │    ┆    │    bye to n3 stays in flight",
     ]
-    assert "   ⋮    ⋮    ⋮  step 2 does not matter here (--detail all)" in text
+    assert "   ⋮    ⋮    ⋮  step 2 is not relevant (--detail all)" in text
 
 
 def test_a_terminal_without_these_characters_gets_plain_ones() -> None:
@@ -176,9 +176,9 @@ def test_a_run_that_violates_nothing_is_shown_whole() -> None:
     told: dict[str, Any] = document() | {"verdict": "RUN", "property": None, "evidence": []}
 
     lines = drawn(told).splitlines()
-    assert lines[0] == "Run: 7 steps of drawn"
+    assert lines[0] == "Trace: 7 steps of drawn"
     assert [line[:2] for line in lines if line[:1].isdigit()] == [f"{n}." for n in range(1, 8)]
-    assert "What breaks" not in drawn(told)
+    assert "Violation" not in drawn(told)
 
 
 @pytest.mark.parametrize(("width", "fits"), [(60, True), (80, True), (120, True)])

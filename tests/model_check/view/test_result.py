@@ -54,7 +54,7 @@ def test_the_verdict_comes_first_and_names_its_bounds() -> None:
     assert lines[0].startswith("HOLDS  paxos")
     assert "within these bounds" in lines[0]
     assert any(line.split()[:4] == ["bound", "ballots", "<=", "2"] for line in lines)
-    assert "cut off 9 steps" in "\n".join(lines)
+    assert "pruned 9 transitions" in "\n".join(lines)
 
 
 def test_every_property_is_listed_with_its_sentence() -> None:
@@ -79,7 +79,7 @@ def test_orbits_are_called_orbits() -> None:
     model = paxos()
     output = text_of(model, result_of(model, symmetry=2))
 
-    assert "a and b interchangeable: states are orbits under 2 perm" in " ".join(output.split())
+    assert "a and b interchangeable: 2 perm" in " ".join(output.split())
     assert "orbits/s" in output
     assert "states/s" not in output
 
@@ -199,7 +199,7 @@ def test_a_model_without_properties_is_a_warning() -> None:
     result = result_of(model, states=1, transitions=0, depth=0, actions={}, examples={})
 
     assert any("no property" in warning for warning in warnings_of(model, result))
-    assert "1, 0 transitions, 0 steps deep" in text_of(model, result)
+    assert "1 distinct state, depth 0\n  transitions   0\n" in text_of(model, result)
 
 
 # --- numbers -----------------------------------------------------------------------------------

@@ -78,7 +78,7 @@ def test_a_loop_begins_again_after_its_last_step(reader: Reader) -> None:
     assert violation is not None
     tab = reader.show(as_json(trace_document(models["polite"], violation)))
 
-    assert "steps 1 and 2 repeat for ever" in tab.inner_text("#why")
+    assert "steps 1 and 2 repeat forever (lasso)" in tab.inner_text("#why")
     assert "back to step 1" in tab.locator("#step-1-2").inner_text()
     assert "step 2" in tab.locator(".constraints tr", has_text="n1 receives").inner_text()
     press(tab, "ArrowRight")
