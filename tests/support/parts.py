@@ -8,12 +8,12 @@ from threading import Barrier
 from typing import Any
 
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.engine.peers import Peers
+from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 
 
-class Threads(Peers):
+class Threads(Communicator):
     """Parts that exchange items over a table."""
 
     def __init__(self, rank: int, table: list[Sequence[Any]], barrier: Barrier) -> None:
@@ -34,10 +34,10 @@ def explore_in_parts(model: Model, parts: int, **how: Any) -> list[Result]:
     barrier = Barrier(parts)
 
     def explore_part(rank: int) -> Result:
-        peers = Threads(rank, table, barrier)
+        communicator = Threads(rank, table, barrier)
         own = {name: each[rank] if isinstance(each, list) else each for name, each in how.items()}
         try:
-            return explore(model, workers=1, peers=peers, **own)
+            return explore(model, workers=1, communicator=communicator, **own)
         except BaseException:
             barrier.abort()  # nobody waits for this part
             raise

@@ -15,7 +15,7 @@ def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Resul
     reasons = cycle([*[None] * (rounds - 1), "paused"])
     with (
         patch.object(Watch, "__call__", lambda _: next(reasons)),
-        patch.object(search, "FIRST_STATES", 4),  # restart as early as a large search would
+        patch.object(search, "RESTART_THRESHOLD", 4),  # restart as early as a large search would
         patch.object(checkpoint, "_flush", lambda file: file.flush()),
     ):
         for stage in range(1, 10_000):

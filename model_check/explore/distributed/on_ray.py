@@ -27,8 +27,8 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from paxiom.model_check.explore.engine import explore as explore_part
 from paxiom.model_check.explore.engine.checkpoint import ENGINE
+from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.explorer import interruptible
-from paxiom.model_check.explore.engine.peers import Peers
 from paxiom.model_check.explore.progress import Progress, Watch
 from paxiom.model_check.explore.result import MANIFEST, Result
 from paxiom.model_check.model.model import Model, ModelError, UserError
@@ -59,7 +59,7 @@ class Exchange:
         return [items[each][rank] for each in range(self.parts)]
 
 
-class Others(Peers):
+class Others(Communicator):
     """The other parts, reached over Ray."""
 
     def __init__(self, rank: int, count: int, exchange: Any) -> None:
@@ -83,18 +83,18 @@ class Part:
     """The part of a search that one machine has."""
 
     def __init__(self, rank: int, count: int, exchange: Any) -> None:
-        self.peers, self.latest = Others(rank, count, exchange), Progress("starting")
+        self.communicator, self.latest = Others(rank, count, exchange), Progress("starting")
 
     def explore(self, model: bytes, how: dict[str, Any]) -> Result:
         """Search; all parts return the same, but for what they have warned of."""
-        if len(set(self.peers.share(ENGINE))) > 1:
+        if len(set(self.communicator.all_gather(ENGINE))) > 1:
             raise UserError("the machines have different versions of paxiom")
 
         def on_progress(progress: Progress) -> None:
             self.latest = progress
 
         return explore_part(
-            cloudpickle.loads(model), peers=self.peers, on_progress=on_progress, **how
+            cloudpickle.loads(model), communicator=self.communicator, on_progress=on_progress, **how
         )
 
     def progress(self) -> Progress:
@@ -103,7 +103,7 @@ class Part:
 
     def interrupt(self) -> None:
         """End the search after this round."""
-        self.peers.interrupted = True
+        self.communicator.interrupted = True
 
 
 @dataclass

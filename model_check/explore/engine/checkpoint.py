@@ -135,12 +135,12 @@ class Checkpoint:
             "initial": initial,
             "restarts": search.restarts,
             "restart_threshold": search.restart_threshold,
-            "parts": search.peers.count,
+            "parts": search.communicator.count,
             "shards": [
                 {"count": s.count, "cursor": s.cursor, "stop": s.stop, "ends": s.ends}
                 for s in search.store.shards
             ],
-            "todo": [each.tolist() for each in search.waiting()],
+            "todo": [each.tolist() for each in search.deferred_items()],
             "depth": search.depth,
             "length": search.length,
             "reduced": search.tables.reduced,
@@ -148,13 +148,13 @@ class Checkpoint:
             "surprised": search.tables.surprised,
             "transitions": search.transitions,
             "actions": search.actions.sum(axis=0).tolist(),
-            "cuts": search.cuts.sum(axis=0).tolist(),
-            "steps": [[f.state, *f.item] for f in search.findings if f.item],
+            "cuts": search.pruned.sum(axis=0).tolist(),
+            "steps": [[f.state, *f.item] for f in search.violations if f.item],
         }
         with (self.directory / NEW_MANIFEST).open("w") as text:
             json.dump(manifest | {"checksum": _sum_of(manifest)}, text)
             _flush(text)
-        search.peers.share(None)  # all have come so far
+        search.communicator.all_gather(None)  # all have come so far
         self._adopt_new_manifest()
         for pattern in ("tables-*.npz", "states-*"):
             for path in self.directory.glob(pattern):
@@ -168,7 +168,7 @@ class Checkpoint:
         if (self._packing, self._restarts) != (store.packing, search.restarts):
             self._packing, self._restarts = store.packing, search.restarts
             self._generation += 1
-        for number in search.peers.own:
+        for number in search.communicator.own:
             shard = store.shards[number]
             path = self._path(number)
             start, checksum = self._files.get(path.name, (0, 0))
@@ -203,7 +203,7 @@ class Checkpoint:
         symmetric = search.tables.symmetry is not None
         if manifest["engine"] != ENGINE:
             self._refuse("from another version of paxiom: start a new search in another directory")
-        if (parts := manifest["parts"]) != search.peers.count:
+        if (parts := manifest["parts"]) != search.communicator.count:
             self._refuse(f"of a search on {parts} machines: resume it on as many")
         if manifest["model"] != fingerprint(search.model, symmetric=symmetric):
             self._refuse("for another model, other bounds or another symmetry")
@@ -229,7 +229,7 @@ class Checkpoint:
                     found[manifest["number"]] = name, manifest
             except (OSError, ValueError, AttributeError, LookupError, TypeError):
                 pass  # as below
-        common = set.intersection(*search.peers.share({*found}))
+        common = set.intersection(*search.communicator.all_gather({*found}))
         if not common:
             raise ModelError(
                 f"no checkpoint to resume in {self.directory}: {MANIFEST} is damaged or missing"
@@ -263,7 +263,7 @@ class Checkpoint:
             zip(store.shards, manifest["shards"], strict=True)
         ):
             count = counts["count"]
-            if number in search.peers.own:
+            if number in search.communicator.own:
                 words = np.fromfile(self._path(number), np.uint64, count * store.width)
                 store.restore(shard, words)
             shard.count, shard.cursor, shard.stop = count, counts["cursor"], counts["stop"]

@@ -16,15 +16,15 @@ from numpy.typing import NDArray
 
 from paxiom.model_check.explore.coverage import covered
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
+from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
 from paxiom.model_check.explore.engine.limits import Limits, Watch
 from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import folder, rarely_collecting
-from paxiom.model_check.explore.engine.peers import Peers
-from paxiom.model_check.explore.engine.search import Finding, Search, new_search
+from paxiom.model_check.explore.engine.search import Search, ViolationSite, new_search
 from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.interning import FEW_ELEMENTS
-from paxiom.model_check.explore.engine.tracing import states_once_calm, trace_of
+from paxiom.model_check.explore.engine.tracing import states_at_gst, trace_of
 from paxiom.model_check.explore.gst import continued
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
@@ -51,7 +51,7 @@ def explore(
     resume: Path | None = None,
     deadlock: bool = False,
     reduce: bool = True,
-    peers: Peers | None = None,
+    communicator: Communicator | None = None,
 ) -> Result:
     """Visit every reachable state of ``model``, or enough of them to tell what holds in all.
 
@@ -66,7 +66,7 @@ def explore(
     "interrupted"). ``on_progress`` receives the progress a few times per second. A resumed search keeps
     saving to the same directory, unless ``checkpoint`` names another. ``deadlock`` requests a
     shortest run to a state without a next step. Each part of a search on several machines is
-    called with its ``peers``, and returns the same result.
+    called with its ``communicator``, and returns the same result.
 
     Raises ModelError if the model or its protocol breaks a rule of the checker.
     """
@@ -90,33 +90,33 @@ def explore(
         reason = _reason_for_all(model, deadlock=deadlock) if reduce else ""
         reduced = reduce and not reason
         used = group if group and group.order > 1 else None
-        search = new_search(model, used, workers, reduced=reduced, peers=peers)
+        search = new_search(model, used, workers, reduced=reduced, communicator=communicator)
         search.tables.unreduced_reason = reason
         memory = max_memory or int(psutil.virtual_memory().total * MOST_MEMORY)
         limits = Limits(states=max_states, seconds=max_seconds, memory=memory)
         watcher = Watch(search, limits, on_progress)
-        if search.peers.count == 1:  # partitions must all stop at the end of the same superstep
+        if search.communicator.count == 1:  # partitions must all stop after the same superstep
             search.memory_limit = watcher.over_memory
         with closing(search):
             with interruptible(watcher):
                 try:
                     _run(search, lambda: _must_stop(search, watcher, saved), old)
                 except OSError as error:
-                    search.peers.give_up(error)
+                    search.communicator.abort(error)
                     search.stopped = f"no room for more states in {folder()}: {error.strerror}"
-                    search.findings, search.has_lost = [], True
+                    search.violations, search.lost_successors = [], True
                 runs, violation = None, None
-                if model.is_temporal and not (search.findings or search.stopped):
+                if model.is_temporal and not (search.violations or search.stopped):
                     search.stopped = watcher.over_memory(graph_size(search.store))
-                if model.is_temporal and not (search.findings or search.stopped):
+                if model.is_temporal and not (search.violations or search.stopped):
                     watcher.limits, watcher.phase = replace(limits, states=None), "judging"
                     runs, violation = check_liveness(search, watcher)
-                if search.stopped and saved and not search.has_lost:
+                if search.stopped and saved and not search.lost_successors:
                     search.stopped = _save(search, saved) or search.stopped
                 count, nearest = (0, None) if violation else search.deadlocks()
             run = None
             if deadlock and nearest is not None:
-                run = trace_of(search, Finding(0, nearest))
+                run = trace_of(search, ViolationSite(0, nearest))
             result = _result(search, watcher, compiled, runs, violation)
             result = replace(result, deadlocks=count, dead_end=run)
             if not model.after_gst or result.violation or result.stopped:
@@ -129,12 +129,12 @@ def _once_calm(search: Search, result: Result, limits: Limits) -> Result:
     reached: dict[GlobalState, int] = {}
 
     def starts() -> Iterator[GlobalState]:  # lazily, so that the limits apply
-        for start, state in states_once_calm(search):
+        for start, state in states_at_gst(search):
             reached.setdefault(start, state)
             yield start
 
     def path_to(state: GlobalState) -> Trace:
-        return trace_of(search, Finding(0, reached[state]))
+        return trace_of(search, ViolationSite(0, reached[state]))
 
     return continued(
         result, search.model, starts(), path_to, limits.states, limits.seconds, limits.memory
@@ -157,7 +157,7 @@ def _directories(
 
 def _must_stop(search: Search, watcher: Watch, saved: Checkpoint | None) -> str | None:
     """Return why all parts of the search must stop, if they must; save it if it is time."""
-    told = search.peers.share((watcher(), bool(saved and saved.due())))
+    told = search.communicator.all_gather((watcher(), bool(saved and saved.due())))
     reason = next((reason for reason, _ in told if reason), None)
     if saved and not reason and any(due for _, due in told):
         return _save(search, saved)
@@ -177,23 +177,23 @@ def _run(search: Search, must_stop: Callable[[], str | None], old: Checkpoint | 
     """Search level by level, until all states are visited, one violates, or a limit is hit."""
     if old:
         old.read(search)
-        if search.judge_saved() and not search.must_start_again:
+        if search.check_saved() and not search.must_restart:
             return
     else:
         search.begin()
     while not search.stopped:
-        if search.must_start_again:
-            search.start_again()
-        if search.level_is_done() and (search.findings or not search.next_level()):
-            if search.findings or not search.tables.confirm_guesses():
+        if search.must_restart:
+            search.restart()
+        if search.level_is_done() and (search.violations or not search.next_level()):
+            if search.violations or not search.tables.confirm_guesses():
                 return
-            search.start_again()
+            search.restart()
             continue
         search.finish_level(must_stop)
-        if search.frontier and not (search.findings or search.stopped):
+        if search.frontier and not (search.violations or search.stopped):
             search.stopped = must_stop()
-    if search.findings and search.must_start_again:  # their paths are not in the tables any more
-        search.start_again()
+    if search.violations and search.must_restart:  # their paths are not in the tables any more
+        search.restart()
 
 
 def _reason_for_all(model: Model, *, deadlock: bool) -> str:
@@ -242,13 +242,13 @@ def _result(
 ) -> Result:
     model, store, tables = search.model, search.store, search.tables
     components = sum(tables.component_counts)  # a trace makes more
-    finding = min(search.findings, key=lambda each: _order(search, each), default=None)
+    finding = min(search.violations, key=lambda each: _order(search, each), default=None)
     if finding and watcher.tell:
         watcher.tell(watcher.progress("tracing"))
     if finding:
         prop = model.properties[finding.rank] if finding.rank >= 0 else None
         violation = Violation.of(prop, trace_of(search, finding))
-    parts = search.peers.share(_Counts.of(search))
+    parts = search.communicator.all_gather(_Counts.of(search))
     actions = np.sum([each.actions for each in parts], axis=0)
     cuts = np.sum([each.cuts for each in parts], axis=0)
     examples = {name: any(each.examples[name] for each in parts) for name in parts[0].examples}
@@ -273,7 +273,7 @@ def _result(
         reduced=tables.reduced,
         unreduced_reason=tables.unreduced_reason,
         symmetry=tables.symmetry.order if tables.symmetry else 1,
-        machines=search.peers.count,
+        machines=search.communicator.count,
         workers=sum(each.workers for each in parts),
         seconds=watcher.seconds,
         compile_seconds=compiled,
@@ -305,8 +305,8 @@ class _Counts:
         """Count for one part."""
         return cls(
             actions=search.actions.sum(axis=0),
-            cuts=search.cuts.sum(axis=0),
-            examples=search.judge.examples,
+            cuts=search.pruned.sum(axis=0),
+            examples=search.checker.examples,
             workers=search.workers,
             memory=search.store.memory,
             disk=search.store.disk,
@@ -314,7 +314,7 @@ class _Counts:
         )
 
 
-def _order(search: Search, finding: Finding) -> tuple[int, int]:
+def _order(search: Search, finding: ViolationSite) -> tuple[int, int]:
     """Prefer the first property, and then a state whose parts were found early: it is simpler."""
     return finding.rank, int(search.ids(finding.state).sum())
 

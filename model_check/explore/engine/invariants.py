@@ -57,7 +57,7 @@ class PropertyGroup:
     verdicts: dict[tuple[int, ...], list[int]] = field(default_factory=dict)
 
 
-class Judge:
+class InvariantChecker:
     """Verdicts on groups of observations, and the reachable properties seen so far."""
 
     def __init__(self, tables: Tables) -> None:
@@ -77,7 +77,7 @@ class Judge:
         self._groups = self._native_groups(tables.slots)
         self._look_up = direct(packed.judge)
 
-    def judge(
+    def check(
         self, store: Store, noticed: Iterable[tuple[int, NDArray[np.int64]]]
     ) -> list[tuple[int, int]]:
         """Return (rank of property, state) for the violations in some states of each shard."""

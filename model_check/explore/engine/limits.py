@@ -46,7 +46,7 @@ class Watch:
     def __call__(self) -> str | None:
         """Report progress from time to time; return why the search must stop, if it must."""
         limits, store = self.limits, self.search.store
-        if self.interrupted or self.search.peers.interrupted:
+        if self.interrupted or self.search.communicator.interrupted:
             return INTERRUPTED
         if limits.states and store.count >= limits.states:
             return f"reached {limits.states:,} states"

@@ -70,7 +70,7 @@ class _Judge:
         tables = search.tables
         self.search, self.model, self.tables = search, search.model, tables
         self.interrupted = interrupted
-        self.count_cut = int(search.cuts.sum())  # steps that bounds cut off
+        self.count_cut = int(search.pruned.sum())  # steps that bounds cut off
         self.states = States(self.model)
         self.states.begin(initial_state(self.model))
         self.beyond: list[GlobalState] = []  # states beyond the bounds, numbered from OUTSIDE on

@@ -18,11 +18,11 @@ def path_to(search: Search, state: int) -> list[int]:
 
     The path is not stored: on each level, what may lead to the next state is expanded again.
     """
-    counts = search.actions.copy(), search.cuts.copy()
+    counts = search.actions.copy(), search.pruned.copy()
     path, kinds = [state], search.tables.kinds_of_locals()
     while search.store.depth_of(path[-1]):
         path.append(_before(search, path[-1], kinds))
-    search.actions[:], search.cuts[:] = counts
+    search.actions[:], search.pruned[:] = counts
     return path[::-1]
 
 
@@ -48,8 +48,8 @@ def _before(search: Search, state: int, kinds: NDArray[np.int64]) -> int:
 
     for length in range(1, min(search.tables.longest, depth) + 1):
         search.length = length
-        search.run(task, [*search.peers.own], store.count)
-        told = search.peers.share((bool(tight), found))
+        search.run(task, [*search.communicator.own], store.count)
+        told = search.communicator.all_gather((bool(tight), found))
         if any(is_tight for is_tight, _ in told):
             # A state has more steps than were known when it was first expanded.
             search.widen()

@@ -4,7 +4,7 @@ In each round, all shards expand what they can, in parallel; then all insert the
 belong to them, in parallel; then Python and the native composition, alone, fill in the missing
 entries. A level ends when nothing is left to expand. The number of shards is fixed and rounds end
 at fixed places, so the result does not depend on the number of workers, nor on whether the search
-has several parts, on as many machines (:mod:`.peers`).
+has several parts, on as many machines (:mod:`.communicator`).
 """
 
 import os
@@ -18,15 +18,15 @@ from typing import Any, TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
+from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.compiling import direct
-from paxiom.model_check.explore.engine.invariants import Judge
+from paxiom.model_check.explore.engine.invariants import InvariantChecker
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel import search as kernel
 from paxiom.model_check.explore.engine.kernel import states as packed
 from paxiom.model_check.explore.engine.kernel.symmetry import new_scratch
 from paxiom.model_check.explore.engine.kernel.visited import NOTICED
 from paxiom.model_check.explore.engine.memory import sparse, zeros
-from paxiom.model_check.explore.engine.peers import Peers
 from paxiom.model_check.explore.engine.store import LINE, Store
 from paxiom.model_check.explore.engine.tables.native import MemoryLimit, TablesFullError
 from paxiom.model_check.explore.engine.tables.steps import Tables
@@ -35,7 +35,7 @@ from paxiom.model_check.model.model import Model, ModelError
 
 FIRST_ROOM = 64  # successors from one shard to another in a round
 FEW_STATES = 2_000  # for one round: threads would take longer to start than to finish
-FIRST_STATES = 2_000  # before the search starts again: it then knows enough not to do so often
+RESTART_THRESHOLD = 2_000  # before the search starts again: it then knows enough not to do so often
 
 Item = TypeVar("Item")  # a shard, or its number
 
@@ -43,7 +43,7 @@ NO_ROWS, NO_OPERATIONS = np.zeros(0, np.uint32), np.zeros(0, np.uint64)
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class ViolationSite:
     """A violation: the rank of the property (-1: a handler raised) and where.
 
     ``state`` is the violating state, or the one before the violating step if ``item`` is given.
@@ -61,7 +61,7 @@ class News:
     missing_rows: NDArray[np.uint32]
     missing_operations: NDArray[np.uint64]
     unrepresented: NDArray[np.uint32]
-    findings: list[Finding]
+    findings: list[ViolationSite]
     transitions: int
     tight: bool  # some state has more successors than the buffers hold
     shards: list[tuple[int, int, int]]  # of each: states, the next to expand, items left over
@@ -75,25 +75,25 @@ class Search:
     model: Model
     tables: Tables
     store: Store
-    judge: Judge
+    checker: InvariantChecker
     workers: int
-    peers: Peers
+    communicator: Communicator
     depth: int = -1  # of the level being expanded
     length: int = 1  # of the runs being taken: those of several steps start from earlier levels
     transitions: int = 0
     restarts: int = 0
-    findings: list[Finding] = field(default_factory=list)  # of all parts
+    violations: list[ViolationSite] = field(default_factory=list)  # of all parts
     stopped: str | None = None
-    has_lost: bool = False  # successors that found no room: what is there must not be saved
+    lost_successors: bool = False  # successors that found no room: what is there must not be saved
     memory_limit: MemoryLimit | None = None
 
     def __post_init__(self) -> None:
         self._pool = ThreadPoolExecutor(self.workers)
         self._rows_at_once = FIRST_ROOM
-        self._found: list[Finding] = []  # in this round, in this part
+        self._found: list[ViolationSite] = []  # in this round, in this part
         self._left = [0] * packed.SHARDS  # items of each shard, to be retried
         self._seen = [0] * packed.SHARDS  # states to be judged
-        self.restart_threshold = FIRST_STATES  # states after which it may start again
+        self.restart_threshold = RESTART_THRESHOLD  # states after which it may start again
         self._digest, self._digested = 0, 0
         # Called for each shard in each round. Other entries check the types of the same tables.
         self._expand_natively = direct(
@@ -102,7 +102,7 @@ class Search:
         self.actions = np.zeros((packed.SHARDS, 256), np.int64)
         bounds = len(self.model.bounds) + 1
         # Apart, as two workers that count in one line of the cache would wait for each other.
-        self.cuts = np.zeros((packed.SHARDS, bounds + LINE // 8), np.int64)[:, :bounds]
+        self.pruned = np.zeros((packed.SHARDS, bounds + LINE // 8), np.int64)[:, :bounds]
         self._make_buffers()
 
     def _make_buffers(self) -> None:
@@ -126,7 +126,7 @@ class Search:
                 missing_rows=empty(2 * room, np.uint32),
                 fatal=empty(3 * room, np.int64),
                 actions=self.actions[shard],
-                cuts=self.cuts[shard],
+                cuts=self.pruned[shard],
                 out=self.out[shard].reshape(-1),
                 filled=self.filled[shard],
                 packed=np.empty(self.store.width, np.uint64),
@@ -146,7 +146,7 @@ class Search:
             ids = self.tables.representative(ids)
         self._fit_layout()
         target, words = self.store.pack(ids)
-        if target in self.peers.own:
+        if target in self.communicator.own:
             words[0] |= NOTICED
             self.out[target, target, : self.store.width] = words
             self.filled[target, target] = 1
@@ -154,25 +154,25 @@ class Search:
         self._judge_noticed()
         self._collect([])
 
-    def start_again(self) -> None:
+    def restart(self) -> None:
         """Forget all states, but not what is known of the protocol."""
-        self.restart_threshold = max(2 * self.store.count, FIRST_STATES)
+        self.restart_threshold = max(2 * self.store.count, RESTART_THRESHOLD)
         self.restarts += 1
         self.tables.forget_components()
         self.store.close()
-        self.store = Store(self.tables.slots, self.peers.own)
-        self.depth, self.transitions, self.findings, self._digested = -1, 0, [], 0
-        self.actions[:], self.cuts[:] = 0, 0
+        self.store = Store(self.tables.slots, self.communicator.own)
+        self.depth, self.transitions, self.violations, self._digested = -1, 0, [], 0
+        self.actions[:], self.pruned[:] = 0, 0
         self._left = [0] * packed.SHARDS
         self._make_buffers()
         self.begin()
 
     @property
-    def must_start_again(self) -> bool:
+    def must_restart(self) -> bool:
         """Whether something was left out that matters, and there is no more to learn before."""
         if not self.tables.surprised:
             return False
-        learned = self.findings or self.tables.unreduced_reason
+        learned = self.violations or self.tables.unreduced_reason
         return bool(learned) or self.store.count >= self.restart_threshold
 
     @property
@@ -221,14 +221,14 @@ class Search:
     def finish_level(self, interrupted: Callable[[], str | None]) -> None:
         """Expand the rest of this level, or stop early if ``interrupted`` returns a reason."""
         while not self.level_is_done():
-            busy = [shard for shard in self.peers.own if not self._done(shard)]
+            busy = [shard for shard in self.communicator.own if not self._done(shard)]
             self.run(self.expand, busy, self._waiting)
-            self.peers.trade(self.out, self.filled, self.store.width)
+            self.communicator.trade(self.out, self.filled, self.store.width)
             self._insert()
             self._collect(busy)
             if not (self.level_is_done() or self.stopped):
                 self.stopped = interrupted()
-            if self.stopped or self.must_start_again:
+            if self.stopped or self.must_restart:
                 break
         self._judge_noticed()
         self._share_findings()
@@ -297,37 +297,37 @@ class Search:
 
     def _judge(self, states: Iterable[tuple[int, NDArray[np.int64]]]) -> None:
         """Evaluate the state properties on some states of each shard."""
-        self._found += [Finding(*each) for each in self.judge.judge(self.store, states)]
+        self._found += [ViolationSite(*each) for each in self.checker.check(self.store, states)]
 
-    def judge_saved(self) -> bool:
+    def check_saved(self) -> bool:
         """Evaluate the state properties on all saved states, nearest first.
 
         Returns whether one is violated that is nearer than anything still to be found.
         """
-        later, self.findings = self.findings, []
+        later, self.violations = self.violations, []
         for depth, level in enumerate(self.store.levels()):
-            for shard in self.peers.own:  # one after the other: at first, nothing is known
+            for shard in self.communicator.own:  # one after the other: at first, nothing is known
                 self._judge([(shard, np.arange(level[shard].start, level[shard].stop))])
             self._share_findings()
-            if self.findings and depth <= self.depth:
+            if self.violations and depth <= self.depth:
                 return True
-        self.findings += later
+        self.violations += later
         return False
 
     def _collect(self, busy: list[int]) -> None:
         """Fill in missing table entries, and return the deferred items to the shards."""
-        news = self.peers.share(self._news(busy))
+        news = self.communicator.all_gather(self._news(busy))
         for rank, each in enumerate(news):
             if each.tables != self._digest:
                 raise ModelError(
                     f"model {self.model.name!r}: its handlers answer otherwise on another machine"
                 )
             for number, (count, cursor, left) in zip(
-                self.peers.shards(rank), each.shards, strict=True
+                self.communicator.shards(rank), each.shards, strict=True
             ):
                 shard, self._left[number] = self.store.shards[number], left
                 shard.count, shard.cursor = count, cursor
-            self.findings += each.findings
+            self.violations += each.findings
             self.transitions += each.transitions
         missing_rows = np.concatenate([each.missing_rows for each in news])
         missing_operations = np.concatenate([each.missing_operations for each in news])
@@ -372,7 +372,7 @@ class Search:
             tight=tight,
             shards=[
                 (self.store.shards[each].count, self.store.shards[each].cursor, self._left[each])
-                for each in self.peers.own
+                for each in self.communicator.own
             ],
             tables=self._digest_of_tables(),
         )
@@ -388,8 +388,8 @@ class Search:
 
     def _share_findings(self) -> None:
         found, self._found = self._found, []
-        for each in self.peers.share(found):
-            self.findings += each
+        for each in self.communicator.all_gather(found):
+            self.violations += each
 
     def _fit_layout(self) -> None:
         """Repack all states if a slot has outgrown its bits; make room for new actions."""
@@ -410,17 +410,17 @@ class Search:
     def _keep_work(self, change: Callable[[], None]) -> None:
         """Make new buffers and keep the deferred items; all successors are inserted by now."""
         self._judge_noticed()
-        waiting = self.waiting()
+        waiting = self.deferred_items()
         change()
         self._put_back(waiting)
 
-    def _step_findings(self, state: int, slot: int, row: int) -> list[Finding]:
+    def _step_findings(self, state: int, slot: int, row: int) -> list[ViolationSite]:
         ranks = self.tables.violated_by_row(self.store.ids(state), slot, row)
-        return [Finding(rank, state, (slot, row)) for rank in ranks]
+        return [ViolationSite(rank, state, (slot, row)) for rank in ranks]
 
     def deadlocks(self) -> tuple[int, int | None]:
         """Count the states without a next step, and return the nearest, if all are expanded."""
-        if self.findings or self.stopped or self.tables.reduced:
+        if self.violations or self.stopped or self.tables.reduced:
             return 0, None
         tables, store = self.tables, self.store
         free = np.zeros(tables.c.local.shape[0], np.bool_)
@@ -433,19 +433,23 @@ class Search:
                 tables.c, store.slots, store.layout, store.width, words, count, free, ids
             )
 
-        self.run(task, list(self.peers.own), store.count)
-        every = [*chain.from_iterable(self.peers.share([found[each] for each in self.peers.own]))]
+        self.run(task, list(self.communicator.own), store.count)
+        every = [
+            *chain.from_iterable(
+                self.communicator.all_gather([found[each] for each in self.communicator.own])
+            )
+        ]
         firsts = [first * packed.SHARDS + at for at, (_, first) in enumerate(every) if first >= 0]
         nearest = min(firsts, key=store.depth_of, default=None)
         return sum(count for count, _ in every), nearest
 
     def ids(self, state: int) -> NDArray[np.uint32]:
         """Return the component indices of a state, whichever part has it."""
-        is_own = state % packed.SHARDS in self.peers.own
-        told = self.peers.share(self.store.ids(state) if is_own else None)
+        is_own = state % packed.SHARDS in self.communicator.own
+        told = self.communicator.all_gather(self.store.ids(state) if is_own else None)
         return next(each for each in told if each is not None)
 
-    def waiting(self) -> list[NDArray[np.int64]]:
+    def deferred_items(self) -> list[NDArray[np.int64]]:
         """Return the deferred items of each shard."""
         return [work.todo[: work.io[kernel.IO_TODO]].copy() for work in self.work]
 
@@ -464,14 +468,14 @@ class Search:
     ) -> None:
         """Restore deferred items, counts and violating steps from a checkpoint."""
         for state, slot, row in violating:
-            if state % packed.SHARDS in self.peers.own:
+            if state % packed.SHARDS in self.communicator.own:
                 self._found += self._step_findings(state, slot, row)
         self._left = [len(items) for items in todo]
-        while self.work[0].todo.shape[0] < 2 * max(self.peers.share(max(self._left))):
+        while self.work[0].todo.shape[0] < 2 * max(self.communicator.all_gather(max(self._left))):
             self._rows_at_once *= 2
             self._make_buffers()
         self.actions = np.zeros((packed.SHARDS, len(actions)), np.int64)
-        self.actions[0], self.cuts[0] = actions, cuts
+        self.actions[0], self.pruned[0] = actions, cuts
         self._make_buffers()
         self._put_back(todo)
         self._collect([])
@@ -488,9 +492,16 @@ def new_search(
     workers: int | None,
     *,
     reduced: bool = False,
-    peers: Peers | None = None,
+    communicator: Communicator | None = None,
 ) -> Search:
     """Set up a search, or one of its parts; nothing is visited yet."""
-    tables, peers = Tables(model, symmetry, reduced=reduced), peers or Peers()
-    count = min(workers or os.cpu_count() or 1, len(peers.own))
-    return Search(model, tables, Store(tables.slots, peers.own), Judge(tables), count, peers)
+    tables, communicator = Tables(model, symmetry, reduced=reduced), communicator or Communicator()
+    count = min(workers or os.cpu_count() or 1, len(communicator.own))
+    return Search(
+        model,
+        tables,
+        Store(tables.slots, communicator.own),
+        InvariantChecker(tables),
+        count,
+        communicator,
+    )

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
 from paxiom.model_check.explore.engine.paths import path_to
-from paxiom.model_check.explore.engine.search import Finding, Search
+from paxiom.model_check.explore.engine.search import Search, ViolationSite
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.model.model import Delivery, Model
 from paxiom.model_check.semantics.budgets import Budgets
@@ -26,7 +26,7 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.semantics.trace import Trace, replay
 
 
-def trace_of(search: Search, finding: Finding) -> Trace:
+def trace_of(search: Search, finding: ViolationSite) -> Trace:
     """Replay a shortest run to a violation.
 
     Under symmetry, the search knows only a representative of each state on the path; the replay may
@@ -70,7 +70,7 @@ def _violates(search: Search, rank: int) -> Callable[[GlobalState, Transition], 
     return lambda state, step: prop in violated_by_step(search.model, state, step)
 
 
-def states_once_calm(search: Search) -> Iterator[tuple[GlobalState, int]]:
+def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
     """Yield each initial state of the search after GST, with the nearest state before it."""
     tables, store, calm = search.tables, search.store, search.model.after_gst
     slots = [*range(tables.history_slot), tables.budget_slot]
@@ -114,10 +114,10 @@ def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     c, places = tables.c, ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
     boxes = c.inbox[places[: tables.history_slot]]
     inboxes = [c.pool[c.inbox_at[box] : c.inbox_at[box + 1]].tolist() for box in boxes]
-    return composed(tables, c.local[places].tolist(), inboxes)
+    return compose_state(tables, c.local[places].tolist(), inboxes)
 
 
-def composed(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> GlobalState:
+def compose_state(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> GlobalState:
     """Return the global state with these local states, one per slot, and these inboxes."""
     *nodes, history, budgets = [tables.locals[number][1] for number in numbers]
     assert isinstance(budgets, Budgets)

@@ -200,7 +200,7 @@ class Simulator:
     def _why_incomplete(self) -> str | None:
         if self.ended < self.limits.walks:
             return self.stopped
-        missed = [repr(name) for name, seen in self.ground.judge.examples.items() if not seen]
+        missed = [repr(name) for name, seen in self.ground.checker.examples.items() if not seen]
         return f"no walk reached {', '.join(missed)}" if missed else None
 
     def result(self, compiled: float) -> SimulationResult:
@@ -224,7 +224,7 @@ class Simulator:
             limit=limits.depth,
             seed=limits.seed,
             rarity=limits.rarity,
-            examples=dict(self.ground.judge.examples),
+            examples=dict(self.ground.checker.examples),
             actions=dict(self.counts.actions),
             pruned=self.counts.cuts,
             workers=self.workers,

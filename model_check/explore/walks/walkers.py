@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.engine.invariants import Judge
+from paxiom.model_check.explore.engine.invariants import InvariantChecker
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel import walk as kernel_walk
 from paxiom.model_check.explore.engine.kernel import walkers as kernel
@@ -21,7 +21,7 @@ from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.engine.tables.steps import Tables
-from paxiom.model_check.explore.engine.tracing import composed
+from paxiom.model_check.explore.engine.tracing import compose_state
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
 from paxiom.model_check.semantics.global_state import GlobalState
 
@@ -82,7 +82,7 @@ class Ground:
         """Build the initial state, continuing the numbering of ``locals_`` and ``envelopes``."""
         self.tables, self.rarity = Tables(model, None), rarity
         self.start = self.tables.initial()
-        self.judge, self.store = Judge(self.tables), Store(self.tables.slots)
+        self.checker, self.store = InvariantChecker(self.tables), Store(self.tables.slots)
         self.locals = Numbers({} if locals_ is None else locals_, 0)
         self._envelopes = Numbers({} if envelopes is None else envelopes, 1)
         self._weights = np.zeros(256, np.int64)
@@ -92,7 +92,7 @@ class Ground:
     def reset(self) -> "Ground":
         """Return a ground with empty tables that keeps what was found out about the model."""
         fresh = Ground(self.tables.model, self.rarity, self.locals.known, self._envelopes.known)
-        fresh.judge.examples.update(self.judge.examples)
+        fresh.checker.examples.update(self.checker.examples)
         fresh.tables.handler_calls += self.tables.handler_calls
         return fresh
 
@@ -151,7 +151,7 @@ class Ground:
     ) -> list[tuple[int, int]]:
         """Return (rank of property, place) for each violation among packed states."""
         self.store.shards[0].words = words
-        found = self.judge.judge(self.store, [(0, places)])
+        found = self.checker.check(self.store, [(0, places)])
         return [(rank, state // SHARDS) for rank, state in found]
 
 
@@ -373,4 +373,4 @@ def global_state_of(ground: Ground, walkers: kernel.Walkers, walker: int) -> Glo
     ghosts = ((history, tables.history_slot), (budgets, tables.budget_slot))
     numbers = [*nodes, *(int(tables.c.local[i * tables.slots + slot]) for i, slot in ghosts)]
     boxes = zip(walkers.inboxes[walker], walkers.inbox_size[walker], strict=True)
-    return composed(tables, numbers, [box[:held].tolist() for box, held in boxes])
+    return compose_state(tables, numbers, [box[:held].tolist() for box, held in boxes])

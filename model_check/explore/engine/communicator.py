@@ -16,11 +16,11 @@ from paxiom.model_check.explore.engine.kernel.states import SHARDS
 Item = TypeVar("Item")
 
 
-class PeerError(OSError):
+class PartitionError(OSError):
     """Another part cannot go on."""
 
 
-class Peers:
+class Communicator:
     """The parts of a search, as seen from one of them. Here, it is the only one."""
 
     def __init__(self, rank: int = 0, count: int = 1) -> None:
@@ -37,21 +37,21 @@ class Peers:
         return given
 
     def exchange(self, given: Sequence[Item]) -> Sequence[Item]:
-        """Do the same; raise PeerError if a part has given up."""
+        """Do the same; raise PartitionError if a part has given up."""
         taken = self.swap(given)
         for each in taken:
-            if isinstance(each, PeerError):
+            if isinstance(each, PartitionError):
                 raise each
         return taken
 
-    def share(self, item: Item) -> Sequence[Item]:
+    def all_gather(self, item: Item) -> Sequence[Item]:
         """Tell all parts the same; return what each tells."""
         return self.exchange([item] * self.count)
 
-    def give_up(self, error: OSError) -> None:
+    def abort(self, error: OSError) -> None:
         """Tell the others, at whatever they exchange next, that this part cannot go on."""
-        if not isinstance(error, PeerError):
-            self.swap([PeerError(error.errno, error.strerror)] * self.count)
+        if not isinstance(error, PartitionError):
+            self.swap([PartitionError(error.errno, error.strerror)] * self.count)
 
     def trade(self, out: NDArray[np.uint64], filled: NDArray[np.uint64], width: int) -> None:
         """Exchange the successors that belong to other parts.
