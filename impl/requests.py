@@ -1,4 +1,4 @@
-"""The requests of clients."""
+"""Client requests, and requests for configuration changes."""
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass
@@ -37,7 +37,7 @@ Members = tuple[tuple[NodeId, str], ...]  # with their addresses, where known
 class ConfChange:
     """A request to ``add`` voters, to add ``learners``, and to ``remove`` any of them.
 
-    ``addresses`` says where new ones are.
+    ``addresses`` locates the nodes that join or move.
     """
 
     add: Nodes = frozenset()
@@ -48,7 +48,7 @@ class ConfChange:
 
 @dataclass(frozen=True, slots=True)
 class Rejection:
-    """Why a change does not begin; some objections pass by themselves."""
+    """The reason for rejecting a configuration change, and whether a retry may succeed."""
 
     reason: str
     passes: bool = False

@@ -3,13 +3,13 @@
 Source: Fred Schneider, "Implementing Fault-Tolerant Services Using the State Machine Approach: A
 Tutorial", ACM Computing Surveys 22(4), 1990.
 
-A :class:`Service` is the user's state machine. :class:`Replicated` gives each node of a protocol a
-*copy* of it, which applies the commands of the log in their order. All copies start alike and apply
-the same commands, so they go through the same states and give the same answers.
+A :class:`Service` is the user's state machine. :class:`Replicated` makes each node of a log
+protocol a *replica* of it. All replicas start in the same state and apply the same commands in the
+same order, so they return the same results.
 
-:class:`Sessions` are a service around a service. A client that gets no answer cannot know whether
-its request was lost or the answer, and has to send it again, perhaps to another leader: sessions
-apply it once all the same, and repeat the answer.
+:class:`Sessions` wraps a service to deduplicate requests. A client that gets no response cannot
+tell whether its request was executed, and retries, perhaps at another leader. Its session executes
+the request once, and repeats the cached response.
 """
 
 from collections.abc import Hashable, Iterable
@@ -47,7 +47,7 @@ class Service(Interface):
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """The answer to an operation that made ``apply`` raise an exception."""
+    """The result of an operation that raised an exception: its type name and message."""
 
     kind: str
     reason: str
@@ -62,7 +62,7 @@ class Failure:
 
 
 def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
-    """Apply ``operation``; if that fails, the state stays as it is, and the answer says why."""
+    """Apply ``operation``; on an exception, keep the state and return a Failure."""
     try:
         after, answer = service.apply(state, operation)
         if not getattr(operation, "read_only", False):
@@ -85,21 +85,21 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """The operation of a request that stands for several others, applied one after the other.
+    """Several requests in one log entry, applied in order.
 
-    ``size`` is about the number of bytes that they take in a message.
+    ``size`` is their approximate encoded size in bytes.
     """
 
     requests: tuple[Request, ...]
     size: int = 0
 
     def __hash__(self) -> int:
-        """Return a number quickly: the request that has this batch is unique without it."""
+        """Return a cheap hash: the enclosing request is unique without the batch."""
         return len(self.requests)
 
 
 def operations_in(command: Any) -> tuple[Any, ...]:
-    """Return the operations in a command of the log, which may be none or a batch."""
+    """Return the operations in a command: none for a no-op, several for a batch."""
     match command:
         case None:
             return ()
@@ -120,11 +120,11 @@ def size_of(command: Any) -> int:
 
 @dataclass(frozen=True, slots=True)
 class OwnReply(Reply):
-    """An answer that only this node gives: no entry of the log has asked for it."""
+    """A reply to a read that bypassed the log, which only this replica gives."""
 
 
 def read_only(command: Any) -> bool:
-    """Return whether all operations in a command say that they only read."""
+    """Return whether all operations in a command are declared read-only."""
     operations = operations_in(command)
     return bool(operations) and all(
         getattr(each.operation if isinstance(each, Request) else each, "read_only", False)
@@ -137,7 +137,7 @@ def read_only(command: Any) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Replica:
-    """A node: its ``server`` keeps the log; its ``machine`` has applied it up to ``applied``."""
+    """A replica: ``server`` keeps the log, and ``machine`` has applied it up to ``applied``."""
 
     server: Any
     machine: Any
@@ -148,8 +148,8 @@ class Replica:
 class Replicated(Protocol[Replica, Any]):
     """A ``service`` whose operations are the commands in the log of another protocol.
 
-    Every node answers every operation that it applies, since the client may wait at any of them.
-    The answer itself says to whom it is: see :class:`Response`.
+    Every replica replies to every operation that it applies, since the client may be waiting at any
+    of them. A :class:`Response` names its client.
     """
 
     log: Protocol[Any, Any]
@@ -169,7 +169,7 @@ class Replicated(Protocol[Replica, Any]):
         return self.follow(Replica(None, self.service.initial), self.log.recover(node, record))
 
     def receive(self, state: Replica, source: NodeId, message: Hashable) -> Step[Replica] | None:
-        """Handle a message about the log."""
+        """Handle a message of the log protocol."""
         step = self.log.receive(state.server, source, message)
         return step and self.follow(state, step)
 
@@ -178,17 +178,17 @@ class Replicated(Protocol[Replica, Any]):
         return self.log.timers(state.server)
 
     def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
-        """Handle a timer of the log, or give it a snapshot."""
+        """Handle a timer of the log protocol, or compact its log."""
         if timer == SNAPSHOT:
             return self.follow(state, self.log.compact(state.server, self.snapshot(state)))
         return self.follow(state, self.log.fire(state.server, timer))
 
     def snapshot(self, copy: Replica) -> Any:
-        """A snapshot has the whole state: with sessions, their answers too."""
+        """A snapshot contains the entire state, including the sessions."""
         return copy.machine
 
     def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
-        """Put a client's operation into the log, unless it only reads and that is not needed."""
+        """Propose a client's operation, or pass a read-only one to the protocol's read path."""
         handle = self.log.read if read_only(command) else self.log.request
         step = handle(state.server, command)
         return step and self.follow(state, step)
@@ -202,7 +202,7 @@ class Replicated(Protocol[Replica, Any]):
         return self.log.command(entry)
 
     def members(self, state: Replica) -> Members:
-        """Return the nodes that keep the log."""
+        """Return the members of the log protocol."""
         return self.log.members(state.server)
 
     def objection(self, state: Replica, change: ConfChange) -> Rejection | None:
@@ -214,7 +214,7 @@ class Replicated(Protocol[Replica, Any]):
         return self.log.leader_hint(state.server)
 
     def follow(self, copy: Replica, step: Step[Any]) -> Step[Replica]:
-        """Apply what a step of the log commits, and answer."""
+        """Apply the entries that a step of the log protocol commits, and reply."""
         machine, applied = copy.machine, copy.applied
         effects: list[Effect] = []
         answered: list[Hashable] = []
@@ -231,7 +231,7 @@ class Replicated(Protocol[Replica, Any]):
                         effects.append(Reply(answer))
                     effects += self.after_entry(applied, machine)
                 case Reply(command) if command in answered:
-                    pass  # some protocols say themselves what to answer
+                    pass  # some protocols emit Reply for an applied command themselves
                 case Reply(command):
                     effects += (
                         OwnReply(self.read(machine, each)) for each in operations_in(command)
@@ -245,7 +245,7 @@ class Replicated(Protocol[Replica, Any]):
         return ()
 
     def read(self, machine: Any, operation: Hashable) -> Any:
-        """Return what the service would answer now: a stale answer, as others may be ahead."""
+        """Return the result of a read in this replica's current state."""
         return attempt(self.service, machine, operation)[1]
 
 
@@ -254,7 +254,7 @@ class Replicated(Protocol[Replica, Any]):
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """The answer to the ``number``-th request of a client."""
+    """The response to the ``number``-th request of a client; ``value`` is the result."""
 
     client: Client
     number: int
@@ -263,7 +263,7 @@ class Response:
 
 @dataclass(frozen=True, slots=True)
 class Open:
-    """A request for a session; the value of the answer is the name of the client in it.
+    """A request for a session; its result is the session's name.
 
     The client in the request itself is a random token, which becomes a part of that name.
     """
@@ -271,14 +271,14 @@ class Open:
 
 @dataclass(frozen=True, slots=True)
 class Close:
-    """A request to end the client's session, and drop its cached answer."""
+    """A request to end the client's session, and drop its cached response."""
 
 
 @dataclass(frozen=True, slots=True)
 class SessionExpired:
-    """The value of an answer that no longer exists: the request may have been applied or not.
+    """The result of a request whose response is no longer cached; it may have been applied.
 
-    The session has expired, or its client has gone on to a later request.
+    The session has expired, or its client has since sent a later request.
     """
 
 
@@ -286,13 +286,13 @@ CLOCK: Final = Client("clock")
 
 
 def time_is(now: int) -> Request:
-    """Return the request that writes the time into the log, where all copies read the same."""
+    """Return the request that records the time in the log, so that all replicas agree on it."""
     return Request(CLOCK, now)
 
 
 @dataclass(frozen=True, slots=True)
 class Session:
-    """What is known of a client: its last answer, and when it was last heard of."""
+    """A client's cached last response, and the time of its last request."""
 
     last: Response
     used: int
@@ -313,9 +313,8 @@ class Sessions:
     """A ``service`` that applies each :class:`~paxiom.impl.requests.Request` at most once.
 
     Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014,
-    section 6.3 (cited as OD). A client numbers its requests, and sends the next one when it has the
-    answer to the last, or no longer waits for it. A session expires ``lifetime`` after its last
-    request.
+    section 6.3 (cited as OD). A client numbers its requests, and sends the next one only after the
+    previous one has completed or timed out. A session expires ``lifetime`` after its last request.
     """
 
     service: Service
@@ -329,7 +328,7 @@ class Sessions:
     # Rules.
 
     def session_of(self, table: Table, client: Client) -> Session | None:
-        """A client without a session may have had one that expired: start no other (OD §6.3)."""
+        """Never create a session implicitly: the client's may have expired (OD §6.3)."""
         return table.sessions.get(client)
 
     def is_repeated(self, session: Session, request: Request) -> bool:
@@ -337,7 +336,7 @@ class Sessions:
         return request.number <= session.last.number
 
     def answer_again(self, session: Session, request: Request) -> Response:
-        """Repeat the last answer; nobody waits for an earlier one (OD §6.3)."""
+        """Repeat the cached response; the client no longer waits for earlier ones (OD §6.3)."""
         if request.number == session.last.number:
             return session.last
         return Response(request.client, request.number, SessionExpired())
@@ -380,7 +379,7 @@ class Sessions:
         return table, Response(request.client, request.number, client)
 
     def expire(self, table: Table, now: int) -> Table:
-        """Forget unused sessions, by the time in the log (OD §6.3); it never goes back."""
+        """Expire idle sessions by the time in the log, which never decreases (OD §6.3)."""
         time, sessions = max(table.time, now), table.sessions
         for client, session in table.sessions.items():
             if time - session.used > self.lifetime:

@@ -1,13 +1,14 @@
-"""Leases for Multi-Paxos: a leader that holds a lease answers reads locally.
+"""Leases for Multi-Paxos: a leader that holds a lease serves reads locally.
 
 Sources: Tushar Chandra, Robert Griesemer and Joshua Redstone, "Paxos Made Live: An Engineering
 Perspective", PODC 2007, section 5.2 (cited as PML); the idea is that of Cary Gray and David
 Cheriton, "Leases: An Efficient Fault-Tolerant Mechanism for Distributed File Cache Consistency",
 SOSP 1989.
 
-With each promise and each vote, an acceptor *grants* a lease to the leader: for ``lease_ticks`` ticks of
-its own clock it promises nothing to others. The leader *holds* the lease that the answers of a
-quorum grant for ``margin`` ticks less, by its own clock and from the moment it sent its request.
+With each promise and each vote, an acceptor *grants* a lease to the leader: for ``lease_ticks``
+ticks of its own clock it promises nothing to others. Once a quorum has responded, the leader
+*holds* the lease. It counts from its request, on its own clock, and ends the lease ``margin`` ticks
+early.
 
 Why it is safe: the granters are a quorum of phase 2, which intersects every quorum of phase 1, so
 nobody else is elected before the grant of one of them expires. Until then only the holder's
@@ -17,7 +18,7 @@ margin must be at least that.
 
 Departures. In PML only votes grant, and an acceptor ignores all messages from others; here it only
 refuses them promises, which is enough, since nobody leads without them. A restarted acceptor, which
-has forgotten its grants, promises nothing to anybody for a whole term.
+has forgotten its grants, makes no promise for one lease duration.
 
 Left out: renewing a lease when there is nothing to write (PML proposes a dummy value); releasing a
 lease; concurrent clients: a node accepts one write at a time.

@@ -1,18 +1,19 @@
-"""Leases for Raft: for a while, a leader answers reads without asking anybody.
+"""Leases for Raft: a leader that holds a lease serves reads locally.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section
 6.4.1 (cited as OD); leases for Multi-Paxos are in :mod:`paxiom.impl.multi_paxos.lease`.
 
-A server that confirms a round of :mod:`paxiom.impl.raft.reads` also *grants* a lease: for ``lease_ticks``
-ticks of its own clock it votes for nobody. A leader *holds* the lease that a quorum has granted,
-for ``margin`` ticks less, by its own clock and from the moment it began the round.
+A server that confirms a round of :mod:`paxiom.impl.raft.reads` also *grants* a lease: for
+``lease_ticks`` ticks of its own clock it grants no vote. Once a quorum has confirmed, the leader
+*holds* the lease. It counts from the start of the round, on its own clock, and ends the lease
+``margin`` ticks early.
 
 Why it is safe: a later leader needs votes from a quorum, which shares a server with that of the
 lease. Clocks that are at most ``skew`` ticks apart can gain ``2 * skew`` ticks on each other, so
 the margin must be at least that.
 
-With leadership transfer, a successor is elected in spite of the grants. The leader has permitted
-that, so it no longer uses its lease.
+With leadership transfer, the transferee is elected despite the grants, so the leader stops using
+its lease when a transfer starts.
 """
 
 from collections.abc import Hashable, Iterable

@@ -1,1 +1,1 @@
-"""Runs the nodes of any protocol: the only place with I/O, clocks and random numbers."""
+"""The runtime, which runs protocol nodes: the only code in impl with I/O or randomness."""

@@ -41,7 +41,14 @@ from paxiom.impl.service import Failure, Service
 
 
 class OperationError(Exception):
-    """The operation has failed and changed nothing: ``apply`` raised, or it was rejected."""
+    """The operation has failed and changed nothing: ``apply`` raised, or it was rejected.
+
+    ``failure`` has the exception's type name and message.
+
+    Example:
+        >>> str(OperationError(Failure("KeyError", "'x'")))
+        "KeyError: 'x'"
+    """
 
     def __init__(self, failure: Failure) -> None:
         super().__init__(f"{failure.kind}: {failure.reason}")

@@ -1,4 +1,4 @@
-"""What the nodes of a cluster have in common, and what they tell each other and their clients."""
+"""The configuration that all nodes of a cluster share, and the codecs derived from it."""
 
 from collections.abc import Hashable
 from dataclasses import dataclass
@@ -38,12 +38,12 @@ LIFETIME = 3_600  # seconds without a request after which a client's session exp
 
 @dataclass(frozen=True, kw_only=True)
 class Cluster:
-    """A ``service`` with a protocol that keeps its ``log``, and both their names.
+    """A ``service`` replicated by the protocol ``log``; ``name`` and ``protocol`` describe them.
 
-    ``hand_over`` is the request that makes a leader let another node lead, if there is one. The
-    keys are dealt to so many ``groups``, each with a log and leader of its own. The ``witnesses``
-    vote and have no data. ``without`` is a rule that the protocol or the ``sessions`` lack. Neither
-    nodes nor data of clusters mix if any of this differs.
+    ``hand_over`` is the protocol's request for a leadership transfer, if it has one. Keys are
+    sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data. ``without``
+    names the rule that a mutant of the protocol or of ``sessions`` lacks. Nodes reject peers and
+    data directories whose description differs.
     """
 
     name: str
@@ -72,7 +72,7 @@ class Cluster:
 
     @property
     def message(self) -> Any:
-        """The type of what nodes send to each other."""
+        """The type of the messages between nodes."""
         own = get_type_hints(self.log.receive)["message"] | Digest | ToPeer
         return tuple[Stamp, own]  # type: ignore[valid-type]  # it depends on the protocol
 
@@ -85,7 +85,7 @@ class Cluster:
 
     @cached_property
     def codec(self) -> Codec:
-        """For what nodes store, and send to each other."""
+        """The codec for the journal and for messages between nodes."""
         state = type(self.log.start(self.log.nodes[0]).state)
         sessions = (
             *get_type_hints(Sessions.apply).values(),
@@ -100,7 +100,7 @@ class Cluster:
 
     @cached_property
     def codec_of_clients(self) -> Codec:
-        """For what clients and nodes send to each other."""
+        """The codec for messages between clients and nodes."""
         return codec_of_clients(*hints_of(self.service))
 
     @cached_property

@@ -1,12 +1,12 @@
 """The driver: runs a node of any protocol, the same object that the checker explores.
 
-It works in *turns*. A turn handles all events that wait, one after the other, and then writes once:
-only the last record of a turn, since nothing that rests on an earlier one has left the node. Each
-other effect waits for the records that were to be persisted before it, also by earlier steps. While
-a write is under way, further turns go on, and their records share the next write.
+It handles all queued events as one *batch*, and then writes only the batch's last record: no effect
+that depends on an earlier one has been executed. Every other effect waits until all records that
+precede it are synced. Batches continue during a write, and their records share the next one (group
+commit).
 
-To the other nodes all this looks like a node that is slow to answer, which the checker covers: the
-order of effects is the one that the handlers gave them.
+Effects keep the order that the handlers gave them, so to its peers the node is merely slow, which
+the model checker covers.
 """
 
 import math
@@ -29,7 +29,7 @@ from paxiom.impl.runtime.timing import Timing
 
 State = TypeVar("State", bound=Hashable)
 
-PAUSE = 1.0  # seconds between two looks at a full disk
+PAUSE = 1.0  # seconds between two checks of a full disk
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class Fire:
-    """A timer has run out."""
+    """A timer has expired."""
 
     timer: Hashable
 
@@ -71,14 +71,14 @@ class Ignored(Effect):
 
 @dataclass(frozen=True, slots=True)
 class Follow(Effect):
-    """The node now takes ``leader`` for the leader, perhaps itself; None if it knows of none."""
+    """The node's view of the leader has changed to ``leader``: perhaps itself, or None."""
 
     leader: NodeId | None
 
 
 @dataclass(frozen=True, slots=True)
 class MembersChanged(Effect):
-    """These are the nodes that take part from now on."""
+    """The configuration has changed to these members."""
 
     members: Members
 
@@ -95,8 +95,8 @@ class InFlight:
 class Driver(Generic[State]):
     """Runs one ``node`` of ``protocol``.
 
-    ``perform`` carries out all effects but Persist and Send: what the node tells its clients and
-    the application.
+    ``perform`` executes the effects other than Persist and Send: those for clients and the
+    application.
     """
 
     def __init__(
@@ -111,7 +111,7 @@ class Driver(Generic[State]):
         random: Random,
         perform: Callable[[Effect], object],
     ) -> None:
-        """Start the node, or restart it with what the journal has of it."""
+        """Start the node, or recover it from the journal."""
         self.protocol, self.node, self.timing = protocol, node, timing
         self.clock, self.network, self.journal, self.random = clock, network, journal, random
         self.perform = perform
@@ -124,11 +124,11 @@ class Driver(Generic[State]):
         self.numbers = count()
         self.record: Hashable = None  # the latest, which may not be written yet
         self.records: list[Hashable] = []  # to write: one, unless a step has several
-        self.begun = self.synced = self.needed = 0  # writes, counted; the next effect needs one
+        self.begun = self.synced = self.needed = 0  # write counters; ``needed`` is what the next effect waits for
         self.has_room = True
         self.leader: NodeId | None = None
         self.members: Members = tuple((node, "") for node in protocol.nodes)
-        self.busy = 0.0  # seconds spent in turns
+        self.busy = 0.0  # seconds spent handling events
         self.next_tick = clock.now() + timing.tick
         self.restart()
         self.finish_turn()
@@ -136,7 +136,7 @@ class Driver(Generic[State]):
             clock.call_at(self.next_tick, self.tick)
 
     def restart(self) -> None:
-        """Begin with what is on disk."""
+        """Start or recover from the journal's record."""
         self.record = self.journal.record
         if self.journal.is_new:
             self.take(self.protocol.start(self.node))
@@ -146,13 +146,13 @@ class Driver(Generic[State]):
     # Turns.
 
     def add(self, event: Event) -> None:
-        """Handle ``event`` in the next turn, which comes soon."""
+        """Queue ``event`` for the next batch."""
         if not self.events:
             self.clock.call_at(self.clock.now(), self.turn)
         self.events.append(event)
 
     def turn(self) -> None:
-        """Handle all events that wait."""
+        """Handle all queued events."""
         start = self.clock.now()
         events, self.events = self.events, []
         for event in events:
@@ -162,19 +162,19 @@ class Driver(Generic[State]):
         self.busy += self.clock.now() - start
 
     def tick(self) -> None:
-        """Have a turn at each tick, although nothing else may happen."""
+        """Deliver ticks even when there are no other events."""
         self.count_ticks()
         self.finish_turn()
         self.clock.call_at(self.next_tick, self.tick)
 
     def count_ticks(self) -> None:
-        """Let the protocol know how late it is: the process may have stood still until now."""
+        """Deliver all overdue ticks: the process may have been paused."""
         while self.next_tick <= self.clock.now():
             self.next_tick += self.timing.tick
             self.do(Tick())
 
     def finish_turn(self) -> None:
-        """Write, carry out the effects that need not wait, and set the timers."""
+        """Start a write, execute the effects that are ready, and set the timers."""
         leader = self.protocol.leader_hint(self.state)
         if leader != self.leader:
             self.leader = leader
@@ -188,7 +188,7 @@ class Driver(Generic[State]):
         self.set_timers()
 
     def do(self, event: Event) -> None:
-        """Handle an event, unless it needs more room than there is."""
+        """Handle an event; on a full disk, drop it if its record is large."""
         step = self.handle(event)
         if step and (self.has_room or self.is_small(step)):
             self.take(step)
@@ -219,9 +219,9 @@ class Driver(Generic[State]):
         assert_never(event)
 
     def take(self, step: Step[State]) -> None:
-        """Adopt the state after a step, and keep its effects until they may be carried out."""
+        """Adopt a step's state, and queue its records and effects."""
         self.state = step.state
-        at = -1  # a record replaces the last that waits, unless that is of the same step
+        at = -1  # a record supersedes the last queued one, except within a step
         for effect in step.effects:
             if isinstance(effect, Persist):
                 self.record = effect.record
@@ -242,18 +242,18 @@ class Driver(Generic[State]):
             self.journal.write(self.records.pop(0), self.written)
 
     def written(self, error: OSError | None) -> None:
-        """Carry out what has waited for a write, and begin the next one."""
+        """Start the next write, and execute the effects that waited for this one."""
         self.synced = self.begun
         if error is None:
             self.write()
             self.carry_out()
         elif error.errno == ENOSPC and not self.journal.is_new:
             self.run_out_of_room()
-        else:  # what was written before may be lost too, so there is no second try
+        else:  # earlier writes may be lost too, so a retry would be unsafe
             raise error
 
     def carry_out(self) -> None:
-        """Carry out, in order, the effects whose records are on disk."""
+        """Execute, in order, the effects whose records are synced."""
         while self.effects and self.effects[0][0] <= self.synced:
             _, effect = self.effects.popleft()
             if not isinstance(effect, Send):
@@ -303,7 +303,7 @@ class Driver(Generic[State]):
     # A full disk.
 
     def run_out_of_room(self) -> None:
-        """Restart with what is on disk; until there is room, vote but neither lead nor store."""
+        """Recover from the journal; until there is free space, only vote."""
         self.effects.clear()
         self.records.clear()
         self.needed = self.synced
@@ -314,7 +314,7 @@ class Driver(Generic[State]):
         self.finish_turn()
 
     def look_for_room(self) -> None:
-        """Take part again when there is room."""
+        """Resume normal operation once there is free space."""
         self.has_room = self.journal.disk.has_room()
         if self.has_room:
             self.set_timers()
@@ -322,19 +322,19 @@ class Driver(Generic[State]):
             self.clock.call_at(self.clock.now() + PAUSE, self.look_for_room)
 
     def is_small(self, step: Step[State]) -> bool:
-        """Return whether the reserve of a full disk will do for a step; else its event is lost."""
+        """Return whether a step's records fit into the reserve of a full disk."""
         records = [effect.record for effect in step.effects if isinstance(effect, Persist)]
         return all(self.journal.is_small(record) for record in records)
 
     # Timers.
 
     def restart_patience(self) -> None:
-        """Restart the timers that wait for the leader, which has given a sign of life."""
+        """Reset the election timeout after a message from the leader."""
         regular = self.timing.regular
         self.deadlines = {each: when for each, when in self.deadlines.items() if each in regular}
 
     def set_timers(self) -> None:
-        """Start the timers that may fire from now on, and stop the others."""
+        """Start the timers that have become enabled, and cancel the others."""
         now = self.clock.now()
         self.deadlines = {
             timer: self.deadlines.get(timer) or now + self.timing.duration(timer, self.random)
@@ -347,9 +347,9 @@ class Driver(Generic[State]):
             self.clock.call_at(nearest, partial(self.ring, nearest))
 
     def ring(self, alarm: float) -> None:
-        """Fire the timers that have run out."""
+        """Fire the timers that have expired."""
         if alarm != self.alarm:
-            return  # a nearer one was set since
+            return  # superseded by an earlier alarm
         self.alarm = math.inf
         due = [timer for timer in self.deadlines if self.is_due(timer)]
         for timer in due:
@@ -358,6 +358,6 @@ class Driver(Generic[State]):
             self.set_timers()
 
     def is_due(self, timer: Hashable) -> bool:
-        """Return whether ``timer`` has run out, and nothing has stopped or restarted it since."""
+        """Return whether ``timer`` is still enabled and has expired."""
         is_enabled = timer in self.protocol.timers(self.state)
         return is_enabled and self.deadlines.get(timer, math.inf) <= self.clock.now()

@@ -1,4 +1,4 @@
-"""Groups: the keys of a service, dealt to several clusters that run in the same processes."""
+"""Sharding of a service's keys over several groups in the same processes (Multi-Raft)."""
 
 import zlib
 from typing import Any
@@ -7,7 +7,7 @@ from paxiom.impl.service import Failure, Service
 
 
 def group_of(service: Service | None, operation: Any, groups: int) -> int | Failure:
-    """Return which of so many groups carries out ``operation``, or why none can."""
+    """Return the group that executes ``operation``, or a Failure if it has no valid key."""
     if groups == 1 or service is None:
         return 0
     try:

@@ -125,7 +125,7 @@ class StaleRead:
 
 @dataclass(frozen=True, slots=True)
 class StaleReadResponse:
-    """The response to Peek."""
+    """The response to StaleRead."""
 
     number: int
     value: Any
@@ -133,7 +133,7 @@ class StaleReadResponse:
 
 @dataclass(frozen=True, slots=True)
 class ConfChangeResponse:
-    """The response to a Change: the leader, and its objection if the change does not begin."""
+    """The response to a ConfChange: the leader, and the rejection, if any."""
 
     leader: NodeId | None
     objection: Rejection | None

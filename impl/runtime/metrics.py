@@ -1,4 +1,4 @@
-"""How a node is, for Prometheus: its text format."""
+"""A node's metrics, in Prometheus's text format."""
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
@@ -26,7 +26,7 @@ COUNTERS = {
 
 @dataclass
 class Histogram:
-    """Durations, counted by how long they were."""
+    """A histogram of durations."""
 
     seconds: float = 0
     counts: list[int] = field(default_factory=lambda: [0] * (len(LIMITS) + 1))

@@ -1,4 +1,4 @@
-"""A node in the real world: the event loop, connections and files around a :class:`Server`."""
+"""A real node: the event loop, connections and files around a :class:`Server`."""
 
 import asyncio
 import logging

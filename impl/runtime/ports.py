@@ -1,7 +1,7 @@
-"""The four ports of a running node to the world: clock, network, disk and random numbers.
+"""The ports through which a node reaches its environment: clock, network, disk, randomness.
 
-Nothing else from outside reaches a :class:`~paxiom.impl.runtime.driver.Driver`, so it runs in a
-simulated world as in the real one.
+A :class:`~paxiom.impl.runtime.driver.Driver` uses nothing else, so the same code runs in the
+deterministic simulator.
 """
 
 from collections.abc import Callable, Hashable
@@ -11,18 +11,18 @@ from paxiom.impl.names import NodeId
 
 
 class Clock(Protocol):
-    """Time, in seconds since any moment in the past."""
+    """Monotonic time and wall-clock time, in seconds."""
 
     def now(self) -> float:
-        """Return the time; it never goes back, and does not stop while the machine sleeps."""
+        """Return the monotonic time, which also advances while the machine is suspended."""
         ...
 
     def date(self) -> float:
-        """Return the seconds since 1970, as far as this machine knows; they may jump."""
+        """Return the wall-clock time since 1970, which may jump."""
         ...
 
     def call_at(self, when: float, action: Callable[[], object]) -> None:
-        """Call ``action`` at ``when``, or soon if that is past, but never before returning."""
+        """Schedule ``action`` for ``when``, or at once if that is past; never call it directly."""
         ...
 
 
@@ -34,14 +34,14 @@ class Network(Protocol):
         ...
 
 
-Done = Callable[[OSError | None], object]  # told later, never before the call returns
+Done = Callable[[OSError | None], object]  # called asynchronously
 
 
 class Disk(Protocol):
-    """One file, which grows at its end.
+    """One append-only file, which can also be replaced.
 
-    At most one write is under way at a time. ``done(None)`` says that what was written survives a
-    power cut; ``done(error)`` that it may not, except that ENOSPC leaves the file as it was.
+    At most one write is in progress. ``done(None)`` means that it is durable. After ``done(error)``
+    it may not be, except that ENOSPC leaves the file unchanged.
     """
 
     def read(self) -> bytes:
@@ -49,15 +49,15 @@ class Disk(Protocol):
         ...
 
     def has_room(self) -> bool:
-        """Return whether more fits than a few small entries, for which room is kept in reserve."""
+        """Return whether there is free space beyond a small reserve."""
         ...
 
     def append(self, content: bytes, done: Done) -> None:
-        """Append ``content``; after a crash, any part of its beginning may be there."""
+        """Append ``content``; a crash may leave any prefix of it."""
         ...
 
     def replace(self, content: bytes, done: Done) -> None:
-        """Replace the whole file; after a crash, it is the old one or the new one."""
+        """Replace the file atomically."""
         ...
 
 

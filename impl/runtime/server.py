@@ -1,6 +1,6 @@
-"""A node with its clients: it tells each the answer to its request, or where to send it.
+"""A replica with its clients: it batches their requests, and responds or redirects.
 
-Like the driver, it works between ports.
+Like the driver, it does I/O only through ports.
 """
 
 import logging
@@ -44,7 +44,7 @@ log = logging.getLogger("paxiom")
 
 PERIOD, PING, MINUTE = 0.1, 0.25, 60.0  # seconds
 RETRY, MAX_WAIT = 0.5, 5.0  # seconds until a request is proposed again, and until it is redirected
-FEW, MOST = 16, 10_000  # requests that may wait, at first and ever
+FEW, MOST = 16, 10_000  # the initial and the largest limit on pending requests
 MAX_WAITING_BYTES, BATCH_BYTES = 1 << 24, 1 << 18
 
 Tell = Callable[[Any, Response | NotLeader], object]
@@ -61,9 +61,9 @@ class Pending(NamedTuple):
 class Server:
     """Runs ``node`` of ``cluster``, whose service has sessions.
 
-    ``tell`` is called with answers, and the connections on which the requests came (None after
-    ``disconnect``); ``meet`` with the members, whenever they change; ``vouch`` with the members
-    according to a peer.
+    ``respond`` is called with each response and its request's connection (None after
+    ``disconnect``), ``on_members`` with each new configuration, and ``vouch`` with the members that
+    a peer reports.
     """
 
     def __init__(
@@ -111,7 +111,7 @@ class Server:
 
     @property
     def is_full(self) -> bool:
-        """Return whether further requests should wait at their clients."""
+        """Return whether the server is applying backpressure."""
         return len(self.waiting) >= self.most or self.waiting_bytes >= MAX_WAITING_BYTES
 
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
@@ -132,8 +132,8 @@ class Server:
     def submit(self) -> None:
         """Propose the writes that have arrived in as few entries as possible, and batch the reads.
 
-        An entry begins with the time, by which sessions expire, if the last one is a while ago, or
-        this node has not heard yet that it leads.
+        The first batch also carries the time, which expires sessions, if it has not been logged for
+        a minute or this node may have just become the leader.
         """
         reads: list[tuple[Request, int]] = []
         writes: list[tuple[Request, int]] = []
@@ -149,7 +149,7 @@ class Server:
             self.driver.add(driver.Request(Request(self.name, self.batches, batch)))
 
     def change(self, change: ConfChange) -> ConfChangeResponse:
-        """Change the members, if this node leads and has no objection."""
+        """Propose a configuration change, if this node leads and does not reject it."""
         if self.leader != self.node:
             return ConfChangeResponse(self.leader, None)
         objection = self.cluster.objection(self.driver.state, change) or self.loses_quorum(change)
@@ -160,8 +160,8 @@ class Server:
         return ConfChangeResponse(self.leader, objection)
 
     def loses_quorum(self, change: ConfChange) -> Rejection | None:
-        """Object until a majority of the new voters has been heard from since the first request."""
-        log: Any = self.cluster.log  # one without membership changes has objected already
+        """Reject a change until a majority of its voters has responded since it was requested."""
+        log: Any = self.cluster.log  # a protocol without membership changes has rejected it already
         voters = log.members_of(self.driver.state.server).after(change).voters
         now = self.clock.now()
         since = self.changes.setdefault(change, now)
@@ -175,12 +175,12 @@ class Server:
         )
 
     def disconnect(self, connection: Any) -> None:
-        """Answer nothing on ``connection``; its requests take up room until they are done."""
+        """Stop responding on ``connection``; its requests count as pending until they finish."""
         for key in [key for key, each in self.waiting.items() if each.connection is connection]:
             self.waiting[key] = self.waiting[key]._replace(connection=None)
 
     def peek(self, operation: Any) -> Any:
-        """Return what this replica answers now, unless the operation would change its state."""
+        """Answer a stale read from this replica's state; reject an operation that would write."""
         sessions: Any = self.cluster.service
         state = self.driver.state.machine.machine
         after, answer = attempt(sessions.service, state, operation)
@@ -188,10 +188,10 @@ class Server:
             return answer
         return Failure("ValueError", "a stale call must only read, and this one would write")
 
-    # What the node does.
+    # Peers and effects.
 
     def receive(self, source: NodeId, stamped: tuple[Stamp, Hashable]) -> None:
-        """Handle what another node has sent, in order, and never before returning."""
+        """Queue a peer's message, preserving the order of arrival."""
         stamp, message = stamped
         if not self.peers.admit(source, stamp):
             return
@@ -225,7 +225,7 @@ class Server:
         return tuple(node for node in nodes if node not in witnesses)
 
     def perform(self, effect: Effect) -> None:
-        """Carry out an effect of the node."""
+        """Execute an effect of the node."""
         match effect:
             case Apply(index, _, term):
                 self.applied, self.term = index, max(self.term, term)
@@ -259,7 +259,7 @@ class Server:
                 pass
 
     def follow(self, leader: NodeId | None) -> None:
-        """Send the clients to a new leader, if that is another node."""
+        """Record the new leader, and redirect pending requests to it."""
         self.leader = leader
         self.leader_changes += 1
         if leader != self.node:
@@ -267,23 +267,23 @@ class Server:
                 self.answer(NotLeader(client, number, leader))
 
     def publish(self, digest: Digest) -> None:
-        """Tell all nodes how this one has answered."""
+        """Send this replica's digest to the others."""
         self.digests.compare(self.node, digest)
         for node in self.digests.replicas:
             if node != self.node:
                 self.peers.send(node, digest)
 
     def answer(self, answer: Response | NotLeader) -> None:
-        """Tell the client, if it waits here."""
+        """Respond to the client, if it is waiting at this node."""
         self.answered += 1
         if pending := self.waiting.pop((answer.client, answer.number), None):
             self.waiting_bytes -= pending.size
             self.tell(pending.connection, answer)
 
     def set_limit(self) -> None:
-        """Let as many requests wait as the service can apply between two heartbeats.
+        """Limit the pending requests to what the service can apply in a heartbeat interval.
 
-        All of them may be applied in one turn, during which the node sends nothing.
+        They may all be applied in one batch, during which the node sends nothing.
         """
         busy, answered = self.driver.busy - self.seen[0], self.answered - self.seen[1]
         self.seen = self.driver.busy, self.answered

@@ -1,8 +1,7 @@
-"""How long the timers of a protocol run, and which messages need not be sent.
+"""Timer durations and flow control for a protocol.
 
-A protocol says which timers may fire, and the checker fires each at any time, so every choice made
-here is safe. A bad one costs availability: patience that ends before a heartbeat arrives deposes
-leaders that work.
+The model checker fires each enabled timer at any time, so any setting is safe. A bad one costs
+availability: an election timeout shorter than the heartbeat interval disrupts healthy leaders.
 """
 
 from collections.abc import Callable, Hashable
@@ -15,11 +14,11 @@ from paxiom.impl.runtime.ports import Random
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Timing:
-    """Timers in ``regular`` fire at every ``interval``, the others when patience ends.
+    """Timers in ``regular`` fire every ``interval``, the others after the election timeout.
 
-    Patience starts anew with each message from the leader, except ``non_heartbeats``, which it
-    sends when it no longer leads. It is drawn at random, so that nodes seldom run for leader at the
-    same time (RAFT §5.2). All times are in seconds.
+    Each message from the leader resets the election timeout, except ``non_heartbeats``, which only
+    a former leader sends. The timeout is randomized to avoid split votes (RAFT §5.2). All times are
+    in seconds.
 
     Flow control is stop-and-wait. A message of a type in ``cumulative`` supersedes earlier ones to
     the same node, so only the latest is sent, once the node has returned one of the

@@ -44,7 +44,7 @@ class KeyValueStore:
     initial: Map[str, str] = Map()
 
     def key(self, operation: Get | Put | Cas | Delete) -> str:
-        """Operations with different keys do not affect each other."""
+        """Return the operation's key; operations on different keys are independent."""
         return operation.key
 
     def apply(

@@ -1,9 +1,9 @@
 """A lock service with fencing tokens.
 
 Source: Mike Burrows, "The Chubby Lock Service for Loosely-Coupled Distributed Systems", OSDI 2006,
-section 2.4, which calls them sequencers. A holder that was stopped for a while may not know that it
-has lost its lock. So it shows its token to what the lock protects, which refuses a token lower than
-one it has seen.
+section 2.4, which calls them sequencers. A holder that was paused may not know that it has lost its
+lock. So it presents its token to the protected resource, which rejects any token lower than one it
+has seen.
 """
 
 from dataclasses import dataclass
@@ -29,7 +29,7 @@ class Acquire:
 
 @dataclass(frozen=True, slots=True)
 class Release:
-    """Free ``lock`` if this is its token: one's own, or that of a holder which seems to be dead."""
+    """Release ``lock`` if ``token`` is current, on behalf of its holder or after a timeout."""
 
     lock: str
     token: int
@@ -39,7 +39,7 @@ Locks = tuple[Map[str, Held], int]  # the locks held, and the last token given o
 
 
 class LockService:
-    """Named locks, each held by at most one owner; the answer says who holds it now, if anyone."""
+    """Named locks, each with at most one holder; an operation returns the current holder."""
 
     initial: Locks = (Map(), 0)
 

@@ -34,10 +34,10 @@ class Evidence:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pbft(ViewChanges):
-    """PBFT, with all that faulty replicas can send within ``views`` views and ``slots`` slots.
+    """PBFT, with every message that Byzantine replicas can send within ``views`` views and ``slots`` slots.
 
-    Fewer than a third of the ``nodes`` may be faulty. A ``quorum`` are 2f+1 of 3f+1 nodes. With a
-    ``liar``, other faulty replicas are only silent.
+    Fewer than a third of the ``nodes`` may be Byzantine. A ``quorum`` has 2f+1 of 3f+1 nodes. If
+    ``byzantine_node`` is given, any other Byzantine replica stays silent.
     """
 
     broadcast_types = (PrePrepare, Prepare, Commit, Checkpoint, ViewChange, NewView)

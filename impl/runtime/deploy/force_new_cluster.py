@@ -22,7 +22,7 @@ from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.runtime.upgrade import open_journal
 
-LOST = "lost"  # in place of the mark of a node that must not come back
+LOST = "lost"  # replaces the incarnation ID of a node that must not return
 TIMEOUT = 5.0  # seconds until a node counts as down
 
 

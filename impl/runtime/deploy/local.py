@@ -12,16 +12,16 @@ from pathlib import Path
 from paxiom.impl.names import NodeId
 
 MAIN = "from paxiom.model_check.cli.main import main; main()"
-FIXED_ORDER = {"PYTHONHASHSEED": "0"}  # of sets, in all processes: a service may depend on it
-PARENT = "PAXIOM_PARENT"  # the process without which a node ends
+FIXED_ORDER = {"PYTHONHASHSEED": "0"}  # fixes the iteration order of sets across replicas
+PARENT = "PAXIOM_PARENT"  # a node exits when this process does
 GRACE = 5.0  # seconds
 
 
 @dataclass
 class Processes:
-    """Runs ``paxiom cluster start`` with these ``words`` for each node, at its address.
+    """Runs ``paxiom cluster start`` with ``args`` for each node, at its address.
 
-    The folders of the nodes are in ``data``. Each process runs the Python code ``first``.
+    The nodes' directories are in ``data``. Each process first executes the Python code ``first``.
     """
 
     words: Sequence[str]
@@ -31,7 +31,7 @@ class Processes:
     running: dict[NodeId, subprocess.Popen[bytes]] = field(default_factory=dict)
 
     def start(self, node: NodeId, peers: Mapping[NodeId, str] = {}) -> None:
-        """Start a node, which finds the others at their addresses, or at those in ``peers``."""
+        """Start a node; ``peers`` overrides the addresses at which it reaches the others."""
         others = {**self.addresses, **peers}
         words = [
             *self.words,
@@ -43,9 +43,9 @@ class Processes:
         self.running[node] = subprocess.Popen(words, env=environment)  # noqa: S603 - it is paxiom
 
     def stop(self) -> None:
-        """End all nodes, and wait for them."""
+        """Stop all nodes, and wait for them."""
         for process in self.running.values():
-            process.send_signal(signal.SIGINT)  # at SIGTERM, leaders would hand over
+            process.send_signal(signal.SIGINT)  # SIGTERM would start leadership transfers
         for process in self.running.values():
             try:
                 process.wait(GRACE)
@@ -55,12 +55,12 @@ class Processes:
 
 
 def command(*words: str, first: str = "") -> list[str]:
-    """Return the command ``paxiom`` with these words, as a new process runs it."""
+    """Return the command line that runs ``paxiom`` with ``args`` in a new process."""
     return [sys.executable, "-c", first + MAIN, *words]
 
 
 async def parent_is_gone() -> None:
-    """Wait until the process that has started this node has ended, without a chance to stop it."""
+    """Wait until the parent process has died without stopping this node."""
     parent = os.environ.get(PARENT)
     while parent in (None, str(os.getppid())):  # noqa: ASYNC110 - nothing tells
         await asyncio.sleep(GRACE)

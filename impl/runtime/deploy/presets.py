@@ -1,4 +1,4 @@
-"""Clusters to run: a service on one of several protocols."""
+"""Presets: the protocols on which a service can run, with their settings."""
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
@@ -26,9 +26,9 @@ AnyProtocol = type[Protocol[Any, Any]]
 
 @dataclass(frozen=True, slots=True)
 class Preset:
-    """A protocol that keeps a log, with the arguments for a cluster, and its timing.
+    """A log protocol, with its arguments and its timing.
 
-    ``hand_over`` is the request to a leader that is about to stop, if the protocol has one.
+    ``hand_over`` is its request for a leadership transfer, if it has one.
     """
 
     protocol: AnyProtocol
@@ -94,10 +94,10 @@ def cluster(
     groups: int = 1,
     witnesses: Nodes = (),
 ) -> Cluster:
-    """Return a cluster that replicates ``service``, called ``name``, in so many ``groups``.
+    """Return a cluster that replicates ``service``, called ``name``, sharded over ``groups``.
 
-    ``without`` names a rule, and a class that lacks it: a subclass of the protocol, of one that it
-    extends, or of ``Sessions``. Only Raft has ``witnesses``.
+    ``without`` is the name of a rule and the mutant that lacks it: a subclass of the protocol, of
+    one of its bases, or of ``Sessions``. Only Raft supports ``witnesses``.
     """
     choice = PROTOCOLS[protocol]
     rule, kind = without or (None, choice.protocol)

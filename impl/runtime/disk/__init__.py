@@ -1,1 +1,1 @@
-"""What a node keeps on disk: its folder, and the journal in it."""
+"""Stable storage: a node's data directory, and its write-ahead log."""

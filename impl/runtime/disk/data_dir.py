@@ -18,7 +18,19 @@ FORMAT = 2
 
 
 class RefusedError(Exception):
-    """A node cannot start, or a command was rejected; the message says why, and what to do."""
+    """A node cannot start, or an administrative command was rejected.
+
+    The message gives the reason and a remedy.
+
+    Example:
+        >>> from paxiom import connect
+        >>> from paxiom.impl.services.kv import KeyValueStore
+        >>> try:
+        ...     connect(KeyValueStore, "nowhere")
+        ... except RefusedError as error:
+        ...     print(error)
+        'nowhere' is no address: write HOST:PORT, such as 127.0.0.1:7001
+    """
 
 
 @dataclass(frozen=True, slots=True)

@@ -34,9 +34,9 @@ def sync(file: int, *, metadata: bool = False) -> None:
 
 
 class FileDisk:
-    """The file ``journal`` in ``folder``: a :class:`~paxiom.impl.runtime.ports.Disk`.
+    """The journal's file in ``directory``: a :class:`~paxiom.impl.runtime.ports.Disk`.
 
-    ``post`` makes a call in the thread of the node.
+    ``post`` schedules a call on the node's thread.
     """
 
     def __init__(self, folder: Path, post: Post) -> None:
@@ -60,7 +60,7 @@ class FileDisk:
         return self.path.read_bytes()
 
     def has_room(self) -> bool:
-        """Return whether there is room for more than votes, after reserving some for these."""
+        """Return whether there is free space beyond the reserve, which is created if missing."""
         try:
             if not self.reserve.exists():
                 self.reserve.touch(0o600)
@@ -88,7 +88,7 @@ class FileDisk:
     # In the thread.
 
     def work(self) -> None:
-        """Write, one job after the other."""
+        """Perform the queued writes in order."""
         while job := self.jobs.get():
             write, content, done = job
             start, error = perf_counter(), None
@@ -103,7 +103,7 @@ class FileDisk:
             self.post(partial(done, error))
 
     def append_now(self, content: bytes) -> None:
-        """Append ``content``, or leave the file as it was if there is no room."""
+        """Append ``content``; on a full disk, leave the file unchanged."""
         size = os.fstat(self.file).st_size
         try:
             write_all(self.file, content)
@@ -121,7 +121,7 @@ class FileDisk:
 
 
 def replace_file(path: Path, content: bytes) -> None:
-    """Replace a file, so that even after a power cut it is the old one or the new one."""
+    """Replace a file atomically and durably."""
     new = path.with_suffix(".new")
     try:
         with open(new, "wb", buffering=0, opener=partial(os.open, mode=0o600)) as file:

@@ -1,7 +1,7 @@
-"""One journal for several drivers in a process, one of each group: their records share a write.
+"""One journal shared by all groups of a process, for group commit.
 
-The record of the journal is a tuple of theirs. What they write in the same turn of the event loop,
-or while another write is under way, is written and synced together.
+The journal's record is a tuple with one record per group. Records submitted in the same iteration
+of the event loop, or during another write, are written and synced together.
 """
 
 from collections.abc import Hashable, Iterable, Sequence
@@ -13,12 +13,12 @@ from paxiom.impl.runtime.ports import Clock, Done
 
 
 def journals_of(journal: Journal, clock: Clock, groups: int) -> "Sequence[Journal | Part]":
-    """Return a journal for each group, which are parts of ``journal`` if there are several."""
+    """Return a journal for each group: ``journal`` itself, or views of it."""
     return [journal] if groups == 1 else SharedJournal(journal, clock, groups).parts
 
 
 class SharedJournal:
-    """Divides ``journal`` into ``parts``, one for each group, which are used like journals."""
+    """Presents ``journal`` as ``parts``, one for each group."""
 
     def __init__(self, journal: Journal, clock: Clock, groups: int) -> None:
         self.journal, self.clock = journal, clock
@@ -28,25 +28,25 @@ class SharedJournal:
         self.is_writing = False
 
     def records_with(self, changes: Iterable[tuple[int, Hashable]]) -> tuple[Hashable, ...]:
-        """Return the records of all groups, new ones for some of them."""
+        """Return the records of all groups, with ``changes`` applied."""
         records = {part.group: part.record for part in self.parts}
         return tuple((records | dict(changes)).values())
 
     def write(self, group: int, record: Hashable, done: Done) -> None:
-        """Write the record of a group soon."""
+        """Queue a group's record."""
         if not (self.waiting or self.is_writing):
             self.clock.call_at(self.clock.now(), self.begin)
         self.waiting.append((group, record, done))
 
     def begin(self) -> None:
-        """Write all records that wait."""
+        """Write all queued records."""
         writes, self.waiting, self.is_writing = self.waiting, [], True
         self.files += self.journal.is_full
         records = self.records_with((group, record) for group, record, _ in writes)
         self.journal.write(records, partial(self.written, [done for *_, done in writes]))
 
     def written(self, told: list[Done], error: OSError | None) -> None:
-        """Tell those whose records these were, and write what has come in the meantime."""
+        """Notify the writers, and start the next write if records are queued."""
         for done in told:
             done(error)
         self.is_writing = False
@@ -55,12 +55,12 @@ class SharedJournal:
 
 
 class Part:
-    """The part of one group."""
+    """One group's view of a shared journal."""
 
     def __init__(self, shared: SharedJournal, group: int) -> None:
         self.shared, self.group = shared, group
         self.disk, self.codec = shared.journal.disk, shared.journal.codec
-        self.file = 0  # for which the record was made short
+        self.file = 0  # the file for which this group has taken its snapshot
 
     @property
     def is_new(self) -> bool:
@@ -79,7 +79,7 @@ class Part:
 
     @property
     def is_full(self) -> bool:
-        """Return whether it is time to make the record short, which is once for each file."""
+        """Return whether this group should take a snapshot: once for each new file."""
         return self.shared.journal.is_full or self.file < self.shared.files
 
     def write(self, record: Hashable, done: Done) -> None:
@@ -89,5 +89,5 @@ class Part:
         self.shared.write(self.group, record, done)
 
     def is_small(self, record: Hashable) -> bool:
-        """Return whether ``record`` hardly takes room."""
+        """Return whether writing ``record`` takes little space."""
         return self.shared.journal.is_small(self.shared.records_with([(self.group, record)]))

@@ -1,1 +1,1 @@
-"""Values as bytes, in chunks, and as differences from earlier ones."""
+"""Serialization: the codec, snapshot chunks, and deltas between records."""

@@ -1,4 +1,4 @@
-"""States of services in chunks of bytes, small enough to be sent between two heartbeats."""
+"""Splits snapshots into chunks that are small enough not to delay heartbeats."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -9,19 +9,19 @@ SIZE = 1 << 18  # bytes in a chunk
 
 
 class Chunks:
-    """Cuts states with ``codec``, and joins them again."""
+    """Encodes states as chunks with ``codec``, and decodes them."""
 
     def __init__(self, codec: Codec) -> None:
         self.codec = codec
         self.last: tuple[Any, Sequence[bytes]] = None, ()
 
     def cut(self, state: Any) -> Sequence[bytes]:
-        """Return ``state`` in chunks, and remember them: each is asked for by itself."""
+        """Return the chunks of ``state``; they are cached, since each is requested separately."""
         if state is not self.last[0]:
             content = self.codec.encode(state)
             self.last = state, [content[at : at + SIZE] for at in range(0, len(content), SIZE)]
         return self.last[1]
 
     def join(self, chunks: Sequence[bytes]) -> Any:
-        """Return the state that was cut into ``chunks``."""
+        """Decode a state from its ``chunks``."""
         return self.codec.decoder(Any)(b"".join(chunks))

@@ -1,6 +1,6 @@
-"""Differences between values, so that a small change of a large record needs little room on disk.
+"""Deltas between values, so that a small change to a large record is a small write.
 
-``patch(old, difference(old, new)) == new`` for all values that states are made of.
+``patch(old, difference(old, new)) == new`` for all storable values.
 """
 
 from dataclasses import dataclass, fields, is_dataclass, replace
@@ -16,7 +16,7 @@ OPAQUE = Request | Table
 
 @dataclass(frozen=True, slots=True)
 class Fields:
-    """The same dataclass, but for some fields: the difference of each, by name."""
+    """A dataclass with some fields changed: the delta of each, by name."""
 
     changed: tuple[tuple[str, Any], ...]
 
@@ -31,7 +31,7 @@ class Tail:
 
 @dataclass(frozen=True, slots=True)
 class Items:
-    """A tuple as long as the old one: the differences of some items, by position."""
+    """A tuple of unchanged length: the deltas of its changed items, by index."""
 
     changed: tuple[tuple[int, Any], ...]
 
@@ -44,12 +44,12 @@ class Exchange:
     added: frozenset[Any]
 
 
-# Of all other values, the difference is the new value.
+# For any other value, the delta is the new value itself.
 Difference = Fields | Tail | Items | Exchange
 
 
 def difference(old: Any, new: Any) -> Any:
-    """Return what makes ``new`` out of ``old``."""
+    """Return the delta from ``old`` to ``new``."""
     if type(old) is not type(new) or isinstance(new, OPAQUE):
         return new
     if isinstance(new, tuple) and len(old) == len(new):
@@ -69,14 +69,14 @@ def difference(old: Any, new: Any) -> Any:
 
 
 def shared(old: tuple[Any, ...], new: tuple[Any, ...]) -> int:
-    """Return how many items two tuples share at the beginning."""
+    """Return the length of the common prefix of two tuples."""
     if new[: len(old)] == old:
         return len(old)
     return next(at for at in count() if new[at : at + 1] != old[at : at + 1])
 
 
 def patch(old: Any, change: Any) -> Any:
-    """Return what ``change`` makes out of ``old``."""
+    """Apply the delta ``change`` to ``old``."""
     match change:
         case Fields(changed):
             return replace(old, **{name: patch(getattr(old, name), each) for name, each in changed})

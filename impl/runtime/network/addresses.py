@@ -1,4 +1,4 @@
-"""Addresses of nodes, and the certificates by which nodes and clients know each other."""
+"""Addresses, and the TLS certificates that authenticate nodes and clients."""
 
 import re
 import ssl
@@ -33,10 +33,10 @@ def is_local(host: str) -> bool:
 
 
 class Certificates:
-    """The certificates in ``folder``: ``cert.pem`` and ``key.pem`` are one's own.
+    """The TLS files in ``directory``: this party's ``cert.pem`` and ``key.pem``, and ``ca.pem``.
 
-    ``ca.pem`` has signed those of all nodes and clients. The common name of a node's certificate is
-    the name of the node.
+    The authority has signed the certificates of all nodes and clients. A node's certificate has the
+    node's name as its common name.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -45,10 +45,10 @@ class Certificates:
         self.calling = self.context(ssl.PROTOCOL_TLS_CLIENT)
 
     def context(self, protocol: int) -> ssl.SSLContext:
-        """Return what one side of a connection accepts of the other."""
+        """Return a context for mutual TLS."""
         authority, own, key = (self.folder / name for name in FILES)
         context = ssl.SSLContext(protocol)
-        context.check_hostname = False  # nodes have names of their own
+        context.check_hostname = False  # the common name is checked instead
         context.verify_mode = ssl.CERT_REQUIRED
         try:
             context.load_verify_locations(authority)

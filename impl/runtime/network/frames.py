@@ -50,7 +50,7 @@ class Connection(asyncio.Protocol):
     # Called by the event loop.
 
     def connection_made(self, transport: Any) -> None:
-        """Begin."""
+        """Store the transport."""
         self.transport = transport
         if self.is_closed:
             transport.close()
@@ -63,7 +63,7 @@ class Connection(asyncio.Protocol):
             self.grown()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Report why it ended."""
+        """Report why the connection has ended."""
         self.is_closed = True
         self.arrived.clear()
         self.leaving.clear()
@@ -175,7 +175,7 @@ async def dial(address: tuple[str, int], certificates: Certificates | None) -> C
 
 
 def tune(connected: socket.socket) -> None:
-    """Send small frames at once, and notice a dead peer or a cut network."""
+    """Disable Nagle's algorithm, and detect dead peers and partitions."""
     connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     if hasattr(socket, "TCP_USER_TIMEOUT"):  # Linux

@@ -105,7 +105,7 @@ class Gateway:
         admit()
 
     def objection(self, hello: Hello, certified: str | None) -> str | None:
-        """Return why a connection is rejected, if it is."""
+        """Return the reason to reject a connection, or None."""
         node, own = hello.node, str(self.cluster)
         if hello.version != VERSION:
             return f"{self.node} speaks version {VERSION} of the protocol, not {hello.version}"

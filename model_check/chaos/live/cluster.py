@@ -59,9 +59,9 @@ class Outcome:
 
 
 class Chaos:
-    """Runs ``cluster`` as ``paxiom cluster start`` does with these ``words``, and lets faults strike.
+    """Starts ``cluster`` with the command-line ``args``, and injects faults.
 
-    ``tell`` is called with a line for each fault.
+    ``report`` is called with a line for each fault.
     """
 
     def __init__(

@@ -73,7 +73,7 @@ class FaultyClock(LoopClock):
 
 
 def install() -> None:
-    """Let the node that this process runs have these, a short log, and a flight recorder."""
+    """Give this process's node the faulty disk and clock, early compaction and a recorder."""
     FaultyClock.folder = Path(sys.argv[sys.argv.index("--data") + 1])
     own = {"FileDisk": FaultyDisk, "LoopClock": FaultyClock}
     vars(node).update(own, Server=FlightRecorder)

@@ -22,9 +22,21 @@ def simulated(
     cluster: Cluster | None = None,
     server: type[Server] = Server,
 ) -> type[RuleBasedStateMachine]:
-    """Return a state machine that calls ``service``, and breaks and repairs the machines.
+    """Return a Hypothesis state machine that tests ``service`` in the deterministic simulator.
 
-    ``operations`` are drawn by default from the type hint of ``apply``.
+    Hypothesis chooses the calls and the faults. An example fails if its history is not
+    linearizable, or if a node stops with an error.
+
+    Args:
+        service: The service.
+        operations: A strategy for its operations; by default from the type hint of ``apply``.
+        cluster: The cluster to simulate; by default three Raft nodes.
+        server: The class of its servers.
+
+    Example:
+        >>> from paxiom.impl.services.kv import KeyValueStore
+        >>> class TestStore(simulated(KeyValueStore()).TestCase):
+        ...     pass
     """
     running = cluster or presets.cluster(service, type(service).__name__, node_ids(NODES))
     drawn = st.from_type(hints_of(service)[0]) if operations is None else operations
