@@ -15,10 +15,10 @@ from paxiom import (
     Step,
     Subject,
     always,
+    majority,
     node_ids,
     reachable,
 )
-from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Follower, Message, Raft, Server, Stable
 
 LOST, *_ = NODES = node_ids(3)

@@ -4,18 +4,18 @@
 from dataclasses import dataclass, replace
 
 from paxiom import (
+    ByzantineProtocol,
+    ConsensusMonitor,
     Decide,
     Delivery,
     Faults,
     Model,
     Network,
     NodeId,
-    Protocol,
     Step,
     broadcast,
     node_ids,
 )
-from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.spec.properties.consensus import agreement, some_decision
 
 SENDER = NodeId("n1")
@@ -32,7 +32,7 @@ class Listener:
 
 
 @dataclass(frozen=True)
-class Broadcast(Protocol[Listener, Message]):
+class Broadcast(ByzantineProtocol[Listener, Message]):
     """The sender says a value; nodes decide it when all but one have heard it."""
 
     nodes: tuple[NodeId, ...]

@@ -11,10 +11,9 @@ dataclasses, enums, tuples, frozensets, frozendicts. No field may hold a list, a
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass
-from typing import ClassVar, Final, Generic, TypeVar
+from typing import Final, Generic, TypeVar
 
 from paxiom.impl.names import NodeId, Round
-from paxiom.impl.requests import ConfChange, Members, Rejection
 
 State = TypeVar("State", bound=Hashable)
 Message = TypeVar("Message", bound=Hashable)
@@ -102,14 +101,6 @@ class Protocol(ABC, Generic[State, Message]):
     """
 
     nodes: tuple[NodeId, ...]
-    broadcast_types: ClassVar[
-        tuple[type, ...]
-    ] = ()  # messages that are always sent to all other nodes
-
-    @property
-    def tolerates(self) -> int | None:
-        """How many Byzantine nodes the protocol is designed for, if it says so."""
-        return None
 
     @abstractmethod
     def start(self, node: NodeId) -> Step[State]:
@@ -134,36 +125,6 @@ class Protocol(ABC, Generic[State, Message]):
         """Handle a client's ``command``, or return None to ignore it."""
         raise NotImplementedError
 
-    def read(self, state: State, command: Hashable) -> Step[State] | None:
-        """Handle a client's ``command`` that changes nothing; by default, like any other.
-
-        The effect ``Reply(command)`` has the state machine answer it, as it is then.
-        """
-        return self.request(state, command)
-
-    def command(self, entry: Hashable) -> Hashable:
-        """Return the client's command in an ``entry`` of the log, or None if there is none."""
-        return entry
-
-    def compact(self, state: State, machine: Hashable) -> Step[State]:
-        """Handle the timer SNAPSHOT: ``machine`` has the state after all entries applied so far.
-
-        A log that can do without these entries has this timer.
-        """
-        raise NotImplementedError
-
-    def members(self, state: State) -> Members:
-        """Return the nodes that take part, as ``state`` has it, and where they are if it knows."""
-        return tuple((node, "") for node in self.nodes)
-
-    def objection(self, state: State, change: ConfChange) -> Rejection | None:
-        """Return why a leader does not begin a ``change`` of the members, if so."""
-        return Rejection("the protocol of this cluster cannot change its nodes")
-
-    def leader_hint(self, state: State) -> NodeId | None:
-        """Return the leader, if this node knows it, so that clients can be redirected."""
-        return None
-
     def tick(self, state: State) -> Step[State]:
         """Handle a tick of the node's clock, in models with clocks."""
         raise NotImplementedError
@@ -174,25 +135,6 @@ class Protocol(ABC, Generic[State, Message]):
         A node that persists something in ``start`` can distinguish a lost disk from a first boot.
         """
         raise NotImplementedError
-
-    def byzantine_messages(self, node: NodeId) -> Iterable[Message]:
-        """Return all that a faulty ``node`` can sign by itself, in models with Byzantine faults.
-
-        It sends all of this to every other node. That covers each choice of what to send to whom,
-        since messages may arrive at any time, or never.
-        """
-        raise NotImplementedError
-
-    def collect(
-        self, collected: Hashable, node: NodeId, source: NodeId, message: Message
-    ) -> Step[Hashable] | None:
-        """Return what a faulty ``node`` can send once it has ``message``, signed by ``source``.
-
-        Only protocols with certificates, which are made of the signatures of others, need this.
-        ``collected`` is the state of the last such step, None at first. A faulty node forwards
-        messages in any case; those in ``broadcast_types`` only to their signer.
-        """
-        return None
 
     def others(self, node: NodeId) -> tuple[NodeId, ...]:
         """Return all nodes except ``node``."""

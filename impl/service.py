@@ -18,9 +18,10 @@ from dataclasses import dataclass, replace
 from typing import Any, Final, runtime_checkable
 from typing import Protocol as Interface
 
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import SNAPSHOT, Apply, Effect, Protocol, Reply, Restore, Step
+from paxiom.impl.protocol import SNAPSHOT, Apply, Effect, Reply, Restore, Step
 from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 
 MAX_REASON = 1_000  # characters
@@ -145,14 +146,14 @@ class Replica:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Replicated(Protocol[Replica, Any]):
+class Replicated(LogProtocol[Replica, Any]):
     """A ``service`` whose operations are the commands in the log of another protocol.
 
     Every replica replies to every operation that it applies, since the client may be waiting at any
     of them. A :class:`Response` names its client.
     """
 
-    log: Protocol[Any, Any]
+    log: LogProtocol[Any, Any]
     service: Service
 
     @property
@@ -205,9 +206,9 @@ class Replicated(Protocol[Replica, Any]):
         """Return the members of the log protocol."""
         return self.log.members(state.server)
 
-    def objection(self, state: Replica, change: ConfChange) -> Rejection | None:
+    def rejection(self, state: Replica, change: ConfChange) -> Rejection | None:
         """Return why the log does not change its nodes."""
-        return self.log.objection(state.server, change)
+        return self.log.rejection(state.server, change)
 
     def leader_hint(self, state: Replica) -> NodeId | None:
         """Return the leader, if this node knows it, so that clients can be redirected."""

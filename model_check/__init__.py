@@ -1,1 +1,5 @@
-"""Every reachable state: the environment, the explorers, traces and the command line."""
+"""The model checker: semantics, explorers, traces and the command line.
+
+This package is internal. Import from :mod:`paxiom`, :mod:`paxiom.testing`, :mod:`paxiom.logic`
+or :mod:`paxiom.protocols` instead.
+"""

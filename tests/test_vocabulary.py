@@ -7,7 +7,7 @@ import paxiom
 
 
 def test_every_name_is_there() -> None:
-    assert {"Model", "Protocol", "Send", "Step", "always", "explore"} <= set(dir(paxiom))
+    assert {"Model", "Protocol", "Send", "Step", "always", "check"} <= set(dir(paxiom))
     assert all(hasattr(paxiom, name) for name in dir(paxiom))
 
 

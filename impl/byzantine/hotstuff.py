@@ -25,8 +25,9 @@ from enum import Enum
 from itertools import chain
 from typing import assert_never
 
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId, Round, Value
-from paxiom.impl.protocol import Apply, Effect, Protocol, Send, Step, broadcast
+from paxiom.impl.protocol import Apply, Effect, Send, Step, broadcast
 from paxiom.impl.quorum import QuorumSystem, liars
 
 
@@ -153,7 +154,7 @@ class Replica:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class HotStuff(Protocol[Replica, Message]):
+class HotStuff(ByzantineProtocol[Replica, Message]):
     """Basic HotStuff among ``nodes``.
 
     Any two sets of ``quorum`` must share a correct node. The ``leaders`` rotate, one view each. A
@@ -328,7 +329,7 @@ class HotStuff(Protocol[Replica, Message]):
         for view in range(parent.view + 1, len(self.leaders) + 1):
             yield from (Proposal(Block(view, command, parent)) for command in self.commands)
 
-    def collect(
+    def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
         """Vote for every block, and show every certificate."""

@@ -11,8 +11,9 @@ from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
 
 from paxiom.impl.byzantine.generals import Order, majority
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Decide, Protocol, Step, broadcast
+from paxiom.impl.protocol import Decide, Step, broadcast
 from paxiom.impl.quorum import liars
 
 
@@ -41,7 +42,7 @@ class General:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class OralMessages(Protocol[General, Command | Report]):
+class OralMessages(ByzantineProtocol[General, Command | Report]):
     """OM(1) among ``nodes``, commanded by the first. Tolerating a traitor takes four."""
 
     broadcast_types = (Command, Report)

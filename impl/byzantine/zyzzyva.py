@@ -27,8 +27,9 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from typing import assert_never
 
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId, Round, Value
-from paxiom.impl.protocol import Protocol, Reply, Send, Step, broadcast
+from paxiom.impl.protocol import Reply, Send, Step, broadcast
 from paxiom.impl.quorum import QuorumSystem, liars
 
 # --- messages ---------------------------------------------------------------------------------
@@ -130,7 +131,7 @@ class Replica:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Zyzzyva(Protocol[Replica, Message]):
+class Zyzzyva(ByzantineProtocol[Replica, Message]):
     """Agreement on the first request.
 
     A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so one of them is correct. Byzantine
@@ -322,7 +323,7 @@ class Zyzzyva(Protocol[Replica, Message]):
                     yield order
                     yield from self.reports_with(order)
 
-    def collect(
+    def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
         """Report the orders of others, and certificates once there are enough responses."""

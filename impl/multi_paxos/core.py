@@ -32,8 +32,9 @@ from enum import Enum
 from typing import assert_never
 
 from paxiom.impl.ballots import Ballot, ballot_above
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Apply, Effect, Lead, Persist, Protocol, Send, Step, broadcast
+from paxiom.impl.protocol import Apply, Effect, Lead, Persist, Send, Step, broadcast
 from paxiom.impl.quorum import QuorumSystem
 
 NOOP = None  # a command that changes nothing
@@ -180,7 +181,7 @@ class Server:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class MultiPaxos(Protocol[Server, Message]):
+class MultiPaxos(LogProtocol[Server, Message]):
     """Multi-Paxos among ``nodes``, of which ``leaders`` (default: all) may lead.
 
     Every quorum of ``phase1`` must intersect every quorum of ``phase2``; ``majority(nodes)`` for

@@ -39,8 +39,9 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from typing import ClassVar, assert_never
 
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId, Round
-from paxiom.impl.protocol import Apply, Effect, Lead, Persist, Protocol, Send, Step
+from paxiom.impl.protocol import Apply, Effect, Lead, Persist, Send, Step
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.impl.raft.conflicts import refuse_conflicts
 
@@ -196,7 +197,7 @@ def extended(log: Log, *entries: Entry) -> Log:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Raft(Protocol[Server, Message]):
+class Raft(LogProtocol[Server, Message]):
     """Raft among ``nodes``.
 
     Any two quorums must intersect; ``majority(nodes)`` is the usual choice. A message carries at

@@ -72,9 +72,9 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
         """A witness serves no reads."""
         return None if state.id in self.witnesses else super().read(state, command)
 
-    def objection(self, state: Server, change: ConfChange) -> Rejection | None:
+    def rejection(self, state: Server, change: ConfChange) -> Rejection | None:
         """Also reject a change that would leave only witnesses as voters."""
-        objection = super().objection(state, change)
+        objection = super().rejection(state, change)
         if not objection and self.members_of(state).after(change).voters <= {*self.witnesses}:
             return Rejection("only witnesses would be left, which have no data")
         return objection

@@ -174,12 +174,12 @@ class Membership(Raft):
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
         """Leader: append a command, or a configuration change unless it is rejected."""
         if isinstance(command, ConfChange):
-            if not isinstance(state.role, Leader) or self.objection(state, command):
+            if not isinstance(state.role, Leader) or self.rejection(state, command):
                 return None
             command = self.next_members(state, command)
         return super().request(state, command)
 
-    def objection(self, state: Server, change: ConfChange) -> Rejection | None:
+    def rejection(self, state: Server, change: ConfChange) -> Rejection | None:
         """Return the reason to reject a configuration change, or None."""
         now = self.members_of(state)
         then = now.after(change)

@@ -6,8 +6,8 @@ from functools import cached_property
 from inspect import signature
 from typing import Any, get_type_hints
 
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Protocol
 from paxiom.impl.runtime.digests import Audited, Digest
 from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
 from paxiom.impl.runtime.encoding.differences import Difference
@@ -49,7 +49,7 @@ class Cluster:
     name: str
     service: Service
     protocol: str
-    log: Protocol[Any, Any]
+    log: LogProtocol[Any, Any]
     timing: Timing
     hand_over: Hashable = None
     without: str | None = None

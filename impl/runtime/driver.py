@@ -18,8 +18,9 @@ from functools import partial
 from itertools import count
 from typing import Any, Generic, TypeVar, assert_never
 
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Protocol, Send, Step
+from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Send, Step
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import Part
@@ -101,7 +102,7 @@ class Driver(Generic[State]):
 
     def __init__(
         self,
-        protocol: Protocol[State, Any],
+        protocol: LogProtocol[State, Any],
         node: NodeId,
         timing: Timing,
         *,

@@ -152,7 +152,7 @@ class Server:
         """Propose a configuration change, if this node leads and does not reject it."""
         if self.leader != self.node:
             return ConfChangeResponse(self.leader, None)
-        objection = self.cluster.objection(self.driver.state, change) or self.loses_quorum(change)
+        objection = self.cluster.rejection(self.driver.state, change) or self.loses_quorum(change)
         if not (objection and objection.passes):
             self.changes.pop(change, None)
         if objection is None:

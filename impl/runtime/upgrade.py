@@ -10,7 +10,8 @@ from collections.abc import Hashable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from paxiom.impl.protocol import SNAPSHOT, Persist, Protocol
+from paxiom.impl.log_protocol import LogProtocol
+from paxiom.impl.protocol import SNAPSHOT, Persist
 from paxiom.impl.requests import Request
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError
@@ -67,7 +68,7 @@ def open_journal(
 
 def has_snapshots(cluster: Cluster) -> bool:
     """Return whether the protocol can compact its log."""
-    return type(cluster.log).compact is not Protocol.compact
+    return type(cluster.log).compact is not LogProtocol.compact
 
 
 def has_operations(record: Any) -> bool:

@@ -29,13 +29,13 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from typing import assert_never
 
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId, Round
 from paxiom.impl.protocol import (
     Apply,
     Effect,
     Lead,
     Persist,
-    Protocol,
     Reply,
     Send,
     Step,
@@ -237,7 +237,7 @@ Answers = frozenset[tuple[NodeId, RecoveryResponse]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Replication(Protocol[Replica, Message]):
+class Replication(LogProtocol[Replica, Message]):
     """Normal operation, view changes and state transfer; a subclass adds recovery."""
 
     nodes: tuple[NodeId, ...]

@@ -35,8 +35,9 @@ from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, replace
 from typing import assert_never
 
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId, Round, Tally
-from paxiom.impl.protocol import Apply, Effect, Lead, Persist, Protocol, Send, Step, broadcast
+from paxiom.impl.protocol import Apply, Effect, Lead, Persist, Send, Step, broadcast
 from paxiom.impl.quorum import QuorumSystem
 
 
@@ -261,7 +262,7 @@ class Server:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Zab(Protocol[Server, Message]):
+class Zab(LogProtocol[Server, Message]):
     """Zab among ``nodes``, of which only ``leaders`` (default: all) can be elected.
 
     Any two quorums must intersect; ``majority(nodes)`` is the usual choice. The ``network`` must

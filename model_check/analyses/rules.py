@@ -12,9 +12,11 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.service import Service
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import INTERFACES, Model
 from paxiom.model_check.model.source import (
     changed_part,
     overridden,
@@ -27,7 +29,7 @@ from paxiom.model_check.protocols.bug import Bug, UnknownNameError
 from paxiom.model_check.targets import models as load
 
 AnyProtocol = type[Any]  # or the class of a service
-HANDLERS = {*dir(Protocol), *dir(Service)}
+HANDLERS = {*dir(LogProtocol), *dir(ByzantineProtocol), *dir(Service)}
 
 
 @dataclass(frozen=True)
@@ -130,7 +132,9 @@ def _before_the_handlers(protocol: AnyProtocol) -> Iterator[str]:
 
 def _parts(protocol: AnyProtocol) -> list[type]:
     """Return the classes of a protocol, base classes first."""
-    return [kind for kind in reversed(protocol.__mro__) if kind not in Protocol.__mro__]
+    return [
+        kind for kind in reversed(protocol.__mro__) if kind not in {*INTERFACES, *Protocol.__mro__}
+    ]
 
 
 def _own_methods(kind: type) -> Iterator[str]:

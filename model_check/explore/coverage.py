@@ -14,7 +14,7 @@ from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.growth import growing
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json
-from paxiom.model_check.model.model import Model, Received
+from paxiom.model_check.model.model import INTERFACES, Model, Received
 from paxiom.model_check.model.source import RAW, Override, overrides, parts, with_parts
 from paxiom.model_check.semantics.dependencies import identity
 from paxiom.model_check.semantics.environment import kind_name
@@ -32,7 +32,7 @@ IDLE = {
     "fire": "timer {} never changes anything: fire() returns the same state, no effects",
     "request": "request {} never changes anything; does request() return a Step?",
 }
-HANDLERS = (*IDLE, "start", "timers", "tick", "recover", "byzantine_messages", "collect")
+HANDLERS = (*IDLE, "start", "timers", "tick", "recover", "byzantine_messages", "byzantine_receive")
 LATEST = 1000  # states, in which growth without end shows
 
 
@@ -64,7 +64,10 @@ def covered(
 
 def too_many_byzantine(model: Model) -> Iterator[str]:
     """Say if more nodes may be Byzantine than the protocol is designed for."""
-    faulty, borne = model.faults.byzantine, model.protocol.tolerates
+    faulty, borne = (
+        model.faults.byzantine,
+        model.adversary.tolerates if model.faults.byzantine else None,
+    )
     if borne is not None and faulty > borne:
         nodes = len(model.nodes)
         yield f"{faulty} Byzantine of {nodes} nodes: {nodes} tolerate {borne or 'none'}"
@@ -80,7 +83,8 @@ class _Coverage:
         )
         self.latest = deque[Any](maxlen=LATEST)
         self.called = set[tuple[int, int]]()  # identities of functions
-        self.handlers = {identity(getattr(model.protocol, name)): name for name in HANDLERS}
+        defined = (name for name in HANDLERS if hasattr(model.protocol, name))
+        self.handlers = {identity(getattr(model.protocol, name)): name for name in defined}
         self.calls: list[tuple[str, Invocation]] = []  # of handlers, if any rule is overridden
         self.observed = False  # whether observe= ever returned something
 
@@ -205,7 +209,7 @@ def declared(protocol: type) -> list[str]:
     """Return the message types that a protocol declares: class P(Protocol[State, A | B])."""
     for base in protocol.__mro__:
         for declared in base.__dict__.get("__orig_bases__", ()):
-            if get_origin(declared) is Protocol:
+            if get_origin(declared) in INTERFACES:
                 messages = get_args(declared)[-1]
                 kinds = get_args(messages) or (messages,)
                 return [kind.__name__ for kind in kinds if hasattr(kind, "__dataclass_fields__")]

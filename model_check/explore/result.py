@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum
+from typing import Protocol
 
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
@@ -74,7 +75,17 @@ def verdict_of(
     return Verdict.HOLDS if all(examples.values()) else Verdict.UNREACHED
 
 
-@dataclass(frozen=True, kw_only=True)
+class Display(Protocol):
+    """Renders a result. The implementation is in the view layer, which this one cannot import."""
+
+    def text(self, result: "Result") -> str:
+        """Return the result as plain text."""
+
+    def html(self, result: "Result") -> str:
+        """Return the result as an HTML fragment."""
+
+
+@dataclass(frozen=True, kw_only=True, repr=False)
 class Result:
     """The outcome of a search. Both explorers return the same kind.
 
@@ -117,7 +128,19 @@ class Result:
     evaluations: int = 0  # of properties
     local_states: int = 0
     components: int = 0
+    display: Display | None = field(default=None, compare=False)
+
+    def __repr__(self) -> str:
+        violated = f" ({self.violation.name})" if self.violation else ""
+        return f"<{self.model}: {self.verdict.value}{violated}, {self.states:,} states>"
+
+    def __str__(self) -> str:
+        return self.display.text(self) if self.display else repr(self)
+
+    def _repr_html_(self) -> str | None:
+        """Show the trace viewer in a notebook."""
+        return self.display.html(self) if self.display else None
 
     def __bool__(self) -> bool:
-        """Whether the verdict is HOLDS, so that ``assert explore(model)`` means what it says."""
+        """Whether the verdict is HOLDS, so that ``assert check(model)`` means what it says."""
         return self.verdict is Verdict.HOLDS

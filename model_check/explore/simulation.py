@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from paxiom.model_check.explore.result import Result
 
 
-@dataclass(frozen=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True, repr=False)
 class SimulationResult(Result):
     """The outcome of a simulation.
 

@@ -20,7 +20,6 @@ from math import factorial, prod
 from typing import Any, NoReturn, TypeVar, get_args, get_origin
 
 from paxiom.impl.names import Label, NodeId
-from paxiom.impl.protocol import Protocol
 from paxiom.model_check.explore.renaming import (
     REMEDY,
     Renaming,
@@ -29,7 +28,7 @@ from paxiom.model_check.explore.renaming import (
     key,
     order_matters,
 )
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.model import INTERFACES, Model, ModelError
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
     Deliver,
@@ -263,7 +262,7 @@ def _declared_orders(model: Model) -> Iterable[str]:
         argument
         for base in type(model.protocol).__mro__
         for generic in base.__dict__.get("__orig_bases__", ())
-        if get_origin(generic) is Protocol
+        if get_origin(generic) in INTERFACES
         for argument in get_args(generic)
     ]
     for kind in declared_types(declared):

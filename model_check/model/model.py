@@ -13,12 +13,15 @@ from dataclasses import dataclass, field, fields, replace
 from enum import Enum
 from typing import Any
 
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import Label, NodeId
 from paxiom.impl.protocol import Effect, Protocol
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Kind, Property, Subject
 
+INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
 MOST = 1_000_000  # the largest count in a model: far more than any search can handle
 
 
@@ -369,6 +372,12 @@ class Model:
         return self.protocol.nodes
 
     @property
+    def adversary(self) -> ByzantineProtocol[Any, Any]:
+        """The protocol of a model with Byzantine faults, which defines what they can send."""
+        assert isinstance(self.protocol, ByzantineProtocol)
+        return self.protocol
+
+    @property
     def empty_at_gst(self) -> bool:
         """Whether the model assumes that no message is in flight at GST."""
         synchrony = self.after_gst and self.after_gst.synchrony
@@ -679,7 +688,9 @@ def _complaints_about_liars(model: Model) -> list[str]:
             "after_gst() does not cover what Byzantine nodes do after GST: put the temporal "
             "properties in properties=, or check silent nodes only, with Faults(crash_stops=...)"
         )
-    if kind.byzantine_messages is Protocol.byzantine_messages:
+    if not issubclass(kind, ByzantineProtocol):
+        found.append(f"it has Byzantine nodes, so {kind.__name__} must subclass ByzantineProtocol")
+    elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
         found.append(
             f"it has Byzantine nodes, but {kind.__name__} does not define byzantine_messages(node): return "
             "every message that a faulty node can sign by itself"

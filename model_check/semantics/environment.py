@@ -633,7 +633,7 @@ def _lie(model: Model, node: NodeId) -> Outcome:
         model,
         node,
         f"byzantine_messages({node})",
-        Invocation(model.protocol.byzantine_messages, (node,), to_others),
+        Invocation(model.adversary.byzantine_messages, (node,), to_others),
     )
     costs = (BYZANTINE, Corrupt(node)) if model.tracks_optional else (BYZANTINE,)
     return replace(outcome, action=BYZANTINE.label, costs=costs, fault=BYZANTINE)
@@ -645,7 +645,7 @@ def _collect(
     """Replay a message, also to its signer, and send the certificates that it completes."""
     source, message = envelope.source, envelope.message
     all_have_it = (
-        isinstance(message, model.protocol.broadcast_types) and not model.network.partitioned
+        isinstance(message, model.adversary.broadcast_types) and not model.network.partitioned
     )
     receivers = (to for to in model.protocol.others(node) if to == source or not all_have_it)
     copies = tuple(Forward(source, to, message) for to in receivers)
@@ -654,8 +654,10 @@ def _collect(
         step = step or Step(collected)
         return Step(step.state, (*step.effects, *copies))
 
-    name = f"collect({collected!r}, {node}, {source}, {message!r})"
-    call = Invocation(model.protocol.collect, (collected, node, source, message), with_copies)
+    name = f"byzantine_receive({collected!r}, {node}, {source}, {message!r})"
+    call = Invocation(
+        model.adversary.byzantine_receive, (collected, node, source, message), with_copies
+    )
     outcome = _dishonest(model, node, name, call)
     if outcome.sent or outcome.local.state != collected:
         yield replace(outcome, action=f"collect {kind_name(message)}")
@@ -667,7 +669,7 @@ def _require_sent_to_all(
     """Refuse a message in ``broadcast_types`` that is not: a faulty node would not forward it."""
     receivers = defaultdict[Hashable, set[NodeId]](set)
     for each in effects:
-        if isinstance(each, Send) and isinstance(each.message, model.protocol.broadcast_types):
+        if isinstance(each, Send) and isinstance(each.message, model.adversary.broadcast_types):
             receivers[each.message].add(each.to)
     for message, reached in receivers.items():
         if missing := sorted(set(model.protocol.others(node)) - reached):

@@ -15,8 +15,8 @@ from cyclopts import Parameter
 from cyclopts.types import Directory, ExistingDirectory
 from cyclopts.validators import Number
 
-from paxiom.model_check.explore.progress import Progress, Watch
-from paxiom.model_check.explore.reference import explore as explore_by_reference
+from paxiom.model_check.explore.check import check
+from paxiom.model_check.explore.progress import Watch
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.model.model import MOST, Model, ModelError, UserError
 from paxiom.model_check.targets import models as load
@@ -89,28 +89,7 @@ class SearchOptions(Limits):
 
     def explore(self, model: Model, watch: Watch) -> Result:
         """Search ``model``."""
-        given = self._given()
-        if given.pop("reference") or model.rounds:
-            watch(Progress("reference"))
-            if given.get("checkpoint") or given.get("resume"):
-                raise UserError(f"{model.name} needs the reference explorer, which saves no search")
-            known = ("max_states", "max_seconds", "max_memory", "deadlock")
-            return explore_by_reference(model, **{n: given[n] for n in known if n in given})
-        if (address := given.pop("cluster", None)) is not None:
-            return _explore_on_cluster(model, address, on_progress=watch, **given)
-        from paxiom.model_check.explore import engine  # noqa: PLC0415 - Numba takes a second to import
-
-        return engine.explore(model, on_progress=watch, **given)
-
-
-def _explore_on_cluster(model: Model, address: str, **how: Any) -> Result:
-    try:
-        from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra
-    except ModuleNotFoundError as error:
-        if error.name != "ray":
-            raise
-        raise UserError(f"--ray needs Ray: {sys.executable} -m pip install ray") from None
-    return on_ray.explore(model, address or None, **how)
+        return check(model, on_progress=watch, **self._given())
 
 
 @Parameter(name="*")
@@ -126,14 +105,14 @@ class CheckOptions(SearchOptions):
     """Seconds between two checkpoints."""
     resume: ExistingDirectory | None = None
     """Resume the search saved in this directory and keep checkpointing there."""
-    cluster: Annotated[str | None, Parameter(name="--ray")] = None
+    ray: Annotated[str | None, Parameter(name="--ray")] = None
     """Search on all machines of the Ray cluster at this address; without one, on this machine."""
 
     def __post_init__(self) -> None:
         SearchOptions.__post_init__(self)
         if self.reference and (self.checkpoint or self.resume):
             raise UserError("the reference explorer cannot save a search")
-        if self.reference and self.cluster is not None:
+        if self.reference and self.ray is not None:
             raise UserError("the reference explorer does not support --ray")
 
 

@@ -4,7 +4,7 @@ import os
 import re
 import warnings
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
@@ -19,6 +19,7 @@ from paxiom.model_check.targets.models import Target, kind_of
 from paxiom.model_check.targets.search import SearchOptions, quantity, search
 from paxiom.model_check.traces import files as trace_file
 from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.view.display import ResultDisplay
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline
 from paxiom.model_check.view.reports.suites import Outcome, ReportError, suite_of
@@ -75,7 +76,7 @@ class ModelCheck:
             pytest.fail(failure, pytrace=False)
         for warning in record.warnings:
             warnings.warn(f"{model.name}: {warning}", ModelCheckWarning, stacklevel=2)
-        return result
+        return replace(result, display=ResultDisplay(model))
 
     @property
     def name(self) -> str:

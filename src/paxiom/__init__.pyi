@@ -1,6 +1,6 @@
-# What a user writes models and protocols with. Each name is loaded on first use.
+# The public API. Each name is imported on first use.
 
-# A protocol: names, handlers, effects, quorums
+# Protocols
 from .impl.names import (
     NodeId as NodeId,
     Round as Round,
@@ -9,58 +9,81 @@ from .impl.names import (
     values as values,
 )
 from .impl.protocol import (
-    Apply as Apply,
-    Decide as Decide,
-    Lead as Lead,
-    Persist as Persist,
     Protocol as Protocol,
-    Reply as Reply,
-    Send as Send,
     Step as Step,
+    Effect as Effect,
+    Send as Send,
+    Persist as Persist,
+    Decide as Decide,
+    Apply as Apply,
+    Lead as Lead,
+    Reply as Reply,
     broadcast as broadcast,
 )
-from .impl.quorum import QuorumPair as QuorumPair, flexible as flexible, majorities as majorities
+from .impl.log_protocol import LogProtocol as LogProtocol
+from .impl.byzantine.protocol import ByzantineProtocol as ByzantineProtocol
 
-# A model: the protocol in a bounded environment
-from .model_check.model.model import (
-    Bound as Bound,
-    Delivery as Delivery,
-    Emitted as Emitted,
-    Faults as Faults,
-    Model as Model,
-    Monitor as Monitor,
-    Network as Network,
-    Received as Received,
-    Requested as Requested,
-    Requests as Requests,
-    UnboundedRounds as UnboundedRounds,
-    after_gst as after_gst,
+# Quorums
+from .impl.quorum import (
+    QuorumPair as QuorumPair,
+    flexible as flexible,
+    majorities as majorities,
+    majority as majority,
 )
 
-# What must hold
+# Models
+from .model_check.model.model import (
+    Model as Model,
+    Network as Network,
+    Delivery as Delivery,
+    Faults as Faults,
+    Requests as Requests,
+    Bound as Bound,
+    UnboundedRounds as UnboundedRounds,
+    after_gst as after_gst,
+    ModelError as ModelError,
+    UserError as UserError,
+)
+
+# Monitors
+from .model_check.model.model import (
+    Monitor as Monitor,
+    Requested as Requested,
+    Received as Received,
+    Emitted as Emitted,
+)
+from .model_check.model.monitors import (
+    ConsensusMonitor as ConsensusMonitor,
+    LogMonitor as LogMonitor,
+    CallMonitor as CallMonitor,
+)
+
+# Properties
 from .spec.property import (
     Property as Property,
     Subject as Subject,
+    Explanation as Explanation,
     always as always,
-    at_terminal_states as at_terminal_states,
-    eventually as eventually,
-    leads_to as leads_to,
+    step as step,
     reachable as reachable,
+    eventually as eventually,
     always_eventually as always_eventually,
     eventually_always as eventually_always,
+    leads_to as leads_to,
     stays_reachable as stays_reachable,
-    step as step,
+    at_terminal_states as at_terminal_states,
 )
+from .spec.properties.linearizability import linearizable as linearizable
 
-# Whether it holds
-from .model_check.explore.engine import explore as explore
+# Checking
+from .model_check.view.display import check as check, simulate as simulate
 from .model_check.explore.result import Result as Result, Verdict as Verdict, Violation as Violation
-from .model_check.explore.walks.simulate import simulate as simulate
 
-# A service, checked on Raft and called where it runs
-from .impl.maps import Map as Map
+# Replicated services
+from .model_check.protocols.raft.service import replicated as replicated
 from .impl.runtime.deploy.embedding import serve as serve
-from .impl.runtime.client import OperationError as OperationError, connect as connect
+from .impl.runtime.client import connect as connect
+from .impl.maps import Map as Map
+from .impl.runtime.client import OperationError as OperationError
 from .impl.runtime.client_core import UnknownOutcome as UnknownOutcome
 from .impl.runtime.disk.data_dir import RefusedError as RefusedError
-from .model_check.protocols.raft.service import replicated as replicated

@@ -205,12 +205,12 @@ def test_a_faulty_leader_needs_honest_votes_for_a_certificate() -> None:
     """Two, with its own; then it also proposes blocks on top in its later views."""
     again = replace(BASIC, leaders=(N1, N1))
     vote = Vote(Phase.PREPARE, branch(1))
-    one = again.collect(None, N1, N2, vote)
+    one = again.byzantine_receive(None, N1, N2, vote)
     assert one is not None
     assert one.effects == ()
 
-    assert again.collect(one.state, N1, N2, vote) == one
-    two = again.collect(one.state, N1, N3, vote)
+    assert again.byzantine_receive(one.state, N1, N2, vote) == one
+    two = again.byzantine_receive(one.state, N1, N3, vote)
 
     assert two is not None
     assert {each.message for each in two.effects if isinstance(each, Send)} == {

@@ -37,7 +37,7 @@ def members(cluster: Cluster, node: NodeId = N1) -> Configuration:
 
 
 def objection(cluster: Cluster, change: ConfChange) -> str:
-    found = cluster.protocol.objection(cluster.nodes[N1], change)
+    found = cluster.protocol.rejection(cluster.nodes[N1], change)
     assert found
     assert cluster.protocol.request(cluster.nodes[N1], change) is None
     return found.reason

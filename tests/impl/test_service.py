@@ -7,8 +7,8 @@ from typing import Any, ClassVar
 import pytest
 
 from paxiom.impl import multi_paxos, raft, vr
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import node_ids
-from paxiom.impl.protocol import Protocol
 from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import (
@@ -41,7 +41,7 @@ class Counter:
 
 
 SERVICE = Sessions(service=Counter(), lifetime=10)
-LOGS: dict[str, tuple[Protocol[Any, Any], Hashable]] = {
+LOGS: dict[str, tuple[LogProtocol[Any, Any], Hashable]] = {
     "raft": (raft.Raft(nodes=NODES, quorum=MAJORITY), raft.Timer.HEARTBEAT),
     "multi-paxos": (
         multi_paxos.MultiPaxos(nodes=NODES, phase1=MAJORITY, phase2=MAJORITY),
@@ -51,7 +51,7 @@ LOGS: dict[str, tuple[Protocol[Any, Any], Hashable]] = {
 }
 
 
-def cluster_of(log: Protocol[Any, Any]) -> Cluster:
+def cluster_of(log: LogProtocol[Any, Any]) -> Cluster:
     """A cluster that n1 leads."""
     cluster = Cluster(Replicated(log=log, service=SERVICE))
     if not isinstance(log, vr.ViewstampedReplication):  # there it leads from the start

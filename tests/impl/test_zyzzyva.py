@@ -161,10 +161,10 @@ def test_an_old_certificate_is_shown_late(kind: type[Zyzzyva], ordered: Value) -
     by = made(kind)
     n2 = by.start(N2).state
     n3, n4 = (receive(by.start(each).state, (N1, OrderRequest(0, B))).state for each in (N3, N4))
-    first = by.collect(None, N1, N3, Answer(0, B))
+    first = by.byzantine_receive(None, N1, N3, Answer(0, B))
     assert first is not None
     hidden = ViewChange(2, Certificate(0, B))
-    assert hidden in sent(by.collect(first.state, N1, N4, Answer(0, B)), N3)
+    assert hidden in sent(by.byzantine_receive(first.state, N1, N4, Answer(0, B)), N3)
 
     (n2, of_n2), (n3, of_n3), (n4, _) = (leave(each, by) for each in (n2, n3, n4))
     free = receive(n2, (N1, ViewChange(1)), (N3, of_n3), by=by).state

@@ -18,7 +18,7 @@ from paxiom import (
     Send,
     Step,
     Subject,
-    explore,
+    check,
     step,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
@@ -84,7 +84,7 @@ def test_resuming_across_restarts(model: Model, rounds: int, tmp_path: Path) -> 
     result, stages = explore_in_stages(model, tmp_path, rounds)
 
     assert stages > 1
-    assert telling(result) == telling(explore(model, reduce=False))
+    assert telling(result) == telling(check(model, reduce=False))
 
 
 @pytest.mark.thorough

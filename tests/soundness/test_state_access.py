@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import Step, Subject, Verdict, explore
+from paxiom import Step, Subject, Verdict, check
 from support.scripted import N1, N2, Scripted, invariant, model_of
 
 
@@ -42,7 +42,7 @@ def test_disagreement_is_found_however_values_are_compared(same: Callable[..., b
     protocol = Scripted(lambda _, timer: VOTES[timer], nodes=(N1, N2))
     agreement = invariant(lambda *pair: "idle" in pair or same(*pair), Subject.PAIR)
 
-    assert explore(model_of(protocol, agreement)).verdict is Verdict.VIOLATED
+    assert check(model_of(protocol, agreement)).verdict is Verdict.VIOLATED
 
 
 class Switching(Scripted):
@@ -68,7 +68,7 @@ class Switching(Scripted):
     ids=["identity", "deepcopy", "descriptor", "astuple"],
 )
 def test_a_handler_runs_in_every_local_state(votes_for: Callable[..., bool]) -> None:
-    violation = explore(model_of(Switching(votes_for, Voter(VOTES["a"])))).violation
+    violation = check(model_of(Switching(votes_for, Voter(VOTES["a"])))).violation
 
     assert violation
     assert len(violation.trace) == 2

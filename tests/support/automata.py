@@ -4,7 +4,8 @@ from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from paxiom import Model, NodeId, Protocol, Send, Step, Subject, node_ids
+from paxiom import Model, NodeId, Send, Step, Subject, node_ids
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore import engine, reference
@@ -18,7 +19,7 @@ def to(state: str, **messages: str) -> Step[str]:
 
 
 @dataclass(frozen=True)
-class Automata(Protocol[str, str]):
+class Automata(ByzantineProtocol[str, str]):
     """One node for each initial step. A node restarts in the state "restarted"."""
 
     initial: tuple[Step[str], ...]

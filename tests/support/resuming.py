@@ -4,7 +4,7 @@ from itertools import cycle
 from pathlib import Path
 from unittest.mock import patch
 
-from paxiom import Model, Verdict, explore
+from paxiom import Model, Verdict, check
 from paxiom.model_check.explore.engine import checkpoint, search
 from paxiom.model_check.explore.engine.limits import Watch
 from paxiom.model_check.explore.result import Result
@@ -19,7 +19,7 @@ def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Resul
         patch.object(checkpoint, "_flush", lambda file: file.flush()),
     ):
         for stage in range(1, 10_000):
-            result = explore(model, checkpoint=directory, resume=directory if stage > 1 else None)
+            result = check(model, checkpoint=directory, resume=directory if stage > 1 else None)
             if result.verdict is not Verdict.INCOMPLETE:
                 return result, stage
     raise AssertionError("the search makes no progress")

@@ -63,7 +63,7 @@ class Pbft(ViewChanges):
         for slot in range(self.interval, self.slots + 1, self.interval):
             yield from (Checkpoint(slot, each) for each in permutations(self.asked, slot))
 
-    def collect(
+    def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
         """Build certificates from PREPAREs, and NEW-VIEW messages from reports."""

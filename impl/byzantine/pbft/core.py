@@ -26,8 +26,9 @@ from dataclasses import dataclass, replace
 from enum import Enum, auto
 from typing import assert_never
 
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId, Round
-from paxiom.impl.protocol import Apply, Effect, Protocol, Reply, Restore, Send, Step, broadcast
+from paxiom.impl.protocol import Apply, Effect, Reply, Restore, Send, Step, broadcast
 from paxiom.impl.quorum import QuorumSystem, liars
 from paxiom.impl.requests import Request, last_number
 
@@ -171,7 +172,7 @@ def entry_at(replica: Replica, slot: int) -> Entry | None:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class NormalCase(Protocol[Replica, Message]):
+class NormalCase(ByzantineProtocol[Replica, Message]):
     """The three phases within a view, execution and checkpoints (PBFT 4.1 to 4.3).
 
     A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so one of them is correct. ``asked``

@@ -5,9 +5,9 @@ from dataclasses import dataclass, replace
 from typing import Any, cast
 
 from paxiom.impl import multi_paxos, raft, vr
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.multi_paxos.snapshots import SnapshotPaxos
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Protocol
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.snapshots import InstallSnapshot, Received, SnapshotRaft
@@ -21,7 +21,7 @@ from paxiom.impl.service import Service, Sessions, size_of
 BATCH = 100  # entries in a message, or undecided slots
 
 Nodes = tuple[NodeId, ...]
-AnyProtocol = type[Protocol[Any, Any]]
+AnyProtocol = type[LogProtocol[Any, Any]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +106,7 @@ def cluster(
     )
     if not issubclass(protocol_of_log, choice.protocol):
         protocol_of_log = type(kind.__name__, (kind, choice.protocol), {})
-    log = cast("Callable[..., Protocol[Any, Any]]", protocol_of_log)(
+    log = cast("Callable[..., LogProtocol[Any, Any]]", protocol_of_log)(
         nodes=nodes, **choice.arguments(nodes), **({"witnesses": witnesses} if witnesses else {})
     )
     made = Cluster(

@@ -72,8 +72,7 @@ def explore(
     """
     if model.rounds:
         raise ModelError(
-            f"model {model.name!r}: only the reference explorer supports rounds=: use paxiom "
-            "check, the model_check fixture, or paxiom.model_check.explore.reference.explore"
+            f"model {model.name!r}: only the reference explorer supports rounds=: use paxiom.check"
         )
     places = _directories(resume, checkpoint, checkpoint_seconds)
     with rarely_collecting(), places as (old, saved):

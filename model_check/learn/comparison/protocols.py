@@ -7,6 +7,7 @@ from typing import Any
 from paxiom.impl import zab
 from paxiom.impl.byzantine.hotstuff import HotStuff
 from paxiom.impl.byzantine.pbft import Pbft
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.multi_paxos import Timer as MultiPaxosTimer
 from paxiom.impl.names import NodeId, Value, node_ids, values
@@ -91,7 +92,10 @@ class Entry:
         """
         decided = [self.value(count, down).delays is not None for down in range(count)]
         most = decided.index(False) - 1 if False in decided else count - 1
-        return min(most, self.make(node_ids(count)).tolerates or 0) if self.lies else most
+        protocol = self.make(node_ids(count))
+        if isinstance(protocol, ByzantineProtocol):
+            return min(most, protocol.tolerates or 0)
+        return most
 
     @property
     def lies(self) -> bool:

@@ -8,6 +8,7 @@ from collections.abc import Collection, Hashable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Protocol, Send, Step
 
@@ -76,6 +77,7 @@ class Rounds:
 
     def read(self, node: NodeId, command: Hashable, awaited: type[Effect]) -> Price:
         """Send a request that only reads to a node, and run until no message is in flight."""
+        assert isinstance(self.protocol, LogProtocol)
         step = self.protocol.read(self.states[node], command)
         return self._run([(node, step)], node, awaited) if step else Price(None, 0)
 

@@ -116,7 +116,8 @@ export class Viewer {
     if (focused) ((focused.id && $(focused.id)) || panel).focus({ preventScroll: true });
     $("position").value = `${step} of ${this.places.length - 1}`;
     $("matters").checked = this.onlyMatters;
-    history.replaceState(null, "", `#${this.address()}`);
+    // A page embedded in a notebook has no URL of its own.
+    if (location.protocol !== "about:") history.replaceState(null, "", `#${this.address()}`);
   }
 
   /** More sections for the panel. */

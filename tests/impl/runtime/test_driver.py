@@ -8,8 +8,9 @@ from typing import Any
 
 import pytest
 
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Protocol, Reply, Send, Step
+from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Reply, Send, Step
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.driver import Driver, Fire, Follow, Ignored, Receive, Request
 from paxiom.impl.runtime.encoding.codec import Codec
@@ -21,7 +22,7 @@ N1, N2 = node_ids(2)
 
 
 @dataclass(frozen=True, slots=True)
-class Scripted(Protocol[int, tuple[Effect, ...]]):
+class Scripted(LogProtocol[int, tuple[Effect, ...]]):
     """A message says which effects its receiver has; a node counts those that it got."""
 
     nodes: tuple[NodeId, ...] = (N1, N2)

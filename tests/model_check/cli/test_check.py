@@ -127,7 +127,7 @@ def test_a_bug_in_paxiom_is_not_mistaken_for_a_violation(
     def broken(*_: object, **__: object) -> None:
         raise ZeroDivisionError
 
-    monkeypatch.setattr(run, "explore_by_reference", broken)
+    monkeypatch.setattr(run, "check", broken)
     ran = paxiom("check", *SMALL)
 
     assert ran.code == 70

@@ -10,17 +10,17 @@ from support.command import Run
 
 SEARCH = """
 import psutil
-from paxiom import explore
+from paxiom import check
 from support.scripted import Scripted, model_of
 
-explore(model_of(Scripted(lambda state, timer: timer)))
+check(model_of(Scripted(lambda state, timer: timer)))
 limit = psutil.Process().memory_info().rss + 200_000_000
 
 class Wide(Scripted):
     def timers(self, state):
         return range({width}) if state == "idle" else range({depth})
 
-result = explore(model_of(Wide(lambda state, timer: {state}), observe=bool), max_memory=limit)
+result = check(model_of(Wide(lambda state, timer: {state}), observe=bool), max_memory=limit)
 peak = 1024 * int(open("/proc/self/status").read().split("VmHWM:")[1].split()[0])
 print(result.verdict.name, peak / limit)
 """

@@ -7,8 +7,9 @@ from typing import Any
 import pytest
 from hypothesis import assume, given
 
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.protocol import Decide, Protocol, Send, Step, broadcast
+from paxiom.impl.protocol import Decide, Send, Step, broadcast
 from paxiom.impl.quorum import Threshold
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import RAISED, Result
@@ -63,7 +64,7 @@ def _lies(model: Model, here: GlobalState, liar: NodeId) -> Iterator[Envelope]:
     heard = [each for each, _ in here.flight if each.to == liar and each.source != liar]
     for to in model.protocol.others(liar):
         yield from (
-            Envelope(liar, to, message) for message in model.protocol.byzantine_messages(liar)
+            Envelope(liar, to, message) for message in model.adversary.byzantine_messages(liar)
         )
         yield from (replace(each, to=to) for each in heard)
 
@@ -136,7 +137,7 @@ class Listener:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Broadcast(Protocol[Listener, Say | Echo]):
+class Broadcast(ByzantineProtocol[Listener, Say | Echo]):
     """Nodes decide what a quorum has heard from the first one."""
 
     nodes: tuple[NodeId, ...]
@@ -275,7 +276,7 @@ def test_random_tests_have_liars() -> None:
 class Silent(Broadcast):
     """Does not say what a faulty node can sign."""
 
-    byzantine_messages = Protocol.byzantine_messages
+    byzantine_messages = ByzantineProtocol.byzantine_messages
 
 
 class Hasty(Broadcast):

@@ -18,8 +18,9 @@ from enum import Enum
 from hypothesis import assume, reject
 from hypothesis import strategies as st
 
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import Label, NodeId, Value, node_ids, values
-from paxiom.impl.protocol import Decide, Effect, Persist, Protocol, Send, Step
+from paxiom.impl.protocol import Decide, Effect, Persist, Send, Step
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import (
@@ -129,7 +130,7 @@ class Node:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class TableProtocol(Protocol[Node, Note]):
+class TableProtocol(ByzantineProtocol[Node, Note]):
     """Nodes that do what ``tables`` say: one for all of them, or one for each."""
 
     nodes: tuple[NodeId, ...]

@@ -1,0 +1,60 @@
+"""The interface of protocols that are checked with Byzantine faults."""
+
+from collections.abc import Hashable, Iterable
+from typing import ClassVar
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Message, Protocol, State, Step
+
+
+class ByzantineProtocol(Protocol[State, Message]):
+    """A protocol that also defines what a Byzantine node can send.
+
+    ``Faults(byzantine=...)`` requires one. Signatures cannot be forged, but a Byzantine node can
+    equivocate, and can replay any message that it has received.
+
+    Attributes:
+        broadcast_types: Message types that correct nodes always send to all other nodes. A
+            Byzantine node replays these only to their signer, which reduces the state space.
+
+    Example:
+        >>> from dataclasses import dataclass
+        >>> from paxiom import ByzantineProtocol, NodeId, Step, node_ids
+        >>> @dataclass(frozen=True)
+        ... class Orders(ByzantineProtocol):
+        ...     nodes: tuple[NodeId, ...]
+        ...     def start(self, node):
+        ...         return Step(None)
+        ...     def receive(self, state, source, message):
+        ...         return Step(state or message)
+        ...     def byzantine_messages(self, node):
+        ...         return ("attack", "retreat")
+        >>> Orders(node_ids(4)).byzantine_messages(NodeId("n1"))
+        ('attack', 'retreat')
+
+    """
+
+    broadcast_types: ClassVar[tuple[type, ...]] = ()
+
+    @property
+    def tolerates(self) -> int | None:
+        """The number of Byzantine nodes that the protocol tolerates, or None if unspecified."""
+        return None
+
+    def byzantine_messages(self, node: NodeId) -> Iterable[Message]:
+        """Return every message that a Byzantine ``node`` can sign on its own.
+
+        The checker sends all of them to every other node. Since each may arrive at any time or
+        never, that covers every choice of what to send to whom.
+        """
+        raise NotImplementedError
+
+    def byzantine_receive(
+        self, collected: Hashable, node: NodeId, source: NodeId, message: Message
+    ) -> Step[Hashable] | None:
+        """Return what a Byzantine ``node`` can also send once it has ``message`` from ``source``.
+
+        Override this if the protocol has certificates, which are built from the signatures of
+        other nodes. ``collected`` is the state of the previous such step, initially None.
+        """
+        return None

@@ -1,0 +1,55 @@
+"""The interface of replicated logs, which the runtime and replicated services require."""
+
+from collections.abc import Hashable
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Message, Protocol, State, Step
+from paxiom.impl.requests import ConfChange, Members, Rejection
+
+
+class LogProtocol(Protocol[State, Message]):
+    """A protocol that replicates a log, such as Raft or Multi-Paxos.
+
+    It emits :class:`~paxiom.Apply` for each committed entry, in log order, and
+    :class:`~paxiom.Lead` when a node becomes leader. The defaults describe a log with fixed
+    membership that is never compacted and that orders reads like writes.
+
+    Example:
+        >>> from paxiom import LogProtocol, majority, node_ids
+        >>> from paxiom.impl.raft import Raft
+        >>> nodes = node_ids(3)
+        >>> raft = Raft(nodes=nodes, quorum=majority(nodes))
+        >>> isinstance(raft, LogProtocol), raft.leader_hint(raft.start(nodes[0]).state)
+        (True, None)
+
+    """
+
+    def read(self, state: State, command: Hashable) -> Step[State] | None:
+        """Handle a read-only ``command``; by default, like any other request.
+
+        Emit ``Reply(command)`` once the local state machine may serve it.
+        """
+        return self.request(state, command)
+
+    def command(self, entry: Hashable) -> Hashable:
+        """Return the client command in a log ``entry``, or None if it has none."""
+        return entry
+
+    def compact(self, state: State, machine: Hashable) -> Step[State]:
+        """Compact the log when the ``SNAPSHOT`` timer fires.
+
+        ``machine`` is a snapshot of the state machine after all entries applied so far.
+        """
+        raise NotImplementedError
+
+    def members(self, state: State) -> Members:
+        """Return the members in this node's configuration, with their addresses if known."""
+        return tuple((node, "") for node in self.nodes)
+
+    def rejection(self, state: State, change: ConfChange) -> Rejection | None:
+        """Return the reason to reject a configuration change, or None if it can be proposed."""
+        return Rejection("the protocol of this cluster cannot change its nodes")
+
+    def leader_hint(self, state: State) -> NodeId | None:
+        """Return the leader, if this node knows it, so that clients can be redirected."""
+        return None

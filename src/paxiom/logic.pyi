@@ -1,0 +1,36 @@
+# Each name is imported on first use.
+
+# Vocabulary and formulas
+from .spec.logic.formulas import (
+    Sort as Sort,
+    Ordered as Ordered,
+    Relation as Relation,
+    Rigid as Rigid,
+    Function as Function,
+    Formula as Formula,
+    forall as forall,
+    exists as exists,
+    implies as implies,
+    iff as iff,
+)
+
+# Specs
+from .spec.logic.system import (
+    Spec as Spec,
+    Action as Action,
+    action as action,
+    when as when,
+    axiom as axiom,
+    safety as safety,
+    invariant as invariant,
+    reachable as reachable,
+)
+
+# Refinement
+from .model_check.refinement.facts import Fact as Fact
+from .model_check.refinement.refinement import Refinement as Refinement, refined as refined
+from .model_check.refinement.spec_model import spec_model as spec_model
+
+# Proofs
+from .proofs.obligations import obligations as obligations
+from .proofs.prove import prove as prove
