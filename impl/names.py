@@ -5,7 +5,7 @@ Rounds are numbers that are only compared and counted up, and tallies are not ev
 
 from typing import TYPE_CHECKING, Annotated, Final, NewType
 
-MOST_LABELS = 1_000  # of one kind: far more than can be explored
+MAX_LABELS = 1_000  # of one kind: far more than can be explored
 
 
 class Label(str):
@@ -60,6 +60,6 @@ def values(count: int) -> tuple[Value, ...]:
 
 
 def _numbers(count: int) -> range:
-    if count > MOST_LABELS:
-        raise ValueError(f"{count} names: at most {MOST_LABELS:,} of a kind are possible")
+    if count > MAX_LABELS:
+        raise ValueError(f"{count} names: at most {MAX_LABELS:,} of a kind are possible")
     return range(1, count + 1)

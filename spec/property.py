@@ -24,7 +24,7 @@ class Kind(Enum):
     EVENTUALLY_ALWAYS = "eventually always"  # <>[]P
     LEADS_TO = "leads to"  # [](premise => <>P)
     STAYS_REACHABLE = "stays reachable"  # in some run from every reachable state
-    DEAD_END = "dead end"  # in every terminal state
+    AT_TERMINAL_STATES = "at terminal states"  # in every terminal state
 
     @property
     def is_temporal(self) -> bool:
@@ -34,7 +34,7 @@ class Kind(Enum):
     @property
     def is_liveness(self) -> bool:
         """Whether the property is required of fair behaviours only."""
-        return self.is_temporal and self not in (Kind.STAYS_REACHABLE, Kind.DEAD_END)
+        return self.is_temporal and self not in (Kind.STAYS_REACHABLE, Kind.AT_TERMINAL_STATES)
 
 
 class Down(Enum):
@@ -117,13 +117,13 @@ class Explanation:
     found.
     """
 
-    sentence: str
+    description: str
     parts: tuple[object, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Property:
-    """A named predicate over observations; ``sentence`` states it in plain words.
+    """A named predicate over observations; ``description`` states it in plain words.
 
     ``explain`` returns why it is false. It receives the arguments of the predicate, preceded by the
     names of the nodes unless the subject is the history alone. ``after`` is the premise of
@@ -131,7 +131,7 @@ class Property:
     """
 
     name: str
-    sentence: str
+    description: str
     kind: Kind
     subject: Subject
     predicate: Callable[..., bool]
@@ -175,15 +175,16 @@ def _decorator(
     kind: Kind, subject: Subject, explain: Explain = None, after: Premise = None
 ) -> Callable[[Callable[..., bool]], Property]:
     if not isinstance(subject, Subject):
-        name = "at_terminal_states" if kind is Kind.DEAD_END else kind.name.lower()
-        raise TypeError(f"name the subject, for example @{name}(Subject.NODES)")
+        raise TypeError(f"name the subject, for example @{kind.name.lower()}(Subject.NODES)")
 
     def decorate(predicate: Callable[..., bool]) -> Property:
-        sentence = (predicate.__doc__ or "").strip().split("\n\n")[0]
-        if not sentence:
+        description = (predicate.__doc__ or "").strip().split("\n\n")[0]
+        if not description:
             raise ValueError(f"property {predicate.__name__} needs a docstring that states it")
         name = predicate.__name__.replace("_", " ")
-        return Property(name, " ".join(sentence.split()), kind, subject, predicate, explain, after)
+        return Property(
+            name, " ".join(description.split()), kind, subject, predicate, explain, after
+        )
 
     return decorate
 
@@ -294,4 +295,4 @@ def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Prop
     A state is terminal if no fair step and no client request changes it. Faults, message loss and
     Byzantine nodes need not act, so they do not count.
     """
-    return _decorator(Kind.DEAD_END, subject)
+    return _decorator(Kind.AT_TERMINAL_STATES, subject)

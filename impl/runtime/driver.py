@@ -125,7 +125,9 @@ class Driver(Generic[State]):
         self.numbers = count()
         self.record: Hashable = None  # the latest, which may not be written yet
         self.records: list[Hashable] = []  # to write: one, unless a step has several
-        self.begun = self.synced = self.needed = 0  # write counters; ``needed`` is what the next effect waits for
+        self.begun = self.synced = self.needed = (
+            0  # write counters; ``needed`` is what the next effect waits for
+        )
         self.has_room = True
         self.leader: NodeId | None = None
         self.members: Members = tuple((node, "") for node in protocol.nodes)

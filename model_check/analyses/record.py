@@ -22,7 +22,7 @@ class PropertyRecord(Struct, frozen=True):
     """A property and what this search says of it."""
 
     name: str
-    sentence: str
+    description: str
     kind: str
     verdict: str
     pending: int | None = None  # of a property of whole runs: states that had yet to satisfy it
@@ -124,13 +124,14 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     # Temporal properties are checked once every state is visited, but GST starts another search.
     last = model.after_gst or model
     complete |= any(
-        result.liveness and each.name in result.liveness.properties for each in last.is_temporal
+        result.liveness and each.name in result.liveness.properties
+        for each in last.temporal_properties
     )
     obligations = result.liveness.properties if result.liveness else {}
-    properties = [(each.name, each.sentence, each.kind) for each in model.all_properties]
+    properties = [(each.name, each.description, each.kind) for each in model.all_properties]
     properties.append((RAISED, "No handler raises an exception.", Kind.STEP))
     found = []
-    for name, sentence, kind in properties:
+    for name, description, kind in properties:
         verdict = "holds" if complete else "holds so far"
         if isinstance(result, SimulationResult):
             verdict = "passed" if result.verdict is Verdict.PASSED else "passed so far"
@@ -144,7 +145,7 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
                 verdict = obligation.verdict.value.lower()
                 owed = None if obligation.verdict is Verdict.INCOMPLETE else obligation.pending
         verdict = "violated" if name == violated else verdict
-        found.append(PropertyRecord(name, sentence, kind.value, verdict, owed))
+        found.append(PropertyRecord(name, description, kind.value, verdict, owed))
     return found
 
 

@@ -73,8 +73,8 @@ def as_recorded(model: Model, trace: TraceDocument) -> Model:
     ``paxiom verify`` saves traces of both. Names do not suffice: both may have an "agreement".
     """
     own, prop = model.unrefined(), trace.property
-    known = {(each.name, each.sentence) for each in own.properties}
-    return own if prop and (prop.name, prop.sentence) in known else model
+    known = {(each.name, each.description) for each in own.properties}
+    return own if prop and (prop.name, prop.description) in known else model
 
 
 def family_of(made_by: Origin | None, words: Sequence[str] = ()) -> Family:

@@ -31,7 +31,7 @@ class Violation:
     """A property that does not hold, and a shortest trace that shows it."""
 
     name: str
-    sentence: str
+    description: str
     trace: Trace
 
     @classmethod
@@ -39,7 +39,7 @@ class Violation:
         """Return the violation of ``prop`` by the last state or step; if None, a handler raised."""
         if prop is None:
             return cls(RAISED, str(trace.steps[-1].outcome.error), trace)
-        return cls(prop.name, prop.sentence, trace)
+        return cls(prop.name, prop.description, trace)
 
 
 @dataclass(frozen=True, slots=True)

@@ -43,7 +43,7 @@ from paxiom.model_check.semantics.environment import (
 )
 from paxiom.model_check.semantics.global_state import GlobalState, add_messages, initial_state
 
-MOST_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
+MAX_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
 
 Anything = TypeVar("Anything")
 Member = TypeVar("Member", bound=Hashable)
@@ -240,9 +240,9 @@ def _complaints(model: Model) -> Iterable[str]:
         if strange := [text for kind, text in keys - nodes if issubclass(kind, NodeId)]:
             yield f"symmetry= names unknown nodes: {', '.join(sorted(strange))}"
     count = sum(len(labels) for labels in model.symmetry if len(labels) > 1)
-    if count > MOST_LABELS:
+    if count > MAX_LABELS:
         yield (
-            f"{count} labels are interchangeable; at most {MOST_LABELS} can be. "
+            f"{count} labels are interchangeable; at most {MAX_LABELS} can be. "
             f"Declare smaller sets in symmetry=. {REMEDY}"
         )
     yield from _declared_orders(model)

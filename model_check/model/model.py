@@ -22,7 +22,7 @@ from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Kind, Property, Subject
 
 INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
-MOST = 1_000_000  # the largest count in a model: far more than any search can handle
+MAX_COUNT = 1_000_000  # the largest count in a model: far more than any search can handle
 
 
 class UserError(Exception):
@@ -33,7 +33,7 @@ class ModelError(UserError):
     """The model or its protocol breaks a rule of the checker; the message says which and where."""
 
 
-def require_counts(owner: str, least: int, most: int = MOST, **counts: object) -> None:
+def require_counts(owner: str, least: int, most: int = MAX_COUNT, **counts: object) -> None:
     """Refuse a count out of range; None means no limit, or a default."""
     for name, count in counts.items():
         if count is not None and not (isinstance(count, int) and least <= count <= most):
@@ -94,7 +94,7 @@ class Network:
         return self.capacity == 1 and self.lossy and self.drops is None
 
     @property
-    def has_room_to_wait(self) -> bool:
+    def can_defer_delivery(self) -> bool:
         """Whether a message that waits to be received takes no room that another one could use."""
         stays = self.delivery is Delivery.DUPLICATING and not self.lossy  # received or not
         return self.capacity is None or self.overwrites or stays
@@ -436,7 +436,7 @@ class Model:
         if self.network.delivery is not Delivery.DUPLICATING:
             return False
         return bool(
-            self.is_temporal
+            self.temporal_properties
             or (self.after_gst and not (self.empty_at_gst or self.after_gst.keeps_all))
         )
 
@@ -452,7 +452,7 @@ class Model:
         return bool(self.rounds and self.rounds.is_stale)
 
     @property
-    def is_temporal(self) -> tuple[Property, ...]:
+    def temporal_properties(self) -> tuple[Property, ...]:
         """The properties of whole runs."""
         return tuple(prop for prop in self.properties if prop.kind.is_temporal)
 
@@ -464,9 +464,9 @@ class Model:
         return (*names, *([self.network.bound] if self.network.capacity is not None else []))
 
 
-def refuse_whole_runs(model: Model, asker: str) -> None:
+def reject_temporal(model: Model, asker: str) -> None:
     """Refuse properties of whole runs where only runs of limited length are seen."""
-    for prop in model.is_temporal:
+    for prop in model.temporal_properties:
         raise ModelError(
             f"model {model.name!r}: {prop.name!r} is about whole runs, and {asker} end: "
             "ask paxiom check, or leave the property out here"

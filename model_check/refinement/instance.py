@@ -11,7 +11,7 @@ from itertools import combinations, product
 from math import comb
 from typing import Any
 
-from paxiom.impl.names import MOST_LABELS
+from paxiom.impl.names import MAX_LABELS
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import ModelError, require_counts
 from paxiom.spec.logic.formulas import LE, LogicError, Ordered, Rigid, Sort
@@ -68,7 +68,7 @@ def _number(
     system: System,
     wanted: Mapping[str, int | None],
     name: str,
-    most: int = MOST_LABELS,
+    most: int = MAX_LABELS,
     *,
     default: int,
 ) -> int:

@@ -179,8 +179,8 @@ class Refinement:
                 known[state] = holds(state)
             return known[state]
 
-        sentence = f"{text(formula)} (proved of {self.scope.system.name})"
-        return Property(name, sentence, Kind.ALWAYS, Subject.HISTORY, predicate)
+        description = f"{text(formula)} (proved of {self.scope.system.name})"
+        return Property(name, description, Kind.ALWAYS, Subject.HISTORY, predicate)
 
     def _reachable(self, place: int, relation: str) -> Property:
         return Property(

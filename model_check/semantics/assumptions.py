@@ -26,7 +26,8 @@ def _fairness(model: Model) -> Iterator[str]:
     """Describe :func:`~paxiom.model_check.semantics.fairness.fairness`."""
     for phase, prefix in ((model, ""), (model.after_gst, "after GST: ")):
         if not phase or not any(
-            prop.kind.is_liveness or prop.kind is Kind.DEAD_END for prop in phase.properties
+            prop.kind.is_liveness or prop.kind is Kind.AT_TERMINAL_STATES
+            for prop in phase.properties
         ):
             continue
         weak, unfair = ["each delivery"], list[str]()
@@ -52,7 +53,7 @@ def _fairness(model: Model) -> Iterator[str]:
 
 
 def _deadlock(model: Model) -> Iterator[str]:
-    if any(prop.kind is Kind.DEAD_END for prop in model.all_properties):
+    if any(prop.kind is Kind.AT_TERMINAL_STATES for prop in model.all_properties):
         yield "a state is terminal if no fair step and no client request changes it"
 
 

@@ -18,7 +18,7 @@ from cyclopts.validators import Number
 from paxiom.model_check.explore.check import check
 from paxiom.model_check.explore.progress import Watch
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
-from paxiom.model_check.model.model import MOST, Model, ModelError, UserError
+from paxiom.model_check.model.model import MAX_COUNT, Model, ModelError, UserError
 from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets import specs as load_spec
 
@@ -123,7 +123,7 @@ class SimulationOptions(Limits):
 
     walks: Quantity = 10_000
     """Number of random walks, such as 10000 or 10M."""
-    depth: Annotated[int, within(1, MOST)] = 100
+    depth: Annotated[int, within(1, MAX_COUNT)] = 100
     """Maximum number of steps of a walk."""
     seed: Annotated[int, within(0, 2**64 - 1)] = 0
     """Seed of the random choices: the same seed gives the same walks."""

@@ -14,7 +14,7 @@ from itertools import count
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.json_values import sort_key, to_json
-from paxiom.model_check.model.model import Delivery, Model, refuse_whole_runs
+from paxiom.model_check.model.model import Delivery, Model, reject_temporal
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
     Deliver,
@@ -88,7 +88,7 @@ class Schedule:
         self, model: Model, cache: dict[tuple[int, LocalState], Outcomes] | None = None
     ) -> None:
         """Boot all nodes."""
-        refuse_whole_runs(model, "test runs")
+        reject_temporal(model, "test runs")
         self.model = model
         self.cache = {} if cache is None else cache
         self.initial = self.global_state = initial_state(model)

@@ -88,7 +88,7 @@ class Violated(AssertionError):  # noqa: N818 - as a result calls it
 
 
 @dataclass
-class Tally:
+class RunStats:
     """What the runs of one machine have reached."""
 
     runs: int = 0
@@ -108,7 +108,7 @@ class Plan:
 
     model: Model
     directory: Path | None
-    tally: Tally = field(default_factory=Tally)
+    tally: RunStats = field(default_factory=RunStats)
     cache: dict[tuple[int, LocalState], Outcomes] = field(default_factory=dict)
     failures: list[tuple[Violation, Violated]] = field(default_factory=list)
 
@@ -234,7 +234,7 @@ def machine(
     return Machine
 
 
-def run(model: Model, *, runs: int = 100, seed: int | None = None, **options: Any) -> Tally:
+def run(model: Model, *, runs: int = 100, seed: int | None = None, **options: Any) -> RunStats:
     """Test ``model`` at random and count what the runs reached; raise Violated if one fails.
 
     ``options`` are those of :func:`machine`. The same ``seed`` gives the same runs, where the

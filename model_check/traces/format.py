@@ -92,7 +92,7 @@ class PropertySummary(Struct, frozen=True, kw_only=True):
     """A property of the model."""
 
     name: str
-    sentence: str
+    description: str
     kind: Kind
     subject: Subject
 

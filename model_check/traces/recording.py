@@ -121,7 +121,7 @@ def _property(
     explanation, parts = _explained(model, trace, prop)
     return ViolatedProperty(
         name=shown.name,
-        sentence=shown.sentence,
+        description=shown.description,
         kind=prop.kind if prop else Kind.STEP,
         subject=prop.subject if prop else Subject.NODE,
         explanation=explanation,
@@ -437,7 +437,7 @@ def _explained(model: Model, trace: Trace, prop: Property | None) -> tuple[str |
     places, question = _violation(model, trace, prop)
     names = () if prop.subject is Subject.HISTORY else (tuple(model.nodes[at] for at in places),)
     found = call_user_code(lambda: f"explain of {prop.name!r}", prop.explain, *names, *question)
-    return found.sentence, to_json(found.parts)
+    return found.description, to_json(found.parts)
 
 
 def _violation(

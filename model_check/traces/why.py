@@ -26,7 +26,7 @@ class _Count:
     members: tuple[str, ...]
     heard: Mapping[str, Message]
 
-    def sentence(self) -> str:
+    def description(self) -> str:
         """Describe who sent the node each message it counted."""
         senders: dict[str, list[str]] = {}
         for member, message in self.heard.items():
@@ -64,7 +64,7 @@ def why(
     steps = [_step_of(document, part) for part in prop.parts]
     found = {step.number: step for step in steps if step and step.quorums}
     counts = [_count(document, messages, step) for _, step in sorted(found.items())]
-    yield from (each.sentence() for each in counts)
+    yield from (each.description() for each in counts)
     for one, other in pairwise(counts):
         yield from _meeting(one, other)
         for count, rival in ((one, other), (other, one)):

@@ -203,7 +203,7 @@ class Statement:
     """A claim that hypotheses entail goals, for every positive number of nodes."""
 
     name: str
-    sentence: str
+    description: str
     hypotheses: tuple[Hypothesis, ...]
     goals: tuple[Comparison, ...]
     source: str

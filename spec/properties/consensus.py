@@ -45,7 +45,7 @@ def _decided(decisions: Iterable[Decision]) -> Explanation:
 def _disagreement(history: History) -> Explanation:
     finding = _decided(history.decisions)
     one_of_each = {each.value: each for each in sorted(history.decisions, key=str)}
-    return Explanation(finding.sentence, (*one_of_each.values(),))
+    return Explanation(finding.description, (*one_of_each.values(),))
 
 
 @always(Subject.HISTORY, explain=_disagreement)
@@ -57,7 +57,7 @@ def agreement(history: History) -> bool:
 def _not_proposed(history: History) -> Explanation:
     finding = _decided(each for each in history.decisions if each.value not in history.proposed)
     proposed = ", ".join(sorted(map(str, history.proposed))) or "nothing"
-    return Explanation(f"{finding.sentence} Proposed: {proposed}.", finding.parts)
+    return Explanation(f"{finding.description} Proposed: {proposed}.", finding.parts)
 
 
 @always(Subject.HISTORY, explain=_not_proposed)
@@ -80,7 +80,7 @@ def integrity(history: History) -> bool:
 
 def _unmade(before: History, after: History) -> Explanation:
     finding = _decided(before.decisions - after.decisions)
-    return Explanation(f"No longer recorded: {finding.sentence}", finding.parts)
+    return Explanation(f"No longer recorded: {finding.description}", finding.parts)
 
 
 @step(Subject.HISTORY, explain=_unmade)

@@ -163,7 +163,7 @@ def _inexplicable(calls: Calls) -> Explanation:
         for client, own in calls.of
         for at, call in enumerate(own)
     ]
-    listed = "; ".join(sentence for *_, sentence in sorted(each))
+    listed = "; ".join(description for *_, description in sorted(each))
     return Explanation(f"No order of the calls explains what they returned: {listed}.")
 
 

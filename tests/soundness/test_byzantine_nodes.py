@@ -25,7 +25,7 @@ def byzantine(protocol: Automata, *properties: Property, **network: Any) -> Mode
     return model_of(protocol, *properties, network=duplicating, faults=Faults(byzantine=1))
 
 
-@pytest.mark.parametrize("kind", [Kind.EVENTUALLY, Kind.DEAD_END, Kind.STAYS_REACHABLE])
+@pytest.mark.parametrize("kind", [Kind.EVENTUALLY, Kind.AT_TERMINAL_STATES, Kind.STAYS_REACHABLE])
 @pytest.mark.parametrize("sender", [to("done", n2="go"), to("ready")], ids=["at start", "later"])
 def test_it_may_be_silent(kind: Kind, sender: Step[str]) -> None:
     protocol = Automata(

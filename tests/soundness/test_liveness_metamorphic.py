@@ -107,7 +107,7 @@ def test_implications_between_operators(model: Model, faults: Faults) -> None:
     names = [name.split(": ") for name in violated(replace(model, faults=faults))]
     fails = {kind: {predicate for each, predicate in names if each == kind.value} for kind in Kind}
 
-    for weaker in (Kind.EVENTUALLY, Kind.LEADS_TO, Kind.DEAD_END):
+    for weaker in (Kind.EVENTUALLY, Kind.LEADS_TO, Kind.AT_TERMINAL_STATES):
         assert fails[weaker] <= fails[Kind.ALWAYS_EVENTUALLY] <= fails[Kind.EVENTUALLY_ALWAYS]
 
 
@@ -117,7 +117,7 @@ def with_gst(model: Model) -> Model:
 
 @given(models(), st.sampled_from([Delivery.ONCE, Delivery.FIFO]))
 def test_gst_neither_adds_nor_removes_deadlocks(model: Model, delivery: Delivery) -> None:
-    deadlocks = tuple(each for each in model.properties if each.kind is Kind.DEAD_END)
+    deadlocks = tuple(each for each in model.properties if each.kind is Kind.AT_TERMINAL_STATES)
     model = replace(model, properties=deadlocks, network=Network(delivery=delivery))
 
     assert violated(with_gst(model)) == violated(model)

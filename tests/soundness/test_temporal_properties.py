@@ -78,12 +78,12 @@ def test_only_a_node_that_stays_down_is_exempt(prop: Property, *, restarts: bool
     assert verdict(replace(model, faults=Faults(crash_stops=1))) == "HOLDS"
 
 
-@pytest.mark.parametrize("kind", [Kind.DEAD_END, Kind.STAYS_REACHABLE])
+@pytest.mark.parametrize("kind", [Kind.AT_TERMINAL_STATES, Kind.STAYS_REACHABLE])
 def test_stopping_is_no_way_out(kind: Kind) -> None:
     assert verdict(model_of(WAITING, temporal(kind), faults=Faults(crash_stops=1))) == "VIOLATED"
 
 
-@pytest.mark.parametrize("kind", [Kind.DEAD_END, Kind.STAYS_REACHABLE])
+@pytest.mark.parametrize("kind", [Kind.AT_TERMINAL_STATES, Kind.STAYS_REACHABLE])
 def test_a_deadlock_that_only_a_crash_resolves(kind: Kind) -> None:
     protocol = replace(WAITING, on_timer={"restarted": to("done")})
     model = model_of(protocol, temporal(kind), faults=Faults(crashes=1), fair_restarts=True)

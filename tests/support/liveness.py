@@ -127,7 +127,7 @@ def is_fair_violation(model: Model, violation: Violation) -> bool:
         times = [event in each for each in possible]
         if event not in events and (any(times) if how is Fairness.STRONG else all(times)):
             return False
-    if prop.kind is PropertyKind.DEAD_END:
+    if prop.kind is PropertyKind.AT_TERMINAL_STATES:
         return not any(possible) and not satisfied(model, global_states[-1], prop)
     if prop.kind is PropertyKind.EVENTUALLY_ALWAYS:
         return loop[0] == loop[-1] and not all(satisfied(model, each, prop) for each in loop)

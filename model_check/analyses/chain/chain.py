@@ -95,7 +95,7 @@ def properties_link(model: Model, result: Result) -> ChainLink:
     verdict = SEARCHES.get(result.verdict, ChainVerdict.INCOMPLETE)
     broken = ""
     if result.violation and record.trace and (prop := record.trace.property):
-        broken = " ".join(filter(None, (prop.sentence, prop.explanation)))
+        broken = " ".join(filter(None, (prop.description, prop.explanation)))
     elif result.verdict is Searched.UNREACHED:
         unreached = (name for name, reached in result.examples.items() if not reached)
         broken = f"Never reached: {', '.join(unreached)}."

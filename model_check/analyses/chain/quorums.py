@@ -57,7 +57,7 @@ def prove_one(statement: Statement, *, second: bool) -> Theorem:
         verdict = worst([verdict, ProofVerdict.UNKNOWN])
     return Theorem(
         name=statement.name,
-        sentence=statement.sentence,
+        description=statement.description,
         statement=str(statement),
         source=statement.source,
         outcome=ProofVerdict(proof.outcome),

@@ -116,7 +116,7 @@ class Theorem(Struct, frozen=True, kw_only=True):
     """A theorem about quorums of any number of nodes."""
 
     name: str
-    sentence: str
+    description: str
     statement: str
     source: str
     outcome: ProofVerdict  # of Z3

@@ -171,8 +171,12 @@ def explore(
     The result is that of :func:`paxiom.model_check.explore.engine.explore`, which has the other
     parameters. Without an address, a cluster of this machine alone is started.
     """
-    if model.is_temporal or model.after_gst:
-        what = model.is_temporal[0].name if model.is_temporal else "a network that becomes calm"
+    if model.temporal_properties or model.after_gst:
+        what = (
+            model.temporal_properties[0].name
+            if model.temporal_properties
+            else "a network that becomes calm"
+        )
         raise UserError(f"{what!r} needs all states on one machine: leave out --ray")
     began, seconds, saved = time.monotonic(), how.pop("max_seconds", None), resume or checkpoint
     with _connected(address):

@@ -77,11 +77,13 @@ def explore(
     places = _directories(resume, checkpoint, checkpoint_seconds)
     with rarely_collecting(), places as (old, saved):
         group = (
-            Symmetry.of(model) if symmetry and not (model.is_temporal or model.after_gst) else None
+            Symmetry.of(model)
+            if symmetry and not (model.temporal_properties or model.after_gst)
+            else None
         )
         many = bool(group and group.order > FEW_ELEMENTS)
         began = time.monotonic()
-        features = [LARGE_GROUPS] * many + [TEMPORAL] * bool(model.is_temporal)
+        features = [LARGE_GROUPS] * many + [TEMPORAL] * bool(model.temporal_properties)
         prepare(
             lambda: on_progress(Progress("compiling")) if on_progress else None, features=features
         )
@@ -105,9 +107,9 @@ def explore(
                     search.stopped = f"no room for more states in {folder()}: {error.strerror}"
                     search.violations, search.lost_successors = [], True
                 runs, violation = None, None
-                if model.is_temporal and not (search.violations or search.stopped):
+                if model.temporal_properties and not (search.violations or search.stopped):
                     search.stopped = watcher.over_memory(graph_size(search.store))
-                if model.is_temporal and not (search.violations or search.stopped):
+                if model.temporal_properties and not (search.violations or search.stopped):
                     watcher.limits, watcher.phase = replace(limits, states=None), "judging"
                     runs, violation = check_liveness(search, watcher)
                 if search.stopped and saved and not search.lost_successors:
@@ -197,13 +199,13 @@ def _run(search: Search, must_stop: Callable[[], str | None], old: Checkpoint | 
 
 def _reason_for_all(model: Model, *, deadlock: bool) -> str:
     """Say why a reduced search would not do, if so."""
-    if model.is_temporal:
-        return f"{model.is_temporal[0].name!r} is about whole runs"
+    if model.temporal_properties:
+        return f"{model.temporal_properties[0].name!r} is about whole runs"
     if deadlock:
         return "a dead end is wanted"
     if model.after_gst:
         return "each of them may be the one in which the network becomes calm"
-    if not model.network.has_room_to_wait:
+    if not model.network.can_defer_delivery:
         return f"the bound {model.network.bound!r} counts messages that could be left waiting"
     return ""
 

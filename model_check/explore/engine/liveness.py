@@ -49,7 +49,7 @@ def check_liveness(
     found by then is INCOMPLETE.
     """
     unknown = GraphResult(Verdict.INCOMPLETE, 0)
-    answers = dict.fromkeys(search.model.is_temporal, unknown)
+    answers = dict.fromkeys(search.model.temporal_properties, unknown)
     judge, lasting = _Judge(search, interrupted), True
     try:
         for prop in answers:

@@ -37,13 +37,13 @@ def check_liveness(
 ) -> tuple[LivenessResult | None, Violation | None]:
     """Judge the properties of whole runs, given all states within the bounds."""
     model = states.model
-    if not model.is_temporal:
+    if not model.temporal_properties:
         return None, None
     global_states = [*visited]
     graph = graph_of(states, global_states)
     answers = [
         (prop, worst(check_groups(model, graph, global_states, prop).values()))
-        for prop in model.is_temporal
+        for prop in model.temporal_properties
     ]
     lasting = any(True for _ in fair_sccs(graph, graph.reached.keys()))
     state = global_states.__getitem__

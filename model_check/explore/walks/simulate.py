@@ -23,7 +23,7 @@ from paxiom.model_check.explore.rerun import shortened
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.explore.simulation import SimulationResult
 from paxiom.model_check.explore.walks.walkers import Batch, Counts, Found, Ground, global_states_of
-from paxiom.model_check.model.model import MOST, Model, refuse_whole_runs
+from paxiom.model_check.model.model import MAX_COUNT, Model, reject_temporal
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -52,7 +52,7 @@ class Limits:
 
     def __post_init__(self) -> None:
         """Refuse numbers out of range."""
-        for name, most in (("walks", None), ("depth", MOST), ("rarity", MOST_RARITY)):
+        for name, most in (("walks", None), ("depth", MAX_COUNT), ("rarity", MOST_RARITY)):
             value = getattr(self, name)
             if value < 1:
                 raise ValueError(f"{name}={value}: must be at least 1")
@@ -87,7 +87,7 @@ def simulate(
 
     Raises ValueError for numbers out of range, and ModelError as ``explore`` does.
     """
-    refuse_whole_runs(model, "random walks")
+    reject_temporal(model, "random walks")
     limits = Limits(walks=walks, depth=depth, seed=seed, rarity=rarity, seconds=max_seconds)
     began = time.monotonic()
     prepare(lambda: on_progress(Progress("compiling")) if on_progress else None)

@@ -12,7 +12,7 @@ to a decision.
 
 from paxiom.impl.ben_or import VALUES
 from paxiom.model_check.explore.liveness.graph import path
-from paxiom.model_check.learn.flp.text import says, sentence
+from paxiom.model_check.learn.flp.text import description, says
 from paxiom.model_check.learn.flp.valency import Map
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.view.page.page import page
@@ -39,7 +39,7 @@ def map_data(found: Map) -> dict[str, Json]:
                 for each in found.global_states[state].locals
             ],
             "steps": [
-                {"to": places[to], "text": sentence(found, state, kind, to)}
+                {"to": places[to], "text": description(found, state, kind, to)}
                 for to, kind in found.graph.steps[state]
             ],
             "next": ahead[state],

@@ -20,7 +20,7 @@ def says(node: Node) -> str:
     return f"{VERBS[node.awaits]} {own or 'nothing'}"
 
 
-def sentence(found: Map, state: int, kind: Any, to: int) -> str:
+def description(found: Map, state: int, kind: Any, to: int) -> str:
     """Describe the delivery that leads from one state to another."""
     messages = [
         each.message for each, _ in found.global_states[state].flight if link_of(each) == kind
@@ -68,7 +68,7 @@ def _endless_lines(found: Map, run: Behaviour, width: int) -> Iterator[Text]:
     begins = (f"{each.state.id} {says(each.state)}" for each in found.global_states[0].locals)
     yield from row("start", ", ".join(begins), width)
     for number, ((state, kind), to) in enumerate(zip(steps, ends, strict=True), start=1):
-        yield from row(str(number), sentence(found, state, kind, to), width)
+        yield from row(str(number), description(found, state, kind, to), width)
     yield from row("again", f"from step {len(run.stem) + 1} on, a round later", width)
     yield Text()
     yield Text("Why there is always such a run", HEAD)

@@ -1,7 +1,7 @@
 """Ben-Or's randomised consensus in a bounded environment."""
 
 from paxiom.impl.ben_or import VALUES, BenOr, Node
-from paxiom.impl.names import MOST_LABELS, node_ids
+from paxiom.impl.names import MAX_LABELS, node_ids
 from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, require_counts
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.spec.properties.consensus import agreement, integrity, some_decision, validity
@@ -20,7 +20,7 @@ def ben_or(
     Inputs and coins may be 0 or 1. A node waits for just over half of the nodes, itself included,
     because the others may have stopped.
     """
-    require_counts("ben-or", 1, MOST_LABELS, nodes=nodes)
+    require_counts("ben-or", 1, MAX_LABELS, nodes=nodes)
     require_counts("ben-or", 1, rounds=rounds)
     names = node_ids(nodes)
 

@@ -1,7 +1,7 @@
 """The Byzantine generals with oral messages, and traitors among them."""
 
 from paxiom.impl.byzantine.oral_messages import OralMessages
-from paxiom.impl.names import MOST_LABELS, node_ids
+from paxiom.impl.names import MAX_LABELS, node_ids
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network, require_counts
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.spec.properties.consensus import agreement, integrity, some_decision
@@ -19,7 +19,7 @@ def generals(
     So agreement is both conditions of the paper: loyal lieutenants obey the same order, and that of
     a loyal commander. `paxiom learn generals` has more traitors, and signed messages.
     """
-    require_counts("generals", 3, MOST_LABELS, nodes=nodes)
+    require_counts("generals", 3, MAX_LABELS, nodes=nodes)
     names = node_ids(nodes)
     return Model(
         name="generals",

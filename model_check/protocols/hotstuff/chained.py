@@ -18,7 +18,7 @@ from typing import Never
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Proposal, Replica, Vote
-from paxiom.impl.names import MOST_LABELS, NodeId, node_ids
+from paxiom.impl.names import MAX_LABELS, NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
 from paxiom.model_check.model.model import Emitted, Model, MonitorEvent, require_counts
@@ -184,7 +184,7 @@ def hotstuff_chained(
 
     As many nodes are faulty as the protocol tolerates, and they lead all views.
     """
-    require_counts("hotstuff-chained", 1, MOST_LABELS, nodes=nodes)
+    require_counts("hotstuff-chained", 1, MAX_LABELS, nodes=nodes)
     require_counts("hotstuff-chained", 1, views=views)
     names = node_ids(nodes)
     replicas = protocol(nodes=names, quorum=byzantine(names).first, leaders=names[:1], commands=())

@@ -25,7 +25,7 @@ from paxiom.impl.byzantine.hotstuff import (
     Phase,
     Replica,
 )
-from paxiom.impl.names import MOST_LABELS, NodeId, Round, node_ids, values
+from paxiom.impl.names import MAX_LABELS, NodeId, Round, node_ids, values
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
 from paxiom.model_check.model.model import Model, UnboundedRounds, require_counts
@@ -200,7 +200,7 @@ def hotstuff_liveness(
     After ``wild`` views the network is calm. As many replicas are faulty as the protocol tolerates;
     the others lead in turn.
     """
-    require_counts("hotstuff-liveness", 1, MOST_LABELS, nodes=nodes)
+    require_counts("hotstuff-liveness", 1, MAX_LABELS, nodes=nodes)
     require_counts("hotstuff-liveness", 0, views_before_gst=views_before_gst)
     names = node_ids(nodes)
     quorum, commands = byzantine(names).first, values(1)

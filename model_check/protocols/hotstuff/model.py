@@ -1,7 +1,7 @@
 """Basic HotStuff in a bounded environment."""
 
 from paxiom.impl.byzantine.hotstuff import HotStuff
-from paxiom.impl.names import MOST_LABELS, node_ids, values
+from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.quorum import Threshold, byzantine
 from paxiom.model_check.model.model import (
     Bound,
@@ -35,7 +35,7 @@ def hotstuff(
     and honest ones of others could do. It may propose ``value_count`` blocks on top of each, in
     every view. ``quorum`` is the number of votes in a certificate (default: enough).
     """
-    require_counts("hotstuff", 1, MOST_LABELS, nodes=nodes, values=value_count)
+    require_counts("hotstuff", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("hotstuff", 1, views=views)
     require_counts("hotstuff", 1, nodes, quorum=quorum)
     names = node_ids(nodes)

@@ -2,7 +2,7 @@
 
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import Leader, MultiPaxos, Retired, Server, Timer
-from paxiom.impl.names import MOST_LABELS, node_ids, values
+from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.model_check.model.model import (
     Bound,
     Delivery,
@@ -70,7 +70,7 @@ def multi_paxos(
     learners, the leader announces decisions. With ``calm``, check also that a leader has its
     proposals applied once the network is calm. Ballots, quorums and ``refinement`` are as in paxos.
     """
-    require_counts("multi-paxos", 1, MOST_LABELS, nodes=nodes, values=value_count)
+    require_counts("multi-paxos", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("multi-paxos", 1, ballots=ballots, slots=slots, requests=requests, window=window)
     require_counts("multi-paxos", 0, nodes, leaders=leaders, learners=learners)
     names = node_ids(nodes)

@@ -1,7 +1,7 @@
 """Single-decree Paxos in a bounded environment."""
 
 from paxiom.impl.ballots import Ballot
-from paxiom.impl.names import MOST_LABELS, node_ids, values
+from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.paxos import Paxos, Server
 from paxiom.model_check.model.model import (
     Bound,
@@ -71,7 +71,7 @@ def paxos(
     decide once the network is calm. With ``refinement``, check instead that every step is a
     step of the spec that is proved for any number of nodes.
     """
-    require_counts("paxos", 1, MOST_LABELS, nodes=nodes, values=value_count)
+    require_counts("paxos", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("paxos", 1, ballots=ballots, requests=requests)
     require_counts("paxos", 0, nodes, proposers=proposers, learners=learners)
     names = node_ids(nodes)

@@ -16,7 +16,7 @@ from paxiom.impl.byzantine.pbft import (
     ViewChange,
     entry_at,
 )
-from paxiom.impl.names import MOST_LABELS, node_ids
+from paxiom.impl.names import MAX_LABELS, node_ids
 from paxiom.impl.quorum import Threshold, byzantine
 from paxiom.impl.requests import Client, Request
 from paxiom.model_check.model.model import (
@@ -82,7 +82,7 @@ def pbft(
     number of nodes. The spec fixes who is honest, so there is one ``liar`` then: by default the
     primary of the last view, which can lie about all views.
     """
-    require_counts("pbft", 1, MOST_LABELS, nodes=nodes, requests=requests)
+    require_counts("pbft", 1, MAX_LABELS, nodes=nodes, requests=requests)
     require_counts("pbft", 1, nodes, quorum=quorum, byzantine_node=byzantine_node)
     require_counts("pbft", 1, views=views, slots=slots, interval=interval)
     names = node_ids(nodes)

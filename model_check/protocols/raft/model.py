@@ -3,7 +3,7 @@
 from dataclasses import fields
 from typing import Any, TypeVar
 
-from paxiom.impl.names import MOST_LABELS, node_ids, values
+from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Entry, Leader, Raft, Retired, Server, Timer
 from paxiom.model_check.model.model import (
@@ -79,7 +79,7 @@ def raft(
     log once the network is calm. With ``refinement``, check instead that every step is
     a step of the spec that is proved for any number of servers.
     """
-    require_counts("raft", 1, MOST_LABELS, nodes=nodes, values=value_count)
+    require_counts("raft", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("raft", 1, terms=terms, batch=batch)
     require_counts("raft", 0, max_log=max_log, requests=requests)
     names = node_ids(nodes)

@@ -1,6 +1,6 @@
 """A register kept by quorums, in a bounded environment."""
 
-from paxiom.impl.names import MOST_LABELS, node_ids, values
+from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.register import QuorumRegister
 from paxiom.impl.requests import Read, Write
 from paxiom.model_check.model.model import Faults, Model, Network, Requests, require_counts
@@ -31,7 +31,7 @@ def register(
     ``rows``, the nodes form a grid: calls query a row and store on a column. At most ``crash_stops``
     nodes stop.
     """
-    require_counts("register", 1, MOST_LABELS, nodes=nodes, values=value_count)
+    require_counts("register", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("register", 1, requests=requests)
     require_counts("register", 1, nodes, clients=clients, writers=writers)
     names = node_ids(nodes)

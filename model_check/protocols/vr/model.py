@@ -1,6 +1,6 @@
 """Viewstamped Replication in a bounded environment."""
 
-from paxiom.impl.names import MOST_LABELS, node_ids
+from paxiom.impl.names import MAX_LABELS, node_ids
 from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.vr import (
@@ -52,7 +52,7 @@ def vr(
     that every step is a step of the spec that is proved for any number of nodes, in which no
     replica recovers.
     """
-    require_counts("vr", 1, MOST_LABELS, nodes=nodes, clients=clients, operations=operations)
+    require_counts("vr", 1, MAX_LABELS, nodes=nodes, clients=clients, operations=operations)
     require_counts("vr", 1, views=views, requests=requests)
     names = node_ids(nodes)
     client_names = tuple(Client(f"c{number}") for number in range(1, clients + 1))

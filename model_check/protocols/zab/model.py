@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from paxiom.impl.names import MOST_LABELS, node_ids, values
+from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.quorum import majority
 from paxiom.impl.zab import Leader, Retired, Server, Transaction, Trust, Zab
 from paxiom.model_check.model.model import (
@@ -68,7 +68,7 @@ def zab(
     calm and the oracle names the first node to all. With ``refinement``, check
     instead that every step is a step of the spec that is proved for any number of nodes.
     """
-    require_counts("zab", 1, MOST_LABELS, nodes=nodes, values=value_count)
+    require_counts("zab", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("zab", 1, epochs=epochs, elections=elections, requests=requests)
     require_counts("zab", 1, nodes, leaders=leaders)
     names, commands = node_ids(nodes), values(value_count)

@@ -4,7 +4,7 @@ from collections.abc import Hashable
 from dataclasses import dataclass, replace
 
 from paxiom.impl.byzantine.zyzzyva import Answer, Certificate, LocalCommit, Replica, Zyzzyva
-from paxiom.impl.names import MOST_LABELS, NodeId, node_ids, values
+from paxiom.impl.names import MAX_LABELS, NodeId, node_ids, values
 from paxiom.impl.protocol import Reply
 from paxiom.impl.quorum import Threshold, liars
 from paxiom.model_check.model.model import (
@@ -136,7 +136,7 @@ def zyzzyva(
 
     Clients send ``requests`` requests, which compete for the first slot.
     """
-    require_counts("zyzzyva", 1, MOST_LABELS, nodes=nodes, requests=requests)
+    require_counts("zyzzyva", 1, MAX_LABELS, nodes=nodes, requests=requests)
     require_counts("zyzzyva", 1, views=views)
     names, commands = node_ids(nodes), values(requests)
     faulty = liars(nodes)

@@ -50,7 +50,7 @@ def _lines(document: TraceDocument, run: Story, *, all_steps: bool) -> Iterator[
         if all_steps and not message.ends:
             yield _arrow(message, "in flight", names, f"still in flight: {short(message.body)}")
     if prop := document.property:
-        yield _note(names.values(), f"{prop.name} is violated: {prop.sentence}")
+        yield _note(names.values(), f"{prop.name} is violated: {prop.description}")
 
 
 def _participants(run: Story) -> tuple[str, ...]:

@@ -177,7 +177,7 @@ function quorumTable(run, quorums) {
 }
 
 function propertyTable(properties) {
-  const rows = properties.map(({ name, sentence, kind, steps }) => {
+  const rows = properties.map(({ name, description, kind, steps }) => {
     const [word, style] = !["always", "step", "reachable"].includes(kind)
       ? ["○ temporal", ""]
       : kind === "reachable"
@@ -189,7 +189,7 @@ function propertyTable(properties) {
           : ["✓ holds so far", "good"];
     const links = steps.slice(0, STEPS_MAX).map((each) => [" ", stepLink(each)]);
     const state = h("td", { class: style }, word, steps.length > 0 && " at step", links);
-    return [h("span", { title: plain(sentence) }, plain(name)), state];
+    return [h("span", { title: plain(description) }, plain(name)), state];
   });
   return table("properties", [], rows);
 }

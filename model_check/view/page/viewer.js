@@ -178,7 +178,7 @@ function whatIsWrong({ property, made_by: origin, model }) {
   return h(
     "div",
     {},
-    property && h("p", { class: "sentence" }, plain(property.sentence)),
+    property && h("p", { class: "description" }, plain(property.description)),
     bug && h("p", {}, h("b", {}, text(bug.number)), ` ${text(bug.title)} (${text(bug.source)})`),
     bug &&
       h("p", {}, "It mutates the rule ", h("code", {}, text(bug.rule)), `: ${text(bug.rule_doc)}`),

@@ -63,7 +63,7 @@ def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Cas
         name="baseline",
         outcome=Outcome.FAILED if diff and not update else Outcome.PASSED,
         verdict=("updated" if update else "changed") if diff else "unchanged",
-        sentence=f"The counts are those in {path}.",
+        description=f"The counts are those in {path}.",
         detail="\n".join(diff),
     )
 

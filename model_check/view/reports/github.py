@@ -38,7 +38,7 @@ def annotations(suites: Iterable[Suite]) -> Iterator[str]:
 
 def _message(case: Case) -> str:
     """Return a counterexample; if it is too long, keep the end, which explains the violation."""
-    text = case.detail or case.sentence
+    text = case.detail or case.description
     if len(text) <= MESSAGE_MAX:
         return text
     _, _, end = text[-(MESSAGE_MAX - len("...\n")) :].partition("\n")
@@ -92,7 +92,7 @@ def _suite(suite: Suite, *, with_details: bool) -> Iterator[str]:
         yield f"- warning: {_markdown(warning)}"
     yield "\n| | | |\n| --- | --- | --- |"
     for case in suite.cases:
-        cells = map(_markdown, (case.name, case.verdict, case.sentence))
+        cells = map(_markdown, (case.name, case.verdict, case.description))
         yield f"| {' | '.join(cells)} |"
     yield ""
     for case in suite.cases:

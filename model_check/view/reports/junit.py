@@ -51,7 +51,7 @@ def _add_case(parent: ET.Element, suite: Suite, case: Case) -> None:
     if case.seconds is not None:
         element.set("time", f"{case.seconds:.3f}")
     if tag := TAGS.get(case.outcome):
-        message = f"{case.verdict}: {case.sentence}" if case.sentence else case.verdict
+        message = f"{case.verdict}: {case.description}" if case.description else case.verdict
         ended = ET.SubElement(
             element, tag, type=plain_lines(case.verdict), message=plain_lines(message)
         )

@@ -46,7 +46,7 @@ class Case:
     name: str
     outcome: Outcome
     verdict: str  # as the checker or prover words it
-    sentence: str = ""
+    description: str = ""
     detail: str = ""  # a counterexample, line by line
     seconds: float | None = None
 
@@ -74,7 +74,7 @@ class Suite:
             name="no warnings",
             outcome=Outcome.FAILED if self.warnings else Outcome.PASSED,
             verdict=count(len(self.warnings), "warning"),
-            sentence="There are no warnings (--strict).",
+            description="There are no warnings (--strict).",
             detail="\n".join(self.warnings),
         )
         return replace(self, cases=(*self.cases, case))
@@ -102,7 +102,7 @@ def suite_of(name: str, result: ResultRecord, place: Place | None = None) -> Sui
                 name=each.name,
                 outcome=PROPERTIES.get(each.verdict, rest),
                 verdict=each.verdict,
-                sentence=each.sentence,
+                description=each.description,
                 detail=trace if each.verdict == "violated" else "",
             )
             for each in result.properties
@@ -188,7 +188,7 @@ def suite_of_quorums(quorums: QuorumProofs) -> Suite:
             name=each.name,
             outcome=PROOFS.get(each.verdict, Outcome.FAILED),
             verdict=each.outcome if each.verdict is ProofVerdict.PROVED else each.verdict,
-            sentence=each.sentence,
+            description=each.description,
             detail=""
             if each.verdict is ProofVerdict.PROVED
             else as_text(theorem_lines(each, WIDTH_PIPED)),
@@ -218,7 +218,7 @@ def suite_of_chain(chain: ChainRecord) -> Suite:
                 name=link.title,
                 outcome=LINKS.get(link.verdict, Outcome.UNKNOWN),
                 verdict=link.verdict,
-                sentence=link.claim,
+                description=link.claim,
                 detail=""
                 if link.verdict is ChainVerdict.HOLDS
                 else as_text(link_lines(link, WIDTH_PIPED)),

@@ -167,7 +167,7 @@ def overridden_lines(kind: type, width: int) -> Iterator[Text]:
 def _property(bug: Bug) -> str:
     if bug.violates == RAISED:
         return "No handler raises an exception."
-    named = {each.name: each.sentence for each in bug.broken().all_properties}
+    named = {each.name: each.description for each in bug.broken().all_properties}
     return named.get(bug.violates, "")
 
 

@@ -181,7 +181,7 @@ def theorem_lines(theorem: Theorem, width: int) -> Iterator[Text]:
     style = HEAD if theorem.verdict is ProofVerdict.PROVED else BAD
     head = Text.assemble((theorem.outcome.upper(), style), "  ")
     yield from hang(head, Text(theorem.name, HEAD), width)
-    yield from row("", theorem.sentence, width)
+    yield from row("", theorem.description, width)
     yield from row("statement", theorem.statement, width)
     if theorem.counterexample:
         yield from row("but", theorem.counterexample, width)

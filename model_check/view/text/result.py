@@ -73,17 +73,17 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             where = f", after {count(steps, 'step')}" if steps else ", in the initial state"
             how = ending(result.trace)
             reason = f"{prop.name}{f': {how}' if how else where}"
-            sentences = [prop.sentence]
+            sentences = [prop.description]
         case Verdict.UNREACHED:
             missing = [each for each in result.properties if each.verdict == "never reached"]
             names = ", ".join(each.name for each in missing)
             reason = f"{names}, in no state within these bounds"
-            sentences = [each.sentence for each in missing]
+            sentences = [each.description for each in missing]
         case Verdict.INCONCLUSIVE:
             owed = [each for each in result.properties if each.verdict == "inconclusive"]
             names = ", ".join(each.name for each in owed)
             reason = f"{names}: still pending when a behaviour leaves the bounds"
-            sentences = [each.sentence for each in owed]
+            sentences = [each.description for each in owed]
         case Verdict.INCOMPLETE:
             stopped = result.stopped or "stopped"
             claim = "nothing is claimed about the states not visited"
@@ -98,8 +98,8 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             reason = _claim(result)
     head = Text.assemble((result.verdict.value, STYLES[result.verdict]), "  ")
     yield from hang(head, plain(f"{result.model.name}: {reason}"), width)
-    for sentence in sentences:
-        yield from hang("  ", Text(plain(sentence), "italic"), width)
+    for description in sentences:
+        yield from hang("  ", Text(plain(description), "italic"), width)
     for warning in result.warnings:
         yield from hang(Text("warning: ", "yellow"), plain(warning), width)
 
@@ -185,7 +185,7 @@ def _properties(result: ResultRecord) -> Iterator[Row]:
     wide = max(map(len, names)) + 2
     for name, each in zip(names, result.properties, strict=True):
         style = PROPERTY_STYLES.get(each.verdict, "yellow")
-        yield Text.assemble((name.ljust(wide), DIM), (each.verdict, style)), each.sentence
+        yield Text.assemble((name.ljust(wide), DIM), (each.verdict, style)), each.description
 
 
 def visited(result: ResultRecord) -> str:

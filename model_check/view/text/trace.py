@@ -74,7 +74,11 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
     if document.property:
         yield Text()
         yield from _explanation(document, document.property, run, width, view)
-    if document.cycle and document.property and document.property.kind is not Kind.DEAD_END:
+    if (
+        document.cycle
+        and document.property
+        and document.property.kind is not Kind.AT_TERMINAL_STATES
+    ):
         yield Text()
         yield from _constraints(document.cycle, width)
     if view.rule and document.made_by and (bug := document.made_by.bug):
@@ -97,7 +101,7 @@ def _title(document: TraceDocument, width: int) -> Iterator[Text]:
         f": {steps} of {name}",
     )
     yield from hang("", title, width)
-    yield from hang("  ", Text(plain(prop.sentence), "italic"), width)
+    yield from hang("  ", Text(plain(prop.description), "italic"), width)
 
 
 def _initial_state(document: TraceDocument, width: int) -> Iterator[Text]:
@@ -363,8 +367,8 @@ def _explanation(
 ) -> Iterator[Text]:
     """Explain the violation, falling back on the values that the property read."""
     yield from hang("", _violation_heading(document, prop), width)
-    for sentence in run.why:
-        yield from hang("  ", plain(sentence), width)
+    for description in run.why:
+        yield from hang("  ", plain(description), width)
     if view.detail is Detail.DETAILS or not run.why:
         yield from _evidence(document, width)
 
@@ -383,7 +387,7 @@ def _violation_heading(document: TraceDocument, prop: ViolatedProperty) -> str:
             return f"No longer reachable, {where}"
         case Kind.STAYS_REACHABLE:
             return f"Not reachable within the bounds, {where}"
-        case Kind.DEAD_END:
+        case Kind.AT_TERMINAL_STATES:
             return f"Deadlock, {where}"
         case _:
             return f"Violation, {where}"

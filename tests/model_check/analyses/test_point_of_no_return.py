@@ -73,7 +73,7 @@ def walking(edges: Iterable[tuple[int, int]], bounds: tuple[Bound, ...] = ()) ->
 def along(model: Model, path: list[int]) -> Violation:
     """Walk along a path to the violation."""
     goals = [lambda _, step, to=to: step.outcome.local.state == to for to in path[1:]]
-    return Violation(not_there.name, not_there.sentence, replay(model, goals))
+    return Violation(not_there.name, not_there.description, replay(model, goals))
 
 
 @pytest.mark.parametrize(

@@ -137,7 +137,7 @@ def test_a_handler_that_raises_ends_the_run() -> None:
     found = replay(zoo.bug("R21").model(protocol=Refuses, **zoo.bug("R21").found_at), of("R21"))
 
     assert found is not None
-    assert (found.name, found.sentence) == (RAISED, "LookupError: 0")
+    assert (found.name, found.description) == (RAISED, "LookupError: 0")
 
 
 # --- the command -------------------------------------------------------------------------------

@@ -47,7 +47,7 @@ def test_the_rule_keeps_the_run_from_going_wrong(bug: Bug) -> None:
 
 
 @pytest.mark.parametrize(
-    ("number", "sentence"),
+    ("number", "description"),
     [
         ("P03", "n2 ignores Accept(Ballot(1, n1), a) from n1 at step "),
         ("R11", " ignores RequestVoteResponse(term=1, granted=True) from "),
@@ -58,14 +58,14 @@ def test_the_rule_keeps_the_run_from_going_wrong(bug: Bug) -> None:
         ("HS2", "n2 ignores Proposal(b1(a)) from n1 at step 3"),  # not what n1 sends at step 1
     ],
 )
-def test_what_the_rule_does_instead_is_described(number: str, sentence: str) -> None:
+def test_what_the_rule_does_instead_is_described(number: str, description: str) -> None:
     first = read(zoo_run(number))
     second = with_the_rule(zoo.bug(number), first)
     text = described(first, second)
 
     assert text.startswith("With the rule in place, ")
     assert f"at step {second.departs_at}" in text
-    assert sentence in text
+    assert description in text
 
 
 def test_a_run_beside_itself_never_parts() -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.impl.names import MOST_LABELS, NodeId, Value, node_ids, values
+from paxiom.impl.names import MAX_LABELS, NodeId, Value, node_ids, values
 from paxiom.model_check.model.options import Option
 from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets.specs import PREFIX, target
@@ -62,9 +62,9 @@ def test_a_count_that_is_large_but_possible_is_searched(paxiom: Run, option: str
 def test_the_number_of_names_is_limited(
     names: Callable[[int], tuple[NodeId | Value, ...]],
 ) -> None:
-    assert len(set(names(MOST_LABELS))) == MOST_LABELS
+    assert len(set(names(MAX_LABELS))) == MAX_LABELS
     with pytest.raises(ValueError, match="1001 names: at most 1,000 of a kind are possible"):
-        names(MOST_LABELS + 1)
+        names(MAX_LABELS + 1)
 
 
 def test_a_huge_count_in_a_users_model_is_reported_with_its_line(paxiom: Run) -> None:

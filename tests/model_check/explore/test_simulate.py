@@ -235,7 +235,7 @@ def test_a_handler_that_raises_is_reported() -> None:
 
     assert result.violation is not None
     assert result.violation.name == "no handler raises"
-    assert result.violation.sentence == "ValueError: too far"
+    assert result.violation.description == "ValueError: too far"
     assert is_shown(model, result.violation)
     assert len(result.violation.trace) == 3  # 1 and 2, and the step that raises: the shortest
 

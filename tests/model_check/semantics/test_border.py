@@ -314,7 +314,7 @@ def test_a_handler_that_exits_is_a_violation(explore: Explore, error: BaseExcept
 
     assert result.violation
     assert result.violation.name == "no handler raises"
-    assert result.violation.sentence.startswith(type(error).__name__)
+    assert result.violation.description.startswith(type(error).__name__)
 
 
 class Unhashable:

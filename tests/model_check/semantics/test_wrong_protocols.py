@@ -233,7 +233,7 @@ def test_a_handler_that_raises_is_a_violation_with_its_trace(explore: Explore) -
     assert result.verdict is Verdict.VIOLATED
     assert result.violation is not None
     assert result.violation.name == "no handler raises"
-    assert "ValueError: no further" in result.violation.sentence
+    assert "ValueError: no further" in result.violation.description
     trace = result.violation.trace
     assert len(trace) == 3
     assert [each.outcome.error for each in trace.steps] == [None, None, "ValueError: no further"]

@@ -33,7 +33,7 @@ from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.global_state import GlobalState, Transition, successors
 from paxiom.model_check.semantics.trace import Trace, replay
 from paxiom.model_check.testing.schedule import Move, Schedule
-from paxiom.model_check.testing.stateful import Tally, Violated, machine, run
+from paxiom.model_check.testing.stateful import RunStats, Violated, machine, run
 from paxiom.model_check.traces import files as trace_file
 from support.random.protocols import random_models
 
@@ -54,20 +54,20 @@ def taken_again(model: Model, trace: Trace) -> Trace:
 
 
 @pytest.fixture(scope="module")
-def storms() -> Tally:
+def storms() -> RunStats:
     """Sixty runs of five nodes through crashes, losses, duplicates, partitions and delays."""
     return run(paxos(nodes=5, network=STORMY, faults=Faults(crashes=1)), runs=60, seed=1)
 
 
 @pytest.mark.thorough
-def test_paxos_holds_and_most_runs_decide(storms: Tally) -> None:
+def test_paxos_holds_and_most_runs_decide(storms: RunStats) -> None:
     """Measured: 49 of 63 runs."""
     assert storms.runs >= 60
     assert storms.share("some decision") > 0.6
 
 
 @pytest.mark.thorough
-def test_faults_of_every_kind_really_happen(storms: Tally) -> None:
+def test_faults_of_every_kind_really_happen(storms: RunStats) -> None:
     """Also between the effects of one step; and no fault that the model does not allow."""
     assert all(storms.moves[move] >= 5 for move in {*Move, "crash"})
     assert storms.moves["crash-stop"] == storms.moves["disk loss"] == 0
@@ -78,7 +78,7 @@ def test_faults_of_every_kind_really_happen(storms: Tally) -> None:
 
 
 @pytest.mark.thorough
-def test_most_moves_deliver(storms: Tally) -> None:
+def test_most_moves_deliver(storms: RunStats) -> None:
     """Trouble is there to be got through."""
     assert storms.moves[Move.DELIVER] > storms.steps / 2
 

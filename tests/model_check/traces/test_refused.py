@@ -77,7 +77,7 @@ REQUIRED = [
     ("model",),
     ("model", "name"),
     ("verdict",),
-    ("property", "sentence"),
+    ("property", "description"),
     ("initial", "nodes"),
     ("initial", "nodes", 0, "node"),
     ("steps",),

@@ -158,15 +158,15 @@ def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDo
 
     assert p03.property is not None
     assert first == p03.property.explanation == "n1 decided b; n2 decided a."
-    for step, sentence in zip(decided, rest, strict=False):
-        assert sentence.startswith(f"At step {step.number} {step.node} has Accepted(Vote(")
-        assert sentence.endswith(": a quorum (phase2).")
+    for step, description in zip(decided, rest, strict=False):
+        assert description.startswith(f"At step {step.number} {step.node} has Accepted(Vote(")
+        assert description.endswith(": a quorum (phase2).")
     meeting = rest[len(decided) :]
     assert [each.split(",")[0] for each in meeting] == [
         f"Both quorums have {node}" for node in sorted(members[0] & members[1])
     ]
-    for sentence in meeting:
-        for number in map(int, re.findall(r"at step (\d+)", sentence)):
+    for description in meeting:
+        for number in map(int, re.findall(r"at step (\d+)", description)):
             voter = p03.steps[number - 1]
             assert voter.node in members[0] & members[1]
             assert {"$": "Accepted"}.items() <= voter.effects[-1]["message"].items()

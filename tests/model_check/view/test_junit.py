@@ -108,7 +108,7 @@ def test_an_unreached_property_is_a_failure() -> None:
 
 
 def test_hostile_names_are_escaped() -> None:
-    prop = replace(agreement, name=HOSTILE, sentence=f"{HOSTILE}\nand on.")
+    prop = replace(agreement, name=HOSTILE, description=f"{HOSTILE}\nand on.")
     model = replace(paxos(nodes=1), name=HOSTILE, properties=(prop,))
     suite = suite_of(HOSTILE, record_of(model, explore(model, max_states=1)))
     content = junit([suite])
@@ -193,7 +193,7 @@ def test_a_theorem_about_quorums_is_a_case(
     ],
 )
 def test_a_theorem_passes_only_if_it_is_proved_and_tight(verdict: str, outcome: Outcome) -> None:
-    theorem: Json = {"name": "t", "sentence": "T.", "statement": "2 > 1", "outcome": "proved"}
+    theorem: Json = {"name": "t", "description": "T.", "statement": "2 > 1", "outcome": "proved"}
     theorem |= {"counterexample": "n = 1", "verdict": verdict, "seconds": 0.1, "second": None}
     theorem |= {"source": "this test", "looser": []}
     quorums: Json = {"name": "quorum", "verdict": verdict, "seconds": 0.1, "second": False}

@@ -84,7 +84,7 @@ def document() -> dict[str, Any]:
         "verdict": "VIOLATED",
         "property": {
             "name": "peace",
-            "sentence": "All is well.",
+            "description": "All is well.",
             "kind": "always",
             "subject": "node",
             "explanation": "n2 is not well.",

@@ -63,7 +63,7 @@ def test_every_property_is_listed_with_its_sentence() -> None:
 
     for prop in model.properties:
         (line,) = [line for line in lines if line.strip().startswith(prop.name)]
-        assert prop.sentence in line
+        assert prop.description in line
 
 
 def test_rates_exclude_compilation() -> None:

@@ -61,7 +61,7 @@ def test_irrevocability_allows_new_decisions_only() -> None:
 
 
 @pytest.mark.parametrize(
-    ("prop", "asked", "sentence"),
+    ("prop", "asked", "description"),
     [
         (
             agreement,
@@ -81,10 +81,10 @@ def test_irrevocability_allows_new_decisions_only() -> None:
 def test_a_violation_names_its_witnesses(  # type: ignore[no-untyped-def]
     prop,  # noqa: ANN001
     asked: tuple[History, ...],
-    sentence: str,
+    description: str,
 ) -> None:
     assert not prop(*asked)
-    assert prop.explain(*asked).sentence == sentence
+    assert prop.explain(*asked).description == description
 
 
 def test_one_decision_per_value_is_a_witness() -> None:
@@ -131,7 +131,7 @@ def test_a_property_takes_name_and_sentence_from_its_function() -> None:
         return None not in nodes
 
     assert nobody_is_down.name == "nobody is down"
-    assert nobody_is_down.sentence == "No node is down."
+    assert nobody_is_down.description == "No node is down."
     assert nobody_is_down((1, 2))
     assert not nobody_is_down((1, None))
 

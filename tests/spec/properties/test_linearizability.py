@@ -102,7 +102,7 @@ def test_a_violation_lists_calls_in_temporal_order() -> None:
     calls = calls.invoke("p", Read()).respond("p", None).respond("q", 1)
     told = linearizable(Register()).explain
     assert told is not None
-    assert told(calls).sentence == (
+    assert told(calls).description == (
         "No order of the calls explains what they returned: p's write 1 returned None; "
         "q's read returned 1; p's read returned None."
     )
@@ -112,7 +112,7 @@ def test_a_violation_lists_what_had_returned_before_a_call() -> None:
     calls = Calls().invoke("p", Write(1)).respond("p", None).invoke("r", Write(2))
     told = linearizable(Register()).explain
     assert told is not None
-    assert told(calls.invoke("q", Read()).respond("q", None)).sentence == (
+    assert told(calls.invoke("q", Read()).respond("q", None)).description == (
         "No order of the calls explains what they returned: p's write 1 returned None; "
         "q's read, after 1 of p's had returned, returned None; "
         "r's write 2, after 1 of p's had returned, has not returned."
@@ -121,7 +121,7 @@ def test_a_violation_lists_what_had_returned_before_a_call() -> None:
 
 def test_it_is_a_property_of_every_state() -> None:
     assert holds.kind is Kind.ALWAYS
-    assert holds.sentence.startswith("Every call takes effect at one moment")
+    assert holds.description.startswith("Every call takes effect at one moment")
 
 
 # --- against brute force -----------------------------------------------------------------------

@@ -112,7 +112,7 @@ def test_states_that_violate_a_property(
 
     assert not prop(*observed)
     assert prop.explain is not None
-    assert prop.explain(*([names] if names else []), *observed).sentence == why
+    assert prop.explain(*([names] if names else []), *observed).description == why
 
 
 def test_each_property_is_tested_both_ways() -> None:

@@ -134,16 +134,16 @@ n1 has committed entry a of term 1 at index 1, where entry b of term 2 was appli
 
 
 @pytest.mark.parametrize(
-    ("case", "sentence"), [*zip(BROKEN, [*FOUND, None, None], strict=True)], ids=name
+    ("case", "description"), [*zip(BROKEN, [*FOUND, None, None], strict=True)], ids=name
 )
 def test_a_violation_names_its_witnesses(
-    case: tuple[Property, tuple[object, ...]], sentence: str | None
+    case: tuple[Property, tuple[object, ...]], description: str | None
 ) -> None:
     prop, observed = case
     names = () if prop.subject is Subject.HISTORY else (("n1", "n2", "n3")[: asked_about(case)],)
 
-    assert (prop.explain is None) == (sentence is None)
-    assert prop.explain is None or prop.explain(*names, *observed).sentence == sentence
+    assert (prop.explain is None) == (description is None)
+    assert prop.explain is None or prop.explain(*names, *observed).description == description
 
 
 def asked_about(case: tuple[Property, tuple[object, ...]]) -> int:
@@ -170,7 +170,7 @@ def test_a_node_that_is_down_may_have_what_is_committed() -> None:
         ("n1", "n2", "n3", "n4"), (follower(1), None, follower(1, A), follower(2)), PAST
     )
 
-    assert found.sentence.endswith("but of 4 nodes only n3 has it there, and 1 may.")
+    assert found.description.endswith("but of 4 nodes only n3 has it there, and 1 may.")
 
 
 def test_every_property_is_tested_both_ways() -> None:

@@ -32,7 +32,7 @@ def test_logs_of_one_view_do_not_diverge() -> None:
 
     assert not one_log_in_a_view(one, other)
     assert one_log_in_a_view.explain is not None
-    assert one_log_in_a_view.explain(("n1", "n2"), one, other).sentence == (
+    assert one_log_in_a_view.explain(("n1", "n2"), one, other).description == (
         "In view 1, n1 has b at index 2, and n2 c."
     )
 
@@ -43,7 +43,7 @@ def test_a_request_is_executed_at_one_index() -> None:
     assert executed_once(PAST.apply(1, "a", 1).apply(2, "b", 0))
     assert not executed_once(again)
     assert executed_once.explain is not None
-    assert executed_once.explain(again).sentence == "a was executed at the indexes 1 and 3."
+    assert executed_once.explain(again).description == "a was executed at the indexes 1 and 3."
 
 
 def test_a_later_primary_has_what_is_committed() -> None:
@@ -52,7 +52,7 @@ def test_a_later_primary_has_what_is_committed() -> None:
     assert leader_completeness(node(1), PAST)
     assert not leader_completeness(node(1, primary=True), PAST)
     assert leader_completeness.explain is not None
-    assert leader_completeness.explain(("n2",), node(1, primary=True), PAST).sentence == (
+    assert leader_completeness.explain(("n2",), node(1, primary=True), PAST).description == (
         "At index 1 a is committed since view 0, but n2, leader of view 1, has nothing there."
     )
 

@@ -173,13 +173,13 @@ def properties_of_runs(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[
     kinds = [kind for kind in Kind if kind.is_temporal]
     drawn: list[Property] = []
     for kind in draw(st.lists(st.sampled_from(kinds), min_size=1, max_size=2, unique=True)):
-        subject, (sentence, predicate) = draw(st.sampled_from(found))
+        subject, (description, predicate) = draw(st.sampled_from(found))
         wanted = draw(st.booleans())
         others = [each for other, (_, each) in found if other is subject]
         after = draw(st.sampled_from(others)) if kind is Kind.LEADS_TO else None
-        name = f"{kind.value}: {'' if wanted else 'not '}{sentence}"
+        name = f"{kind.value}: {'' if wanted else 'not '}{description}"
         predicate = predicate if wanted else negated(predicate)
-        drawn.append(Property(name, sentence, kind, subject, predicate, after=after))
+        drawn.append(Property(name, description, kind, subject, predicate, after=after))
     return tuple(drawn)
 
 
@@ -195,7 +195,7 @@ def properties(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[Property
     drawn: list[Property] = []
     for kind, choices in ((Kind.ALWAYS, found), (Kind.STEP, steps), (Kind.REACHABLE, found)):
         if choices and draw(st.booleans()):  # type: ignore[arg-type]
-            subject, (sentence, predicate) = draw(st.sampled_from(choices))
-            name = f"{kind.value}: {sentence}"
-            drawn.append(Property(name, sentence, kind, subject, predicate))
+            subject, (description, predicate) = draw(st.sampled_from(choices))
+            name = f"{kind.value}: {description}"
+            drawn.append(Property(name, description, kind, subject, predicate))
     return tuple(drawn)

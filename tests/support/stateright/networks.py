@@ -110,7 +110,7 @@ def mailing(letters: tuple[str, ...], wanted: frozenset[str], network: Network) 
 def keeps(order: tuple[str, ...]) -> Property:
     """Make the property that two can keep exactly these letters in this order."""
     name = " ".join(order)
-    sentence = f"Two has kept: {name}."
+    description = f"Two has kept: {name}."
     return Property(
-        name, sentence, Kind.REACHABLE, Subject.NODES, lambda kept: bool(kept[1] == order)
+        name, description, Kind.REACHABLE, Subject.NODES, lambda kept: bool(kept[1] == order)
     )

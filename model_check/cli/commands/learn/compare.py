@@ -13,7 +13,7 @@ from paxiom.model_check.learn.comparison.fault_tolerance import StopsRecord, exp
 from paxiom.model_check.learn.comparison.measure import measure_all
 from paxiom.model_check.learn.comparison.reads import measure_reads
 from paxiom.model_check.learn.comparison.text import protocols_lines, reads_lines, stops_lines
-from paxiom.model_check.model.model import MOST
+from paxiom.model_check.model.model import MAX_COUNT
 from paxiom.model_check.targets.search import SearchOptions, within
 from paxiom.model_check.view.text.progress import progress
 
@@ -21,7 +21,7 @@ from paxiom.model_check.view.text.progress import progress
 def compare(
     *,
     faults: Annotated[int, within(0, 2)] = 0,
-    rounds: Annotated[int, within(1, MOST)] = 1,
+    rounds: Annotated[int, within(1, MAX_COUNT)] = 1,
     how: SearchOptions = SearchOptions(),
     as_json: AsJson = False,
     quiet: Quiet = False,

@@ -71,7 +71,9 @@ class Outcomes(Interned):
         self.surprised = False  # the search must start again
         self.evaluations = Evaluations(self)
         self.handler_calls = 0
-        self.is_temporal = bool(model.is_temporal)  # then actions tell all apart that fairness does
+        self.is_temporal = bool(
+            model.temporal_properties
+        )  # then actions tell all apart that fairness does
         self.fair: dict[int, Fairness] = {}  # action -> how fair runs treat it
         self.progress = set[int]()  # actions that rule out a deadlock
         self.after: dict[int, int] = {}  # key of (local, action) -> local, even beyond a bound

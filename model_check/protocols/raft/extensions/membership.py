@@ -5,7 +5,7 @@ from functools import partial
 from itertools import combinations, product
 from typing import Any
 
-from paxiom.impl.names import MOST_LABELS, NodeId
+from paxiom.impl.names import MAX_LABELS, NodeId
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Entry, Raft, Server
 from paxiom.impl.raft.membership import Configuration, Membership
@@ -83,7 +83,7 @@ def raft_membership(
     first. With ``refinement``, check instead that every step is a step of the spec that is proved
     for any number of servers. Otherwise it is like raft.
     """
-    require_counts("raft-membership", 1, MOST_LABELS, nodes=nodes)
+    require_counts("raft-membership", 1, MAX_LABELS, nodes=nodes)
     require_counts("raft-membership", 0, spare=spare, remove=remove, add=add, requests=requests)
     plain = raft(
         nodes=nodes + spare,

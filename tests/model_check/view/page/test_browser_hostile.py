@@ -47,7 +47,7 @@ def hostile() -> dict[str, Any]:
             step["after"]["state"] = poisoned(step["after"]["state"])
         step["violates"] = [ATTACK]
         step["history"] = {"constructor": ATTACK}
-    found["property"] |= {"name": ATTACK, "sentence": ATTACK, "explanation": ATTACK}
+    found["property"] |= {"name": ATTACK, "description": ATTACK, "explanation": ATTACK}
     found["properties"] = [found["property"]]
     found["made_by"]["bug"] = dict.fromkeys(found["made_by"]["bug"], ATTACK)
     found["model"]["name"] = ATTACK
