@@ -37,7 +37,7 @@ def simulation(running: Cluster, seed: int) -> Simulation:
 def measure(timeout: tuple[float, float], seed: int) -> tuple[int, float, int]:
     """Return the elections and seconds until a new leader, and the earlier spurious elections."""
     running = cluster(KeyValueStore(), "kv", node_ids(3))
-    timing = replace(running.timing, patience=timeout, interval=timeout[0] / 3)
+    timing = replace(running.timing, election_timeout=timeout, interval=timeout[0] / 3)
     running = replace(running, timing=timing)
     simulated = simulation(running, seed)
     first = len(simulated.elections)

@@ -89,7 +89,9 @@ async def load(clients: int, seconds: float, call: Call, nodes: Sequence[int]) -
 
 
 @asynccontextmanager
-async def paxiom(*args: str, spread: bool = False) -> AsyncIterator[tuple[AsyncClient, Processes]]:
+async def paxiom(
+    *args: str, follower_reads: bool = False
+) -> AsyncIterator[tuple[AsyncClient, Processes]]:
     """Run a key-value store with these arguments for ``paxiom cluster start``."""
     addresses = {node: f"127.0.0.1:{PORT + at}" for at, node in enumerate(node_ids(3))}
     with TemporaryDirectory() as directory:
@@ -97,7 +99,9 @@ async def paxiom(*args: str, spread: bool = False) -> AsyncIterator[tuple[AsyncC
         try:
             for node in addresses:
                 nodes.start(node)
-            client = connect(KeyValueStore, *addresses.values(), timeout=60, spread=spread)
+            client = connect(
+                KeyValueStore, *addresses.values(), timeout=60, follower_reads=follower_reads
+            )
             async with client as store:
                 await store.call(Put("first", VALUE))
                 yield store, nodes
@@ -106,10 +110,10 @@ async def paxiom(*args: str, spread: bool = False) -> AsyncIterator[tuple[AsyncC
 
 
 async def measure_paxiom(
-    args: Sequence[str], seconds: float, *, reads: bool = False, spread: bool = False
+    args: Sequence[str], seconds: float, *, reads: bool = False, follower_reads: bool = False
 ) -> list[Load]:
     """Measure paxiom."""
-    async with paxiom(*args, spread=spread) as (store, nodes):
+    async with paxiom(*args, follower_reads=follower_reads) as (store, nodes):
         pids = [process.pid for process in nodes.running.values()]
 
         async def call(key: str) -> None:
@@ -255,7 +259,9 @@ def main() -> None:
         elif reads:
             measured = {
                 "ReadIndex": measure_paxiom([], seconds, reads=True),
-                "ReadIndex, follower reads": measure_paxiom([], seconds, reads=True, spread=True),
+                "ReadIndex, follower reads": measure_paxiom(
+                    [], seconds, reads=True, follower_reads=True
+                ),
                 "leases": measure_paxiom(["--protocol", "raft-leases"], seconds, reads=True),
             }
         else:

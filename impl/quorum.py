@@ -91,7 +91,7 @@ class Weighted:
 
 
 @dataclass(frozen=True, slots=True)
-class WholeLine:
+class FullLine:
     """A quorum is any complete line: a row or a column of a grid."""
 
     lines: tuple[Nodes, ...]
@@ -157,7 +157,7 @@ class QuorumPair:
     """Two quorum systems: the intersection of one quorum of each must be a quorum of ``shared``.
 
     ``first`` is for phase 1, or for reads; ``second`` is for phase 2, or for writes. Only
-    :meth:`require_meeting` checks the intersection, so that a pair may be wrong on purpose.
+    :meth:`require_intersection` checks the intersection, so that a pair may be wrong on purpose.
     """
 
     first: QuorumSystem
@@ -176,7 +176,7 @@ class QuorumPair:
                 return ours, theirs
         return None
 
-    def require_meeting(self) -> None:
+    def require_intersection(self) -> None:
         """Raise QuorumError unless all quorums intersect as required."""
         if found := self.misfit():
             ours, theirs = found
@@ -206,12 +206,12 @@ def flexible(members: Nodes, first: int, second: int) -> QuorumPair:
 
 def row_and_column(rows: tuple[Nodes, ...]) -> QuorumPair:
     """Return rows for phase 1 and columns for phase 2, which cross (Howard et al. 2016)."""
-    return QuorumPair(WholeLine(rows), WholeLine(columns(rows)), Threshold(_all(rows), 1))
+    return QuorumPair(FullLine(rows), FullLine(columns(rows)), Threshold(_all(rows), 1))
 
 
 def grid_protocol(rows: tuple[Nodes, ...]) -> QuorumPair:
     """Return the grid protocol: read a node of each column; write also a column (Cheung 1990)."""
-    cover, column = EachLine(columns(rows)), WholeLine(columns(rows))
+    cover, column = EachLine(columns(rows)), FullLine(columns(rows))
     return QuorumPair(cover, Joint(cover, column), Threshold(_all(rows), 1))
 
 
@@ -237,12 +237,12 @@ def byzantine(members: Nodes) -> QuorumPair:
     Of 3f+1 nodes these are 2f+1, the quorums of PBFT (Malkhi and Reiter 1998; Castro and Liskov,
     OSDI 1999).
     """
-    faulty = liars(len(members))
+    faulty = max_byzantine(len(members))
     enough = Threshold(members, (len(members) + faulty) // 2 + 1)
     return QuorumPair(enough, enough, Threshold(members, faulty + 1))
 
 
-def liars(count: int) -> int:
+def max_byzantine(count: int) -> int:
     """Return the number of Byzantine faults that ``count`` nodes tolerate: under a third."""
     return (count - 1) // 3
 

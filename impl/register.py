@@ -69,7 +69,7 @@ class Query:
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class QueryResponse:
     """The response to Query: the stored value."""
 
     call: int
@@ -91,7 +91,7 @@ class Stored:
     call: int
 
 
-Message = Query | Answer | Store | Stored
+Message = Query | QueryResponse | Store | Stored
 
 
 # --- state ------------------------------------------------------------------------------------
@@ -172,7 +172,9 @@ class QuorumRegister(Protocol[Server, Message]):
         server = replace(state, calls=state.calls + 1, call=Querying(command))
         return Step(server, broadcast(self.nodes, Query(server.calls)))
 
-    def on_answer(self, server: Server, source: NodeId, answer: Answer) -> Step[Server] | None:
+    def on_answer(
+        self, server: Server, source: NodeId, answer: QueryResponse
+    ) -> Step[Server] | None:
         """With responses from a quorum, store the value to write or to return."""
         if answer.call != server.calls or not isinstance(server.call, Querying):
             return None
@@ -213,8 +215,8 @@ class QuorumRegister(Protocol[Server, Message]):
         """Call the handler of a message."""
         match message:
             case Query(call):
-                return Step(state, broadcast([source], Answer(call, state.stored)))
-            case Answer():
+                return Step(state, broadcast([source], QueryResponse(call, state.stored)))
+            case QueryResponse():
                 return self.on_answer(state, source, message)
             case Store():
                 return self.on_store(state, source, message)

@@ -51,10 +51,10 @@ class Rejection:
     """The reason for rejecting a configuration change, and whether a retry may succeed."""
 
     reason: str
-    passes: bool = False
+    retryable: bool = False
 
 
-DONE = Rejection("these are the members already")
+DONE = Rejection("the configuration is already in effect")
 
 
 # --- the log ------------------------------------------------------------------------------------

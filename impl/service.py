@@ -70,7 +70,9 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
             return after, answer
         if after is state or after == state:
             return state, answer
-        return state, Failure("ValueError", f"{operation} says that it only reads, but it writes")
+        return state, Failure(
+            "ValueError", f"{operation} is declared read-only, but changes the state"
+        )
     except KeyboardInterrupt:
         raise
     except SystemExit as error:  # from a signal handler of the host, unless it happens again
@@ -184,9 +186,9 @@ class Replicated(LogProtocol[Replica, Any]):
             return self.follow(state, self.log.compact(state.server, self.snapshot(state)))
         return self.follow(state, self.log.fire(state.server, timer))
 
-    def snapshot(self, copy: Replica) -> Any:
+    def snapshot(self, replica: Replica) -> Any:
         """A snapshot contains the entire state, including the sessions."""
-        return copy.machine
+        return replica.machine
 
     def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
         """Propose a client's operation, or pass a read-only one to the protocol's read path."""
@@ -214,9 +216,9 @@ class Replicated(LogProtocol[Replica, Any]):
         """Return the leader, if this node knows it, so that clients can be redirected."""
         return self.log.leader_hint(state.server)
 
-    def follow(self, copy: Replica, step: Step[Any]) -> Step[Replica]:
+    def follow(self, replica: Replica, step: Step[Any]) -> Step[Replica]:
         """Apply the entries that a step of the log protocol commits, and reply."""
-        machine, applied = copy.machine, copy.applied
+        machine, applied = replica.machine, replica.applied
         effects: list[Effect] = []
         answered: list[Hashable] = []
         for effect in step.effects:

@@ -28,7 +28,7 @@ from typing import assert_never
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId, Round, Value
 from paxiom.impl.protocol import Apply, Effect, Send, Step, broadcast
-from paxiom.impl.quorum import QuorumSystem, liars
+from paxiom.impl.quorum import QuorumSystem, max_byzantine
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,7 +170,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
     @property
     def tolerates(self) -> int:
         """Fewer than a third of the nodes may be Byzantine (HS 3)."""
-        return liars(len(self.nodes))
+        return max_byzantine(len(self.nodes))
 
     # Rules.
 

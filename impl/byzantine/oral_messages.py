@@ -14,7 +14,7 @@ from paxiom.impl.byzantine.generals import Order, majority
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Decide, Step, broadcast
-from paxiom.impl.quorum import liars
+from paxiom.impl.quorum import max_byzantine
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +52,7 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
     @property
     def tolerates(self) -> int:
         """One traitor among more than three generals (LSP 2)."""
-        return min(1, liars(len(self.nodes)))
+        return min(1, max_byzantine(len(self.nodes)))
 
     # Rules.
 

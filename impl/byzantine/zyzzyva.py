@@ -30,7 +30,7 @@ from typing import assert_never
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId, Round, Value
 from paxiom.impl.protocol import Reply, Send, Step, broadcast
-from paxiom.impl.quorum import QuorumSystem, liars
+from paxiom.impl.quorum import QuorumSystem, max_byzantine
 
 # --- messages ---------------------------------------------------------------------------------
 
@@ -44,7 +44,7 @@ class OrderRequest:
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class SpecResponse:
     """To the client, and through it to all: the sender has executed this request."""
 
     view: Round
@@ -75,7 +75,7 @@ class ViewChange:
     order: OrderRequest | None = None
 
 
-Message = OrderRequest | Answer | ViewChange
+Message = OrderRequest | SpecResponse | ViewChange
 Reports = frozenset[tuple[NodeId, ViewChange]]
 Certificates = frozenset[tuple[NodeId, Certificate]]
 Orders = frozenset[tuple[NodeId, OrderRequest]]
@@ -138,7 +138,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
     replicas send messages for the first ``views`` views and for ``requests``.
     """
 
-    broadcast_types = (OrderRequest, Answer, ViewChange)
+    broadcast_types = (OrderRequest, SpecResponse, ViewChange)
 
     nodes: tuple[NodeId, ...]
     quorum: QuorumSystem
@@ -149,7 +149,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
     @property
     def tolerates(self) -> int:
         """Return f of 3f+1."""
-        return liars(len(self.nodes))
+        return max_byzantine(len(self.nodes))
 
     # Rules.
 
@@ -226,7 +226,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         match message:
             case OrderRequest():
                 return self.on_order(state, source, message)
-            case Answer():
+            case SpecResponse():
                 return self.on_answer(state, source, message)
             case ViewChange():
                 return self.on_view_change(state, source, message)
@@ -245,7 +245,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
 
         A certificate for another request is outdated, and is dropped.
         """
-        answer, certificate = Answer(order.view, order.request), replica.certificate
+        answer, certificate = SpecResponse(order.view, order.request), replica.certificate
         if certificate and certificate.request != order.request:
             certificate = None
         after = replace(
@@ -254,7 +254,9 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         messages = (order, answer) if self.primary(order.view) == replica.id else (answer,)
         return Step(after, (*self.send_all(replica.id, *messages), Reply(answer)))
 
-    def on_answer(self, replica: Replica, source: NodeId, answer: Answer) -> Step[Replica] | None:
+    def on_answer(
+        self, replica: Replica, source: NodeId, answer: SpecResponse
+    ) -> Step[Replica] | None:
         """Count matching responses, and acknowledge the certificate (ZYZ 3, agreement)."""
         status = replica.status
         if (
@@ -317,7 +319,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         yield from (ViewChange(view) for view in range(1, self.views))
         for view in range(self.views):
             for request in self.requests:
-                yield Answer(view, request)
+                yield SpecResponse(view, request)
                 if self.primary(view) == node:
                     order = OrderRequest(view, request)
                     yield order
@@ -328,11 +330,11 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
     ) -> Step[Hashable] | None:
         """Report the orders of others, and certificates once there are enough responses."""
         assert collected is None or isinstance(collected, frozenset)
-        equal: dict[Answer, frozenset[NodeId]] = dict(collected or ())
+        equal: dict[SpecResponse, frozenset[NodeId]] = dict(collected or ())
         match message:
             case OrderRequest():
                 return Step(collected, self.send_all(node, *self.reports_with(message)))
-            case Answer(view, request) if view + 1 < self.views:
+            case SpecResponse(view, request) if view + 1 < self.views:
                 before = equal.get(message, frozenset({node}))
                 if self.is_certificate(before):
                     return None
@@ -345,7 +347,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         return None
 
     def reports_with(self, proof: OrderRequest | Certificate) -> Iterator[ViewChange]:
-        """Yield the reports that carry only this proof; adding a second gains the adversary nothing."""
+        """Yield the reports that carry only this proof; a second proof would gain nothing."""
         for view in range(proof.view + 1, self.views):
             if isinstance(proof, Certificate):
                 yield ViewChange(view, certificate=proof)

@@ -230,5 +230,5 @@ class LeasedMultiPaxos(MultiPaxos):
 
 def leased(server: Server) -> LeasedServer:
     """Narrow the type of ``server``."""
-    assert isinstance(server, LeasedServer), f"{server.id} is no LeasedServer"
+    assert isinstance(server, LeasedServer), f"{server.id} is not a LeasedServer"
     return server

@@ -59,14 +59,14 @@ class Progress:
 
 
 @dataclass(frozen=True, slots=True)
-class News:
+class CatchUp:
     """To a node that is behind: the missing decisions, or a snapshot."""
 
     votes: Votes
     snapshot: Snapshot | None = None
 
 
-Message = core.Message | Progress | News
+Message = core.Message | Progress | CatchUp
 
 
 # --- state ------------------------------------------------------------------------------------
@@ -105,7 +105,7 @@ class CompactedServer(Server):
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class SnapshotPaxos(MultiPaxos):
-    """Multi-Paxos with snapshots, which may be taken once ``snapshot_every`` more slots are applied."""
+    """Multi-Paxos with snapshots, enabled after every ``snapshot_every`` applied slots."""
 
     snapshot_every: int = 1
 
@@ -163,10 +163,10 @@ class SnapshotPaxos(MultiPaxos):
         match message:
             case Progress(slot):
                 return self.on_progress(server, source, slot)
-            case News():
-                return self.on_news(server, message)
+            case CatchUp():
+                return self.on_catch_up(server, message)
             case Prepare(_, first) if not self.has_all_votes(server, message):
-                return Step(server, (Send(source, self.news_for(server, first - 1)),))
+                return Step(server, (Send(source, self.catch_up_for(server, first - 1)),))
             case Accept(slot) | Accepted(core.Vote(slot)) | Decided(core.Vote(slot)) if (
                 slot <= server.forgotten
             ):
@@ -210,17 +210,17 @@ class SnapshotPaxos(MultiPaxos):
         if slot == server.applied:
             return None
         behind = slot < server.applied
-        answer = self.news_for(server, slot) if behind else Progress(server.applied)
+        answer = self.catch_up_for(server, slot) if behind else Progress(server.applied)
         return Step(server, (Send(source, answer),))
 
-    def news_for(self, server: CompactedServer, applied: int) -> News:
+    def catch_up_for(self, server: CompactedServer, applied: int) -> CatchUp:
         """Return the catch-up message for a node that has applied the slots up to ``applied``."""
         if applied < server.forgotten:
-            return News(frozenset(), server.stable.snapshot)
+            return CatchUp(frozenset(), server.stable.snapshot)
         following = range(applied + 1, applied + 1 + self.window)
-        return News(frozenset(vote for vote in server.decided if vote.slot in following))
+        return CatchUp(frozenset(vote for vote in server.decided if vote.slot in following))
 
-    def on_news(self, server: CompactedServer, news: News) -> Step[Server] | None:
+    def on_catch_up(self, server: CompactedServer, news: CatchUp) -> Step[Server] | None:
         """Install the snapshot, and learn the decisions."""
         if news.snapshot and self.is_needed(server, news.snapshot):
             return self.install(server, news.snapshot)

@@ -43,7 +43,7 @@ from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId, Round
 from paxiom.impl.protocol import Apply, Effect, Lead, Persist, Send, Step
 from paxiom.impl.quorum import QuorumSystem
-from paxiom.impl.raft.conflicts import refuse_conflicts
+from paxiom.impl.raft.extensions import check_extensions
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,9 +213,9 @@ class Raft(LogProtocol[Server, Message]):
     noop: bool = True
 
     def __init_subclass__(cls) -> None:
-        """Refuse extensions that do not go together."""
+        """Reject unsupported combinations of extensions."""
         super(Raft, cls).__init_subclass__()  # slots=True replaces the class
-        refuse_conflicts(cls)
+        check_extensions(cls)
 
     # Rules: membership.
 
@@ -395,7 +395,7 @@ class Raft(LogProtocol[Server, Message]):
 
     def command(self, entry: Hashable) -> Hashable:
         """Return the command of an entry."""
-        assert isinstance(entry, Entry), f"{entry!r} is no entry"
+        assert isinstance(entry, Entry), f"{entry!r} is not an entry"
         return entry.command
 
     def leader_hint(self, server: Server) -> NodeId | None:
@@ -439,7 +439,7 @@ class Raft(LogProtocol[Server, Message]):
             case AppendEntries():
                 return self.on_append_entries(server, source, message)
             case AppendEntriesResponse():
-                return self.on_appended(server, source, message)
+                return self.on_append_response(server, source, message)
         assert_never(message)
 
     def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
@@ -547,7 +547,7 @@ class Raft(LogProtocol[Server, Message]):
             server, (Send(source, AppendEntriesResponse(server.term, success=True, index=index)),)
         )
 
-    def on_appended(
+    def on_append_response(
         self, server: Server, source: NodeId, answer: AppendEntriesResponse
     ) -> Step[Server] | None:
         """Update the peer's indexes, commit what a quorum stores, send what is missing (§5.3)."""

@@ -12,7 +12,7 @@ from paxiom.impl.raft.core import AppendEntries, Peer, Server
 from paxiom.impl.raft.lease import LeaseServer, LeaseTransferRaft, LeaseTransferServer, leased
 from paxiom.impl.raft.membership import Configuration, MemberServer, Membership
 from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndex, ReadIndexResponse, ReadServer
-from paxiom.impl.raft.snapshots import SnapshotServer, short
+from paxiom.impl.raft.snapshots import SnapshotServer, compacted
 from paxiom.impl.raft.transfer import TransferRaft, TransferServer
 from paxiom.impl.raft.witness import WitnessSnapshotRaft
 from paxiom.impl.requests import ConfChange, Rejection
@@ -55,18 +55,20 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
         if not self.size:
             return super().compact(state, machine)
         index = self.compactible(state)
-        trailing = state.log[max(short(state.log).gone, index - self.trailing_entries) : index]
+        trailing = state.log[
+            max(compacted(state.log).last_included_index, index - self.trailing_entries) : index
+        ]
         totals = accumulate(self.size(entry.command) for entry in reversed(trailing))
         keep = sum(total <= TRAILING_BATCHES * self.batch_bytes for total in totals)
         return super(FullRaft, replace(self, trailing_entries=keep)).compact(state, machine)
 
-    def may_stand(self, server: Server) -> bool:
+    def may_campaign(self, server: Server) -> bool:
         """Only voters that store data may campaign."""
-        return server.id not in self.witnesses and super().may_stand(server)
+        return server.id not in self.witnesses and super().may_campaign(server)
 
-    def may_succeed(self, server: TransferServer, peer: Peer) -> bool:
+    def may_transfer_to(self, server: TransferServer, peer: Peer) -> bool:
         """Never transfer leadership to a witness."""
-        return peer.node not in self.witnesses and super().may_succeed(server, peer)
+        return peer.node not in self.witnesses and super().may_transfer_to(server, peer)
 
     def read(self, state: Server, command: Hashable) -> Step[Server] | None:
         """A witness serves no reads."""
@@ -74,10 +76,10 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
 
     def rejection(self, state: Server, change: ConfChange) -> Rejection | None:
         """Also reject a change that would leave only witnesses as voters."""
-        objection = super().rejection(state, change)
-        if not objection and self.members_of(state).after(change).voters <= {*self.witnesses}:
-            return Rejection("only witnesses would be left, which have no data")
-        return objection
+        rejection = super().rejection(state, change)
+        if not rejection and self.members_of(state).after(change).voters <= {*self.witnesses}:
+            return Rejection("only witnesses, which store no data, would remain")
+        return rejection
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""

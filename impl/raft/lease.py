@@ -173,5 +173,5 @@ class LeaseTransferRaft(LeaseRaft, TransferRaft):
 
 def leased(server: Server) -> LeaseServer:
     """Narrow the type of ``server``."""
-    assert isinstance(server, LeaseServer), f"{server.id} is no LeaseServer"
+    assert isinstance(server, LeaseServer), f"{server.id} is not a LeaseServer"
     return server

@@ -122,7 +122,7 @@ class Membership(Raft):
         members = self.members_of(server)
         return tuple(sorted((members.present | members.removed) - {server.id}))
 
-    def may_stand(self, server: Server) -> bool:
+    def may_campaign(self, server: Server) -> bool:
         """A removed server may be needed until its removal is committed (OD §4.2.2)."""
         settled = self.settled_members(server)
         return settled.has_voter(server.id) or self.members_of(server).has_voter(server.id)
@@ -164,7 +164,7 @@ class Membership(Raft):
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Only voters campaign."""
         timers = super().timers(state)
-        return timers if self.may_stand(state) else set(timers) - {Timer.ELECTION}
+        return timers if self.may_campaign(state) else set(timers) - {Timer.ELECTION}
 
     def command(self, entry: Hashable) -> Hashable:
         """Return the entry's command for the state machine; None for a configuration."""
@@ -186,12 +186,14 @@ class Membership(Raft):
         if not then.voters:
             return Rejection("the last voter cannot be removed: add another one first")
         if not self.is_settled(state):
-            return Rejection("another change of the members is not committed yet", passes=True)
+            return Rejection("another configuration change is not committed yet", retryable=True)
         has_moved = not {*change.addresses} <= {*now.addresses}
         if (then.voters, then.learners) == (now.voters, now.learners) and not has_moved:
             return DONE
         if not self.has_committed(state):
-            return Rejection("the leader has not committed anything in its term yet", passes=True)
+            return Rejection(
+                "the leader has not committed anything in its term yet", retryable=True
+            )
         return None
 
     def next_members(self, server: Server, change: ConfChange) -> Configuration:

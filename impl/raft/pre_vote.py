@@ -37,7 +37,7 @@ from paxiom.impl.raft.core import (
 
 @dataclass(frozen=True, slots=True)
 class RequestPreVote(RequestVote):
-    """Pre-candidate to all: would the receiver vote for the sender in the next term?"""
+    """Pre-candidate to all: a request for a pre-vote for the next term."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +73,7 @@ class PreVoteRaft(Raft):
 
     # Rules.
 
-    def is_unwelcome(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
+    def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         """Ignore a candidate while following a leader, unless it was that leader (OD §4.2.3)."""
         return self.leader_hint(server) not in (None, candidate)
 
@@ -105,7 +105,7 @@ class PreVoteRaft(Raft):
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Ignore disruptive vote requests and their terms; record which peers reach a leader."""
-        if isinstance(message, RequestVote) and self.is_unwelcome(state, source, message):
+        if isinstance(message, RequestVote) and self.is_disruptive(state, source, message):
             return None
         step = super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
         after = step.state if step else state

@@ -202,7 +202,7 @@ class ReadIndexRaft(Raft):
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class ForwardedRead:
     """A follower's read, pending at the leader until its read index can be sent."""
 
     source: NodeId
@@ -229,7 +229,7 @@ class FollowerReadRaft(ReadIndexRaft):
         """A follower's read is confirmed once it has a read index."""
         return not isinstance(server.role, Leader) or super().is_confirmed(server, read)
 
-    def is_told(self, read: PendingRead, answer: ReadIndexResponse) -> bool:
+    def is_covered_by(self, read: PendingRead, answer: ReadIndexResponse) -> bool:
         """A response covers every read that started no later than its request."""
         return read.index is None and read.number <= answer.number
 
@@ -248,17 +248,17 @@ class FollowerReadRaft(ReadIndexRaft):
         ):
             return None
         if isinstance(message, ReadIndex):
-            question = Question(source, message.number)
+            question = ForwardedRead(source, message.number)
             return self.begin(server, question, self.read_index(server))
         reads = tuple(
-            replace(each, index=message.index) if self.is_told(each, message) else each
+            replace(each, index=message.index) if self.is_covered_by(each, message) else each
             for each in reading(server).reads
         )
         return Step(replace(reading(server), reads=reads))
 
     def answer(self, server: Server, read: PendingRead) -> Effect:
         """Reply to the client, or send the read index to the follower."""
-        if not isinstance(read.command, Question):
+        if not isinstance(read.command, ForwardedRead):
             return super().answer(server, read)
         assert read.index is not None
         source, number = read.command.source, read.command.number
@@ -280,5 +280,5 @@ def with_read(server: Server, command: Hashable, index: int | None) -> ReadServe
 
 def reading(server: Server) -> ReadServer:
     """Narrow the type of ``server``."""
-    assert isinstance(server, ReadServer), f"{server.id} is no ReadServer"
+    assert isinstance(server, ReadServer), f"{server.id} is not a ReadServer"
     return server

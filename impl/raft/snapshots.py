@@ -58,7 +58,7 @@ class InstallSnapshot:
 
 
 @dataclass(frozen=True, slots=True)
-class Received:
+class InstallSnapshotResponse:
     """The response to InstallSnapshot: the number of ``chunks`` received."""
 
     term: Round
@@ -66,7 +66,7 @@ class Received:
     chunks: int
 
 
-Message = core.Message | InstallSnapshot | Received
+Message = core.Message | InstallSnapshot | InstallSnapshotResponse
 
 
 # --- state ------------------------------------------------------------------------------------
@@ -89,17 +89,17 @@ class Snapshot:
 class CompactedLog:
     """A log whose prefix has been discarded; indexes and length still count that prefix.
 
-    ``gone`` is the index of the last discarded entry, and ``term`` its term. ``log[:n]`` is a
-    compacted log, and ``log[m:n]`` a tuple of entries.
+    ``last_included_index`` is the index of the last discarded entry, and ``term`` its term.
+    ``log[:n]`` is a compacted log, and ``log[m:n]`` a tuple of entries.
     """
 
-    gone: int = 0
+    last_included_index: int = 0
     term: Round = 0
     entries: Log = ()
     snapshot: Snapshot = Snapshot()
 
     def __len__(self) -> int:
-        return self.gone + len(self.entries)
+        return self.last_included_index + len(self.entries)
 
     def __add__(self, entries: Log) -> "CompactedLog":
         return replace(self, entries=self.entries + entries)
@@ -110,11 +110,19 @@ class CompactedLog:
     def __getitem__(self, at: slice) -> "Log | CompactedLog": ...
     def __getitem__(self, at: int | slice) -> "Entry | Log | CompactedLog":
         if isinstance(at, slice):
-            found = self.entries[max(0, (at.start or 0) - self.gone) : max(0, at.stop - self.gone)]
+            found = self.entries[
+                max(0, (at.start or 0) - self.last_included_index) : max(
+                    0, at.stop - self.last_included_index
+                )
+            ]
             return replace(self, entries=found) if at.start is None else found
-        if at < self.gone - 1:
-            raise IndexError(f"entry {at + 1} is gone, as all up to {self.gone}")
-        return Entry(self.term) if at < self.gone else self.entries[at - self.gone]
+        if at < self.last_included_index - 1:
+            raise IndexError(f"entry {at + 1} is gone, as all up to {self.last_included_index}")
+        return (
+            Entry(self.term)
+            if at < self.last_included_index
+            else self.entries[at - self.last_included_index]
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +133,7 @@ class CompactedStable(Stable):
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class PartialSnapshot:
     """The chunks received of the snapshot up to ``index`` from the leader of ``term``."""
 
     term: Round
@@ -138,7 +146,7 @@ class SnapshotServer(Server):
     """One server, which may hold a partial snapshot."""
 
     stable: CompactedStable = CompactedStable()
-    part: Part | None = None
+    part: PartialSnapshot | None = None
 
 
 def one_chunk(machine: Any) -> tuple[Any, ...]:
@@ -146,9 +154,9 @@ def one_chunk(machine: Any) -> tuple[Any, ...]:
     return (machine,)
 
 
-def short(log: Any) -> CompactedLog:
+def compacted(log: Any) -> CompactedLog:
     """Narrow the type of ``log``."""
-    assert isinstance(log, CompactedLog), f"{log!r} is no CompactedLog"
+    assert isinstance(log, CompactedLog), f"{log!r} is not a CompactedLog"
     return log
 
 
@@ -157,10 +165,10 @@ def short(log: Any) -> CompactedLog:
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class SnapshotRaft(Raft):
-    """Raft with snapshots, which a server may take once it has applied ``snapshot_every`` more entries.
+    """Raft with snapshots, enabled after every ``snapshot_every`` applied entries.
 
-    It keeps the last ``trailing_entries`` entries of those in the snapshot. ``cut`` cuts the state of a machine
-    into chunks, and ``join`` puts them together.
+    Compaction keeps the last ``trailing_entries`` of the entries that the snapshot covers. ``cut``
+    splits the state into chunks, and ``join`` reassembles it.
     """
 
     state: ClassVar[type[Server]] = SnapshotServer
@@ -177,28 +185,32 @@ class SnapshotRaft(Raft):
 
     def has_previous_entry(self, log: Log, append: AppendEntries) -> bool:
         """Compacted entries are committed, so they match the leader's (RAFT §7)."""
-        return append.prev_index < short(log).gone or super().has_previous_entry(log, append)
+        return append.prev_index < compacted(log).last_included_index or super().has_previous_entry(
+            log, append
+        )
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
         """Skip entries that have been compacted."""
-        start = short(log)
-        known = start.gone - append.prev_index
+        start = compacted(log)
+        known = start.last_included_index - append.prev_index
         if known > 0:
             rest = append.entries[known:]
-            append = replace(append, prev_index=start.gone, prev_term=start.term, entries=rest)
+            append = replace(
+                append, prev_index=start.last_included_index, prev_term=start.term, entries=rest
+            )
         return super().merge(log, append)
 
     # Rules: transfer.
 
     def needs_snapshot(self, log: Log, peer: Peer) -> bool:
         """Send the snapshot if the peer's next entry has been compacted (RAFT §7)."""
-        return peer.next <= short(log).gone
+        return peer.next <= compacted(log).last_included_index
 
     def is_needed(self, server: Server, install: InstallSnapshot) -> bool:
         """Install only a snapshot that exceeds the commit index (RAFT §7)."""
         return install.index > server.commit
 
-    def continues(self, part: Part, install: InstallSnapshot) -> bool:
+    def continues(self, part: PartialSnapshot, install: InstallSnapshot) -> bool:
         """Combine chunks only from one leader: another may split the state differently."""
         return (part.term, part.index) == (install.term, install.index)
 
@@ -216,7 +228,7 @@ class SnapshotRaft(Raft):
 
     def after_restart(self, node: NodeId, stable: Stable) -> Server:
         """Restart with the entries in the snapshot committed and applied (RAFT §7)."""
-        snapshot = short(stable.log).snapshot
+        snapshot = compacted(stable.log).snapshot
         server = self.with_members(super().after_restart(node, stable), snapshot.members)
         return replace(server, commit=snapshot.index, applied=snapshot.index)
 
@@ -229,12 +241,12 @@ class SnapshotRaft(Raft):
     def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
         """Restart from the persisted state, and restore the machine."""
         step = super().recover(node, record)
-        snapshot = short(step.state.log).snapshot
+        snapshot = compacted(step.state.log).snapshot
         return Step(step.state, (self.machine_after_restart(snapshot),) if snapshot.index else ())
 
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Take a snapshot whenever there is enough to discard."""
-        due = self.compactible(state) >= short(state.log).snapshot.index + self.snapshot_every
+        due = self.compactible(state) >= compacted(state.log).snapshot.index + self.snapshot_every
         return (*super().timers(state), *((SNAPSHOT,) if due else ()))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
@@ -243,8 +255,15 @@ class SnapshotRaft(Raft):
         index, log = self.compactible(state), state.log
         members = self.members_for_snapshot(state)
         snapshot = Snapshot(index, core.term_at(log, index), machine, members)
-        gone = max(state.stable.log.gone, index - self.trailing_entries)
-        left = CompactedLog(gone, core.term_at(log, gone), log[gone : len(log)], snapshot)
+        last_included_index = max(
+            state.stable.log.last_included_index, index - self.trailing_entries
+        )
+        left = CompactedLog(
+            last_included_index,
+            core.term_at(log, last_included_index),
+            log[last_included_index : len(log)],
+            snapshot,
+        )
         return self.finish_step(state, Step(replace(state, stable=replace(state.stable, log=left))))
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
@@ -256,7 +275,7 @@ class SnapshotRaft(Raft):
         match message:
             case InstallSnapshot():
                 return self.on_install_snapshot(server, source, message)
-            case Received():
+            case InstallSnapshotResponse():
                 return self.on_received(server, source, message)
             case _:
                 return super().dispatch(server, source, message)
@@ -269,14 +288,16 @@ class SnapshotRaft(Raft):
             return super().replicate_to(server, peer)
         return Send(peer.node, self.offer(server))
 
-    def on_received(self, server: Server, source: NodeId, answer: Received) -> Step[Server] | None:
+    def on_received(
+        self, server: Server, source: NodeId, answer: InstallSnapshotResponse
+    ) -> Step[Server] | None:
         """Leader: send the next chunk, or the first of a newer snapshot (RAFT Figure 13)."""
         if not isinstance(server.role, Leader) or answer.term != server.term:
             return None
         peer = next(each for each in server.role.peers if each.node == source)
         if not self.needs_snapshot(server.log, peer):
             return None
-        snapshot = short(server.log).snapshot
+        snapshot = compacted(server.log).snapshot
         chunks = self.cut(snapshot.machine)
         number = answer.chunks if answer.index == snapshot.index else 0
         done = number == len(chunks) - 1
@@ -285,7 +306,7 @@ class SnapshotRaft(Raft):
 
     def offer(self, server: Server, **chunk: Any) -> InstallSnapshot:
         """Return an InstallSnapshot message for the leader's snapshot."""
-        snapshot = short(server.log).snapshot
+        snapshot = compacted(server.log).snapshot
         index, term, members = snapshot.index, snapshot.term, snapshot.members
         return InstallSnapshot(server.term, index, term, members=members, **chunk)
 
@@ -294,7 +315,9 @@ class SnapshotRaft(Raft):
     ) -> Step[Server] | None:
         """Follower: collect the chunks of a newer snapshot (RAFT Figure 13)."""
         if install.term < server.term:
-            return Step(server, (Send(source, Received(server.term, install.index, 0)),))
+            return Step(
+                server, (Send(source, InstallSnapshotResponse(server.term, install.index, 0)),)
+            )
         if isinstance(server.role, Leader):
             return None
         server = self.follow(server, source)
@@ -317,14 +340,14 @@ class SnapshotRaft(Raft):
                 return self.install(server, source, snapshot)
         elif install.number is not None:  # sent twice, or before a restart
             return Step(server)
-        received = Received(server.term, install.index, len(part.chunks))
+        received = InstallSnapshotResponse(server.term, install.index, len(part.chunks))
         return Step(replace(server, part=part), (Send(source, received),))
 
-    def part_of(self, server: SnapshotServer, install: InstallSnapshot) -> Part:
+    def part_of(self, server: SnapshotServer, install: InstallSnapshot) -> PartialSnapshot:
         """Return the partial snapshot that a chunk belongs to."""
         if server.part and self.continues(server.part, install):
             return server.part
-        return Part(install.term, install.index)
+        return PartialSnapshot(install.term, install.index)
 
     def install(self, server: SnapshotServer, source: NodeId, snapshot: Snapshot) -> Step[Server]:
         """Replace the log and the state machine, and acknowledge (RAFT Figure 13)."""

@@ -48,7 +48,7 @@ class TransferServer(ContactServer):
     """One server; as a leader, it may be ``leaving``, and may have chosen a transferee."""
 
     leaving: bool = False
-    successor: NodeId | None = None
+    transferee: NodeId | None = None
 
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
@@ -63,24 +63,24 @@ class TransferRaft(PreVoteRaft):
         """Accept no requests during a transfer, so that the peers catch up (OD §3.10)."""
         return not server.leaving
 
-    def may_succeed(self, server: TransferServer, peer: Peer) -> bool:
+    def may_transfer_to(self, server: TransferServer, peer: Peer) -> bool:
         """Transfer to one voter whose log is complete: no other could win (OD §3.10)."""
         is_voter = peer.node in self.quorum_of(server).members
-        is_only_one = server.successor in (None, peer.node)
+        is_only_one = server.transferee in (None, peer.node)
         return is_voter and is_only_one and peer.match == server.last_index
 
     def take_over(self, server: Server) -> Step[Server]:
         """Campaign without a pre-vote, which would fail beside a live leader (OD §3.10)."""
         return self.start_election(server, PermittedRequestVote)
 
-    def is_unwelcome(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
+    def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         """Vote for a transferee despite a live leader, which has permitted it (OD §4.2.3)."""
         permitted = isinstance(request, PermittedRequestVote)
-        return not permitted and super().is_unwelcome(server, candidate, request)
+        return not permitted and super().is_disruptive(server, candidate, request)
 
     def may_resume(self, server: TransferServer) -> bool:
         """Do not resume leading after sending TimeoutNow (tikv/raft-rs#234)."""
-        return server.successor is None
+        return server.transferee is None
 
     # Events.
 
@@ -104,20 +104,20 @@ class TransferRaft(PreVoteRaft):
         stands = message.term == server.term and isinstance(server.role, Follower)
         return self.take_over(server) if stands else None
 
-    def on_appended(
+    def on_append_response(
         self, server: Server, source: NodeId, answer: AppendEntriesResponse
     ) -> Step[Server] | None:
         """Leader: send, or resend, TimeoutNow to the first server that has caught up."""
-        step = super().on_appended(server, source, answer)
+        step = super().on_append_response(server, source, answer)
         after = transferring(step.state if step else server)
         if not after.leaving or answer.term != after.term:
             return step
         assert isinstance(after.role, Leader)
         peer = next(each for each in after.role.peers if each.node == source)
-        if not self.may_succeed(after, peer):
+        if not self.may_transfer_to(after, peer):
             return step
         effects = (*(step.effects if step else ()), Send(source, TimeoutNow(after.term)))
-        return Step(replace(after, successor=source), effects)
+        return Step(replace(after, transferee=source), effects)
 
     def check_quorum(self, server: Server) -> Step[Server]:
         """Abort the transfer if no transferee was chosen; otherwise step down."""
@@ -128,10 +128,10 @@ class TransferRaft(PreVoteRaft):
 
     def step_down(self, server: Server) -> Server:
         """Clear the state of the transfer."""
-        return replace(transferring(super().step_down(server)), leaving=False, successor=None)
+        return replace(transferring(super().step_down(server)), leaving=False, transferee=None)
 
 
 def transferring(server: Server) -> TransferServer:
     """Narrow the type of ``server``."""
-    assert isinstance(server, TransferServer), f"{server.id} is no TransferServer"
+    assert isinstance(server, TransferServer), f"{server.id} is not a TransferServer"
     return server

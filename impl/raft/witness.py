@@ -33,7 +33,7 @@ class WitnessedRaft(Raft):
 
     # Rules.
 
-    def may_stand(self, server: Server) -> bool:
+    def may_campaign(self, server: Server) -> bool:
         """A witness never campaigns: it has no data (Pâris 1986)."""
         return server.id not in self.witnesses
 
@@ -52,7 +52,7 @@ class WitnessedRaft(Raft):
     def timers(self, state: Server) -> Iterable[Hashable]:
         """A witness has no election timeout."""
         timers = super().timers(state)
-        return timers if self.may_stand(state) else set(timers) - {Timer.ELECTION}
+        return timers if self.may_campaign(state) else set(timers) - {Timer.ELECTION}
 
     def replicate_to(self, server: Server, peer: Peer) -> Send:
         """Send a witness no commands."""

@@ -63,7 +63,7 @@ class Channel:
         self.decode = self.codec.decoder(Greeting | ToClient)
         self.clock = LoopClock(asyncio.get_running_loop(), self.fail)
         self.core = ClientCore(
-            nodes, self.clock, self, partial(token_hex, 16), spread=client.spread
+            nodes, self.clock, self, partial(token_hex, 16), follower_reads=client.follower_reads
         )
         self.connections: dict[str, Connection] = {}
         self.dialling: set[asyncio.Task[None]] = set()
@@ -89,7 +89,7 @@ class Channel:
             self.core.disconnected(address, error.strerror or str(error))
             return
         self.connections[address] = new
-        new.most, new.receive = MAX_ANSWER + STRANGER, partial(self.receive, address)
+        new.max_frame, new.receive = MAX_ANSWER + STRANGER, partial(self.receive, address)
         new.closed = partial(self.core.disconnected, address)
         new.send(self.codec.encode(Hello(group=self.group)))
         if new.is_closed:
@@ -165,12 +165,12 @@ class AsyncClient:
         timeout: float,
         service: Service | None = None,
         *,
-        spread: bool = False,
+        follower_reads: bool = False,
     ) -> None:
         for address in nodes:
             parse(address)
         self.codec, self.nodes, self.certificates = codec, nodes, certificates
-        self.timeout, self.service, self.spread = timeout, service, spread
+        self.timeout, self.service, self.follower_reads = timeout, service, follower_reads
         # A forked child must share neither sessions nor sockets with its parent, nor close them.
         self.by_process: dict[tuple[int, asyncio.AbstractEventLoop], dict[int, Channel]] = {}
 
@@ -248,7 +248,9 @@ class AsyncClient:
         """Return the status of the node at ``address``, if it responds promptly."""
         channel = self.channel(group)
         try:
-            status: Status = await channel.query(address, StatusRequest(), channel.core.patience)
+            status: Status = await channel.query(
+                address, StatusRequest(), channel.core.attempt_timeout
+            )
         except ConnectionError:
             return None
         return status
@@ -262,12 +264,12 @@ class AsyncClient:
                 while True:
                     address, begun = core.best, ConfChangeResponse(None, None)
                     with suppress(ConnectionError):
-                        begun = await channel.query(address, change, core.patience)
-                    if begun.objection == DONE:
+                        begun = await channel.query(address, change, core.attempt_timeout)
+                    if begun.rejection == DONE:
                         return
-                    if begun.objection:
-                        problem = begun.objection.reason
-                        if not begun.objection.passes:
+                    if begun.rejection:
+                        problem = begun.rejection.reason
+                        if not begun.rejection.retryable:
                             break
                     elif core.named.get(begun.leader or NodeId("")) != address:
                         core.redirect(address, begun.leader)
@@ -336,7 +338,7 @@ def connect(
     *others: str,
     certificates: Path | str | None = None,
     timeout: float = 10.0,
-    spread: bool = False,
+    follower_reads: bool = False,
 ) -> AsyncClient:
     """Return a client of a replicated service, for ``with`` or ``async with``.
 
@@ -346,7 +348,7 @@ def connect(
         *others: Addresses to try if that node is down.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
         timeout: The seconds that a call may take, retries included.
-        spread: Send read-only operations to all nodes in turn; they stay linearizable.
+        follower_reads: Send read-only operations to all nodes in turn; they stay linearizable.
 
     Raises:
         RefusedError: An address or the certificates are invalid.
@@ -359,4 +361,4 @@ def connect(
     made = service() if isinstance(service, type) else service
     known = Certificates(Path(certificates)) if certificates else None
     codec = codec_of_clients(*hints_of(made))
-    return AsyncClient(codec, [node, *others], known, timeout, made, spread=spread)
+    return AsyncClient(codec, [node, *others], known, timeout, made, follower_reads=follower_reads)

@@ -56,7 +56,7 @@ class Transport(Protocol):
 
 
 @dataclass(slots=True)
-class Session:
+class ClientSession:
     """A session, for one request at a time: the last had ``number``, and was sent at ``used``."""
 
     client: Client
@@ -76,12 +76,12 @@ class Call:
     timeout: float
     deadline: float
     pinned: bool = False
-    session: Session | None = None
+    session: ClientSession | None = None
     message: Any = None
     respond: Callable[[Any], object] = lambda _: None
     address: str = ""
     sends: int = 0
-    patience: float = ATTEMPT  # seconds that the current attempt may take
+    attempt_timeout: float = ATTEMPT  # seconds that the current attempt may take
     retry_at: float = 0
     is_sent: bool = False
     is_paused: bool = False  # between two attempts
@@ -108,7 +108,7 @@ class ClientCore:
         clock: The time, and timers.
         transport: The connections.
         token: Returns a random string that no other client uses.
-        spread: Send read-only operations to all nodes in turn.
+        follower_reads: Send read-only operations to all nodes in turn.
     """
 
     def __init__(
@@ -118,9 +118,14 @@ class ClientCore:
         transport: Transport,
         token: Callable[[], str],
         *,
-        spread: bool = False,
+        follower_reads: bool = False,
     ) -> None:
-        self.clock, self.transport, self.token, self.spread = clock, transport, token, spread
+        self.clock, self.transport, self.token, self.follower_reads = (
+            clock,
+            transport,
+            token,
+            follower_reads,
+        )
         self.nodes = list(nodes)
         self.named: dict[NodeId, str] = {}
         self.best = self.nodes[0]  # the leader's address, as far as is known
@@ -129,12 +134,12 @@ class ClientCore:
         self.connected: set[str] = set()
         self.handshake = 0.0  # seconds that the last one took: a measure of the round trip
         self.calls: dict[Hashable, Call] = {}  # by the key of their current message
-        self.idle: list[Session] = []
+        self.idle: list[ClientSession] = []
         self.numbers = count(1)
         self.is_polling = False
 
     @property
-    def patience(self) -> float:
+    def attempt_timeout(self) -> float:
         """The seconds to wait for the response to a first attempt."""
         return ATTEMPT + 2 * self.handshake
 
@@ -148,8 +153,8 @@ class ClientCore:
         """
         call = Call(done, timeout, self.clock.now() + timeout)
         if stale:
-            peek = StaleRead(next(self.numbers), operation)
-            self.ask(call, peek, self.best, lambda seen: self.finish(call, seen.value))
+            read_stale = StaleRead(next(self.numbers), operation)
+            self.ask(call, read_stale, self.best, lambda seen: self.finish(call, seen.value))
         else:
             self.execute(call, operation)
         return call
@@ -165,14 +170,14 @@ class ClientCore:
             return
         session = call.session = self.idle.pop()
         session.number, session.used = session.number + 1, now
-        is_spread = self.spread and read_only(operation)
+        is_spread = self.follower_reads and read_only(operation)
         address = self.nodes[next(self.numbers) % len(self.nodes)] if is_spread else self.best
         request = Request(session.client, session.number, operation)
         self.ask(call, request, address, partial(self.answered, call, operation))
 
     def opened(self, call: Call, operation: Any, answer: Response) -> None:
         """Continue a call in its new session."""
-        self.idle.append(Session(answer.value, self.clock.now()))
+        self.idle.append(ClientSession(answer.value, self.clock.now()))
         self.execute(call, operation)
 
     def answered(self, call: Call, operation: Any, answer: Response) -> None:
@@ -211,7 +216,7 @@ class ClientCore:
         for call in list(self.calls.values()):
             self.finish(call, error=UnknownOutcome("the client was closed"))
         sessions, self.idle = self.idle if self.connected else [], []
-        deadline = self.clock.now() + min(timeout, self.patience)
+        deadline = self.clock.now() + min(timeout, self.attempt_timeout)
         for session in sessions:
             call = Call(lambda *_: self.calls or done(), timeout, deadline)
             request = Request(session.client, session.number + 1, Close())
@@ -224,7 +229,7 @@ class ClientCore:
     def ask(self, call: Call, message: Any, address: str, respond: Callable[[Any], object]) -> None:
         """Send ``message`` to ``address``, and then to other nodes until there is a response."""
         call.message, call.address, call.respond = message, address, respond
-        call.sends, call.patience = 0, self.patience
+        call.sends, call.attempt_timeout = 0, self.attempt_timeout
         self.calls[key_of(message) or call] = call
         if not self.is_polling:
             self.is_polling = True
@@ -234,7 +239,7 @@ class ClientCore:
     def attempt(self, call: Call) -> None:
         """Send the message of a call, or connect first."""
         now, address = self.clock.now(), call.address
-        call.is_sent, call.is_paused, call.retry_at = False, False, now + call.patience
+        call.is_sent, call.is_paused, call.retry_at = False, False, now + call.attempt_timeout
         if address in self.connected:
             call.is_sent = call.has_reached = True
             call.sends += 1
@@ -272,7 +277,7 @@ class ClientCore:
             elif call.is_paused:
                 self.attempt(call)
             elif not call.pinned:
-                call.patience *= BACKOFF
+                call.attempt_timeout *= BACKOFF
                 call.problem = f"; {call.address}: no response"
                 self.retry(call)
         self.is_polling = bool(self.calls)
@@ -317,7 +322,7 @@ class ClientCore:
         self.welcome, self.named = welcome, dict(welcome.nodes)
         self.nodes = list(dict.fromkeys([*self.nodes, *self.named.values()]))
         for call in self.calls_at(address):
-            call.patience = max(call.patience, self.patience)
+            call.attempt_timeout = max(call.attempt_timeout, self.attempt_timeout)
             self.attempt(call)
 
     def disconnected(self, address: str, reason: str) -> None:

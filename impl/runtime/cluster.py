@@ -16,7 +16,7 @@ from paxiom.impl.runtime.messages import (
     MAX_ANSWER,
     Greeting,
     OtherGroup,
-    Stamp,
+    SyncStamp,
     ToClient,
     ToNode,
     ToPeer,
@@ -74,7 +74,7 @@ class Cluster:
     def message(self) -> Any:
         """The type of the messages between nodes."""
         own = get_type_hints(self.log.receive)["message"] | Digest | ToPeer
-        return tuple[Stamp, own]  # type: ignore[valid-type]  # it depends on the protocol
+        return tuple[SyncStamp, own]  # type: ignore[valid-type]  # it depends on the protocol
 
     @cached_property
     def codec_of_service(self) -> Codec:

@@ -80,7 +80,7 @@ def _uncompared(cls: type) -> frozenset[str]:
 
 
 @dataclass(frozen=True, slots=True)
-class Checkpoint(Effect):
+class PeriodEnd(Effect):
     """The service is in ``state`` after the entry at ``index``, the last one of a period."""
 
     index: int
@@ -93,7 +93,7 @@ class Audited(Replicated):
 
     def after_entry(self, index: int, machine: Any) -> tuple[Effect, ...]:
         """Emit a checkpoint after every ``PERIOD`` entries."""
-        return () if index % PERIOD else (Checkpoint(index, machine.machine),)
+        return () if index % PERIOD else (PeriodEnd(index, machine.machine),)
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +136,7 @@ class Digests:
         """Note that a snapshot has replaced the state."""
         self.state, self.of_state, self.of_answers = state, digest(state), None
 
-    def end_period(self, checkpoint: Checkpoint) -> Digest | None:
+    def end_period(self, checkpoint: PeriodEnd) -> Digest | None:
         """Return the digest of a period, if all of it was applied here."""
         self.of_state += digest_change(self.state, checkpoint.state)
         self.state = checkpoint.state

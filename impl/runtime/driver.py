@@ -23,7 +23,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Send, Step
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.runtime.disk.shared_journal import Part
+from paxiom.impl.runtime.disk.shared_journal import GroupJournal
 from paxiom.impl.runtime.messages import Probe, ProbeReply
 from paxiom.impl.runtime.ports import Clock, Network, Random
 from paxiom.impl.runtime.timing import Timing
@@ -42,7 +42,7 @@ class Receive:
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class ClientCommand:
     """A client has a command."""
 
     command: Hashable
@@ -60,7 +60,7 @@ class Tick:
     """The clock has ticked."""
 
 
-Event = Receive | Request | Fire | Tick
+Event = Receive | ClientCommand | Fire | Tick
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +71,7 @@ class Ignored(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class Follow(Effect):
+class LeaderChanged(Effect):
     """The node's view of the leader has changed to ``leader``: perhaps itself, or None."""
 
     leader: NodeId | None
@@ -108,7 +108,7 @@ class Driver(Generic[State]):
         *,
         clock: Clock,
         network: Network,
-        journal: Journal | Part,
+        journal: Journal | GroupJournal,
         random: Random,
         perform: Callable[[Effect], object],
     ) -> None:
@@ -128,13 +128,13 @@ class Driver(Generic[State]):
         self.begun = self.synced = self.needed = (
             0  # write counters; ``needed`` is what the next effect waits for
         )
-        self.has_room = True
+        self.has_space = True
         self.leader: NodeId | None = None
         self.members: Members = tuple((node, "") for node in protocol.nodes)
         self.busy = 0.0  # seconds spent handling events
         self.next_tick = clock.now() + timing.tick
         self.restart()
-        self.finish_turn()
+        self.finish_batch()
         if timing.tick < math.inf:
             clock.call_at(self.next_tick, self.tick)
 
@@ -151,23 +151,23 @@ class Driver(Generic[State]):
     def add(self, event: Event) -> None:
         """Queue ``event`` for the next batch."""
         if not self.events:
-            self.clock.call_at(self.clock.now(), self.turn)
+            self.clock.call_at(self.clock.now(), self.run_batch)
         self.events.append(event)
 
-    def turn(self) -> None:
+    def run_batch(self) -> None:
         """Handle all queued events."""
         start = self.clock.now()
         events, self.events = self.events, []
         for event in events:
             self.count_ticks()
             self.do(event)
-        self.finish_turn()
+        self.finish_batch()
         self.busy += self.clock.now() - start
 
     def tick(self) -> None:
         """Deliver ticks even when there are no other events."""
         self.count_ticks()
-        self.finish_turn()
+        self.finish_batch()
         self.clock.call_at(self.next_tick, self.tick)
 
     def count_ticks(self) -> None:
@@ -176,24 +176,24 @@ class Driver(Generic[State]):
             self.next_tick += self.timing.tick
             self.do(Tick())
 
-    def finish_turn(self) -> None:
+    def finish_batch(self) -> None:
         """Start a write, execute the effects that are ready, and set the timers."""
         leader = self.protocol.leader_hint(self.state)
         if leader != self.leader:
             self.leader = leader
-            self.effects.append((self.needed, Follow(leader)))
+            self.effects.append((self.needed, LeaderChanged(leader)))
         members = self.protocol.members(self.state)
         if members != self.members:
             self.members = members
             self.perform(MembersChanged(members))  # before anything is sent to them
         self.write()
-        self.carry_out()
+        self.execute_effects()
         self.set_timers()
 
     def do(self, event: Event) -> None:
         """Handle an event; on a full disk, drop it if its record is large."""
         step = self.handle(event)
-        if step and (self.has_room or self.is_small(step)):
+        if step and (self.has_space or self.is_small(step)):
             self.take(step)
 
     def handle(self, event: Event) -> Step[State] | None:
@@ -205,10 +205,10 @@ class Driver(Generic[State]):
                 step = self.protocol.receive(self.state, source, message)
                 leader = self.protocol.leader_hint(step.state if step else self.state)
                 if leader == source and not isinstance(message, self.timing.non_heartbeats):
-                    self.restart_patience()
+                    self.reset_election_timeout()
                 return step
-            case Request(command):
-                step = self.protocol.request(self.state, command) if self.has_room else None
+            case ClientCommand(command):
+                step = self.protocol.request(self.state, command) if self.has_space else None
                 return step or Step(self.state, (Ignored(command),))
             case Fire(timer) if timer == SNAPSHOT:
                 return self.protocol.fire(self.state, timer)
@@ -249,13 +249,13 @@ class Driver(Generic[State]):
         self.synced = self.begun
         if error is None:
             self.write()
-            self.carry_out()
+            self.execute_effects()
         elif error.errno == ENOSPC and not self.journal.is_new:
-            self.run_out_of_room()
+            self.on_disk_full()
         else:  # earlier writes may be lost too, so a retry would be unsafe
             raise error
 
-    def carry_out(self) -> None:
+    def execute_effects(self) -> None:
         """Execute, in order, the effects whose records are synced."""
         while self.effects and self.effects[0][0] <= self.synced:
             _, effect = self.effects.popleft()
@@ -301,28 +301,28 @@ class Driver(Generic[State]):
             self.effects.append((self.needed, Send(source, ProbeReply(probe.number))))
         elif sent and sent.number == probe.number:
             del self.in_flight[source]
-        self.carry_out()
+        self.execute_effects()
 
     # A full disk.
 
-    def run_out_of_room(self) -> None:
+    def on_disk_full(self) -> None:
         """Recover from the journal; until there is free space, only vote."""
         self.effects.clear()
         self.records.clear()
         self.needed = self.synced
         self.restart()
-        if self.has_room:
-            self.has_room = False
-            self.look_for_room()
-        self.finish_turn()
+        if self.has_space:
+            self.has_space = False
+            self.check_disk_space()
+        self.finish_batch()
 
-    def look_for_room(self) -> None:
+    def check_disk_space(self) -> None:
         """Resume normal operation once there is free space."""
-        self.has_room = self.journal.disk.has_room()
-        if self.has_room:
+        self.has_space = self.journal.disk.has_space()
+        if self.has_space:
             self.set_timers()
         else:
-            self.clock.call_at(self.clock.now() + PAUSE, self.look_for_room)
+            self.clock.call_at(self.clock.now() + PAUSE, self.check_disk_space)
 
     def is_small(self, step: Step[State]) -> bool:
         """Return whether a step's records fit into the reserve of a full disk."""
@@ -331,7 +331,7 @@ class Driver(Generic[State]):
 
     # Timers.
 
-    def restart_patience(self) -> None:
+    def reset_election_timeout(self) -> None:
         """Reset the election timeout after a message from the leader."""
         regular = self.timing.regular
         self.deadlines = {each: when for each, when in self.deadlines.items() if each in regular}
@@ -342,7 +342,7 @@ class Driver(Generic[State]):
         self.deadlines = {
             timer: self.deadlines.get(timer) or now + self.timing.duration(timer, self.random)
             for timer in self.protocol.timers(self.state)
-            if self.has_room and timer != SNAPSHOT  # see write
+            if self.has_space and timer != SNAPSHOT  # see write
         }
         nearest = min(self.deadlines.values(), default=math.inf)
         if nearest < self.alarm:

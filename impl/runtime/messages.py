@@ -16,7 +16,7 @@ MAX_OPERATION, MAX_ANSWER = 1 << 20, 1 << 23  # bytes, encoded
 class Hello:
     """The first message on every connection; a client names no node.
 
-    ``cluster`` and ``mark`` identify the node's data,
+    ``cluster`` and ``incarnation`` identify the node's data,
     and ``code`` is the fingerprint of its service. Others reach it at ``address``. The connection
     serves one ``group``.
     """
@@ -24,7 +24,7 @@ class Hello:
     version: int = VERSION
     node: NodeId | None = None
     cluster: str = ""
-    mark: str = ""
+    incarnation: str = ""
     address: str = ""
     group: int = 0
     code: str = ""
@@ -56,7 +56,7 @@ class Welcome:
 
 
 @dataclass(frozen=True, slots=True)
-class Stamp:
+class SyncStamp:
     """Accompanies each message between nodes, so that a rolled-back disk is detected.
 
     ``boot`` is random for each start of the sender. Its write-ahead log had the sequence number
@@ -136,7 +136,7 @@ class ConfChangeResponse:
     """The response to a ConfChange: the leader, and the rejection, if any."""
 
     leader: NodeId | None
-    objection: Rejection | None
+    rejection: Rejection | None
 
 
 @dataclass(frozen=True, slots=True)

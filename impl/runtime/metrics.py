@@ -13,12 +13,12 @@ LIMITS = 0.001, 0.0025, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5  # seconds
 GAUGES = {
     "term": "The latest term (view, round) with a leader that this node knows.",
     "applied": "The index of the last entry of the log that this node has applied.",
-    "waiting": "Requests that wait for an answer.",
+    "waiting": "Pending requests.",
 }
 COUNTERS = {
-    "answered": "Requests that all clients together had answers to.",
+    "answered": "Requests that this node has applied or redirected.",
     "elections_won": "Elections that this node has won.",
-    "leader_changes": "Times that this node has taken another node for the leader, or none.",
+    "leader_changes": "Leader changes that this node has seen.",
     "lost_messages": "Messages to nodes that could not be reached.",
     "busy": "Seconds spent on handling events.",
 }
@@ -57,7 +57,7 @@ def exposition(groups: Sequence[Status], syncs: Histogram) -> str:
             label = f'{{group="{group}"}}' if len(groups) > 1 else ""
             lines.append(f"{name}{label} {value(status)}")
 
-    describe("paxiom_leads", "gauge", "Whether this node leads.")
+    describe("paxiom_leads", "gauge", "Whether this node is the leader.")
     sample("paxiom_leads", lambda status: int(status.leader == status.node))
     for each, text in GAUGES.items():
         describe(f"paxiom_{each}", "gauge", text)

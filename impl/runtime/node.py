@@ -16,8 +16,8 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError
 from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
 from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.runtime.disk.shared_journal import Part, journals_of
-from paxiom.impl.runtime.driver import Request
+from paxiom.impl.runtime.disk.shared_journal import GroupJournal, journals_of
+from paxiom.impl.runtime.driver import ClientCommand
 from paxiom.impl.runtime.messages import VERSION, Hello, Status
 from paxiom.impl.runtime.metrics import exposition
 from paxiom.impl.runtime.network.addresses import Certificates, parse
@@ -107,63 +107,70 @@ class NodeConfig:
 
 
 class Node:
-    """A node of ``cluster`` at its ``place``. With ``upgrade``, the service's code may be new.
+    """A node of ``cluster`` at its ``config``. With ``upgrade``, the service's code may be new.
 
     Raises:
         RefusedError: It cannot run there.
     """
 
-    def __init__(self, cluster: Cluster, place: NodeConfig, *, upgrade: bool = False) -> None:
-        self.cluster, self.place, self.name = cluster, place, place.node
+    def __init__(self, cluster: Cluster, config: NodeConfig, *, upgrade: bool = False) -> None:
+        self.cluster, self.config, self.name = cluster, config, config.node
         self.loop = asyncio.get_running_loop()
         self.clock, random = LoopClock(self.loop, self.fail), Random()  # noqa: S311 - for timeouts
         self.failure: Exception | None = None
         self.is_listening, self.has_ended = asyncio.Event(), asyncio.Event()
         code = cluster.code  # an invalid service leaves no directory behind
         with ExitStack() as resources:
-            self.folder = DataDirectory(place.data, str(cluster), self.name, cluster.log.nodes)
-            resources.callback(self.folder.close)
-            owner = self.folder.owner
-            if owner.rolled_back:
-                raise RefusedError(f"{self.name} has lost data: {owner.rolled_back}. {REPLACE}")
-            self.disk = resources.enter_context(closing(FileDisk(place.data, self.clock.post)))
-            self.journal = open_journal(cluster, self.folder, self.disk, random, upgrade=upgrade)
-            stored = {NodeId(node): address for node, address in owner.addresses.items()}
-            self.addresses = {**dict(place.members), **stored, **place.peers}
+            self.directory = DataDirectory(config.data, str(cluster), self.name, cluster.log.nodes)
+            resources.callback(self.directory.close)
+            identity = self.directory.identity
+            if identity.rolled_back:
+                raise RefusedError(f"{self.name} has lost data: {identity.rolled_back}. {REPLACE}")
+            self.disk = resources.enter_context(closing(FileDisk(config.data, self.clock.post)))
+            self.journal = open_journal(cluster, self.directory, self.disk, random, upgrade=upgrade)
+            stored = {NodeId(node): address for node, address in identity.addresses.items()}
+            self.addresses = {**dict(config.members), **stored, **config.peers}
             self.hello = Hello(
-                VERSION, self.name, str(cluster), owner.mark, place.peers[self.name], code=code
+                VERSION,
+                self.name,
+                str(cluster),
+                identity.incarnation,
+                config.peers[self.name],
+                code=code,
             )
             self.links = [self.links_of(group, random) for group in range(cluster.groups)]
             self.started = self.clock.now()
             self.logged: dict[NodeId, str] | None = None  # the addresses in the log
-            self.desks: list[GroupHandler] = []
+            self.handlers: list[GroupHandler] = []
             for group, journal in enumerate(journals_of(self.journal, self.clock, cluster.groups)):
-                self.desks.append(self.desk_of(group, journal, random))
+                self.handlers.append(self.handler_of(group, journal, random))
             self.logged = {node: at for each in self.servers for node, at in each.driver.members}
             self.resources = resources.pop_all()
         self.listener = Listener()
-        self.reception = Gateway(
+        self.gateway = Gateway(
             cluster,
             self.name,
-            self.folder,
+            self.directory,
             self.addresses,
             self.greeted,
-            self.desks,
-            is_certified=place.certificates is not None,
+            self.handlers,
+            is_certified=config.certificates is not None,
         )
 
     @property
     def servers(self) -> list[Server]:
         """The server of each group."""
-        return [desk.server for desk in self.desks]
+        return [handler.server for handler in self.handlers]
 
     def links_of(self, group: int, random: Random) -> Links:
         """Return the connections of a group to its other nodes."""
         hello = self.cluster.codec.encode(replace(self.hello, group=group))
-        connect = partial(Link, hello=hello, random=random, certificates=self.place.certificates)
+        connect = partial(Link, hello=hello, random=random, certificates=self.config.certificates)
         return Links(connect, self.addresses, self.cluster.codec)
 
-    def desk_of(self, group: int, journal: Journal | Part, random: Random) -> GroupHandler:
+    def handler_of(
+        self, group: int, journal: Journal | GroupJournal, random: Random
+    ) -> GroupHandler:
         """Run this node in a group."""
         server = Server(
             self.cluster.replicated,
@@ -173,15 +180,15 @@ class Node:
             network=self.links[group],
             journal=journal,
             random=random,
-            tell=lambda *answer: self.desks[group].tell(*answer),  # noqa: PLW0108 - made below
-            meet=self.meet,
+            respond=lambda *answer: self.handlers[group].respond(*answer),  # noqa: PLW0108 - made below
+            on_members=self.on_members,
             vouch=self.vouch,
         )
         return GroupHandler(self.cluster, group, server, partial(self.status, group))
 
     # Addresses: the latest information wins, but a peer's word never overrides the operator's.
 
-    def meet(self, members: Members) -> None:
+    def on_members(self, members: Members) -> None:
         """Adopt the addresses that a membership change has set."""
         if self.logged is not None:
             self.learn({node: at for node, at in members if self.logged.get(node) != at})
@@ -195,7 +202,7 @@ class Node:
     def greeted(self, hello: Hello) -> None:
         """Connect back to a peer at once, wherever it is now."""
         assert hello.node
-        if hello.node not in self.place.peers:
+        if hello.node not in self.config.peers:
             parse(hello.address)
             self.learn({hello.node: hello.address})
         if link := self.links[hello.group].link(hello.node):
@@ -204,9 +211,9 @@ class Node:
     def learn(self, addresses: Mapping[NodeId, str]) -> None:
         """Use these addresses, and store them."""
         self.addresses.update({n: at for n, at in addresses.items() if at and n != self.name})
-        if self.is_listening.is_set() and self.addresses != self.folder.owner.addresses:
+        if self.is_listening.is_set() and self.addresses != self.directory.identity.addresses:
             with suppress(OSError):  # a full disk; the next ping tries again
-                self.folder.update(addresses=dict(self.addresses))
+                self.directory.update(addresses=dict(self.addresses))
 
     # Life cycle.
 
@@ -226,14 +233,14 @@ class Node:
             if self.has_ended.is_set():
                 return
             await asyncio.sleep(SOON / 10)
-        tls = self.place.certificates.serving if self.place.certificates else None
-        self.listener.listen(self.place.listen, self.reception.accept, tls)
-        if self.place.metrics:
-            self.listener.listen(self.place.metrics, partial(Scrape, self.metrics))
-        owner, schemas = self.folder.owner, self.cluster.codec_of_service.schemas()
-        if (owner.code, owner.addresses) != (self.cluster.code, self.addresses):
+        tls = self.config.certificates.serving if self.config.certificates else None
+        self.listener.listen(self.config.listen, self.gateway.accept, tls)
+        if self.config.metrics:
+            self.listener.listen(self.config.metrics, partial(Scrape, self.metrics))
+        identity, schemas = self.directory.identity, self.cluster.codec_of_service.schemas()
+        if (identity.code, identity.addresses) != (self.cluster.code, self.addresses):
             addresses = dict(self.addresses)
-            self.folder.update(code=self.cluster.code, schemas=schemas, addresses=addresses)
+            self.directory.update(code=self.cluster.code, schemas=schemas, addresses=addresses)
         for links, server in zip(self.links, self.servers, strict=True):
             links.is_open = True
             for node in dict(server.driver.members).keys() - {self.name}:
@@ -248,7 +255,7 @@ class Node:
         """Stop the node because of ``error``."""
         if isinstance(error, RolledBackError):
             with suppress(OSError):
-                self.folder.update(rolled_back=str(error))
+                self.directory.update(rolled_back=str(error))
             error = RolledBackError(f"it has lost data: {error}. {REPLACE}")
         self.failure = error
         self.stop()
@@ -260,8 +267,8 @@ class Node:
             self.stop()
             return
         for server in led:
-            server.driver.add(Request(self.cluster.hand_over))
-        self.clock.call_at(self.clock.now() + self.cluster.timing.patience[0], self.stop)
+            server.driver.add(ClientCommand(self.cluster.hand_over))
+        self.clock.call_at(self.clock.now() + self.cluster.timing.election_timeout[0], self.stop)
         self.stop_when_replaced(led)
 
     def stop_when_replaced(self, led: list[Server]) -> None:
@@ -277,7 +284,7 @@ class Node:
         self.stop()
         with self.resources:
             await self.listener.close()
-            self.reception.close()
+            self.gateway.close()
             for links in self.links:
                 await links.close()
             await asyncio.sleep(0)  # the transports close their sockets
@@ -293,7 +300,7 @@ class Node:
 
     def metrics(self) -> str:
         """Return the node's metrics in Prometheus's format."""
-        return exposition([desk.status() for desk in self.desks], self.disk.syncs)
+        return exposition([handler.status() for handler in self.handlers], self.disk.syncs)
 
     def status(self, group: int = 0) -> Status:
         """Return the node's status in a group."""

@@ -10,7 +10,7 @@ import logging
 from collections.abc import Callable, Hashable
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.runtime.messages import RolledBack, Stamp
+from paxiom.impl.runtime.messages import RolledBack, SyncStamp
 from paxiom.impl.runtime.ports import Clock, Network, Random
 
 log = logging.getLogger("paxiom")
@@ -31,15 +31,15 @@ class Peers:
     ) -> None:
         self.network, self.clock, self.synced = network, clock, synced
         self.boot, self.recovered = int(random.uniform(0, 2**53)), synced()
-        self.latest: dict[NodeId, Stamp] = {}
+        self.latest: dict[NodeId, SyncStamp] = {}
         self.heard: dict[NodeId, float] = {}  # when each peer's last message arrived
         self.rolled_back: set[NodeId] = set()
 
     def send(self, to: NodeId, message: Hashable) -> None:
         """Send ``message`` with this node's stamp."""
-        self.network.send(to, (Stamp(self.boot, self.recovered, self.synced()), message))
+        self.network.send(to, (SyncStamp(self.boot, self.recovered, self.synced()), message))
 
-    def admit(self, source: NodeId, stamp: Stamp) -> bool:
+    def admit(self, source: NodeId, stamp: SyncStamp) -> bool:
         """Return whether a message comes from a node that has all that it ever synced."""
         latest = self.latest.get(source, stamp)
         if stamp.boot != latest.boot and stamp.recovered < latest.synced:

@@ -48,7 +48,7 @@ class Disk(Protocol):
         """Return the content; it is empty at the first start."""
         ...
 
-    def has_room(self) -> bool:
+    def has_space(self) -> bool:
         """Return whether there is free space beyond a small reserve."""
         ...
 

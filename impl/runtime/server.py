@@ -13,10 +13,10 @@ from paxiom.impl.protocol import Apply, Effect, Lead, Reply, Restore
 from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime import driver
-from paxiom.impl.runtime.digests import Checkpoint, Digest, Digests
+from paxiom.impl.runtime.digests import Digest, Digests, PeriodEnd
 from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.runtime.disk.shared_journal import Part
-from paxiom.impl.runtime.driver import Driver, Follow, Ignored, MembersChanged
+from paxiom.impl.runtime.disk.shared_journal import GroupJournal
+from paxiom.impl.runtime.driver import Driver, Ignored, LeaderChanged, MembersChanged
 from paxiom.impl.runtime.messages import (
     ConfChangeResponse,
     NotLeader,
@@ -24,7 +24,7 @@ from paxiom.impl.runtime.messages import (
     Probe,
     ProbeReply,
     RolledBack,
-    Stamp,
+    SyncStamp,
 )
 from paxiom.impl.runtime.peers import Peers
 from paxiom.impl.runtime.ports import Clock, Network, Random
@@ -44,10 +44,10 @@ log = logging.getLogger("paxiom")
 
 PERIOD, PING, MINUTE = 0.1, 0.25, 60.0  # seconds
 RETRY, MAX_WAIT = 0.5, 5.0  # seconds until a request is proposed again, and until it is redirected
-FEW, MOST = 16, 10_000  # the initial and the largest limit on pending requests
+INITIAL_PENDING, MAX_PENDING = 16, 10_000  # the initial and the largest limit on pending requests
 MAX_WAITING_BYTES, BATCH_BYTES = 1 << 24, 1 << 18
 
-Tell = Callable[[Any, Response | NotLeader], object]
+Respond = Callable[[Any, Response | NotLeader], object]
 
 
 class Pending(NamedTuple):
@@ -74,10 +74,10 @@ class Server:
         *,
         clock: Clock,
         network: Network,
-        journal: Journal | Part,
+        journal: Journal | GroupJournal,
         random: Random,
-        tell: Tell,
-        meet: Callable[[Members], object] = lambda _: None,
+        respond: Respond,
+        on_members: Callable[[Members], object] = lambda _: None,
         vouch: Callable[[Members], object] = lambda _: None,
     ) -> None:
         """Start the node."""
@@ -85,7 +85,7 @@ class Server:
         self.clock, self.codec = clock, journal.codec
         self.peers = Peers(network, clock, random, lambda: journal.sequence)
         self.digests = Digests(node, self.replicas(cluster.nodes))
-        self.tell, self.meet, self.vouch = tell, meet, vouch
+        self.respond, self.on_members, self.vouch = respond, on_members, vouch
         self.waiting: dict[tuple[Client, int], Pending] = {}
         self.waiting_bytes = 0
         self.arrived: list[tuple[Request, int]] = []  # with their sizes
@@ -93,7 +93,7 @@ class Server:
         self.name, self.batches = Client(f"{node}-{random.uniform(0, 1)}"), 0
         self.leader: NodeId | None = None
         self.term = self.applied = self.answered = self.elections_won = self.leader_changes = 0
-        self.most, self.seen, self.dated = FEW, (0.0, 0), 0.0
+        self.max_pending, self.seen, self.dated = INITIAL_PENDING, (0.0, 0), 0.0
         self.driver = Driver(
             cluster,
             node,
@@ -112,14 +112,14 @@ class Server:
     @property
     def is_full(self) -> bool:
         """Return whether the server is applying backpressure."""
-        return len(self.waiting) >= self.most or self.waiting_bytes >= MAX_WAITING_BYTES
+        return len(self.waiting) >= self.max_pending or self.waiting_bytes >= MAX_WAITING_BYTES
 
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
         """Execute ``request``, of ``size`` bytes, once, and send the answer on ``connection``."""
         key, now = (request.client, request.number), self.clock.now()
         known = self.waiting.get(key)
         if known and known.connection != connection:  # or it would count as unanswered forever
-            self.tell(known.connection, NotLeader(*key, self.leader))
+            self.respond(known.connection, NotLeader(*key, self.leader))
         if known and now < known.time + RETRY:
             self.waiting[key] = known._replace(connection=connection)
             return
@@ -146,18 +146,18 @@ class Server:
             writes.insert(0, (time_is(int(date)), 0))
         for batch in (*batches(writes), *batches(reads)):
             self.batches += 1
-            self.driver.add(driver.Request(Request(self.name, self.batches, batch)))
+            self.driver.add(driver.ClientCommand(Request(self.name, self.batches, batch)))
 
     def change(self, change: ConfChange) -> ConfChangeResponse:
         """Propose a configuration change, if this node leads and does not reject it."""
         if self.leader != self.node:
             return ConfChangeResponse(self.leader, None)
-        objection = self.cluster.rejection(self.driver.state, change) or self.loses_quorum(change)
-        if not (objection and objection.passes):
+        rejection = self.cluster.rejection(self.driver.state, change) or self.loses_quorum(change)
+        if not (rejection and rejection.retryable):
             self.changes.pop(change, None)
-        if objection is None:
-            self.driver.add(driver.Request(change))
-        return ConfChangeResponse(self.leader, objection)
+        if rejection is None:
+            self.driver.add(driver.ClientCommand(change))
+        return ConfChangeResponse(self.leader, rejection)
 
     def loses_quorum(self, change: ConfChange) -> Rejection | None:
         """Reject a change until a majority of its voters has responded since it was requested."""
@@ -171,7 +171,7 @@ class Server:
         return Rejection(
             f"the cluster would lose its quorum: its voters would be {', '.join(sorted(voters))}, "
             f"and there is no response from {', '.join(sorted(voters - alive))}",
-            passes=now < since + self.timing.patience[1] + PING,
+            retryable=now < since + self.timing.election_timeout[1] + PING,
         )
 
     def disconnect(self, connection: Any) -> None:
@@ -179,7 +179,7 @@ class Server:
         for key in [key for key, each in self.waiting.items() if each.connection is connection]:
             self.waiting[key] = self.waiting[key]._replace(connection=None)
 
-    def peek(self, operation: Any) -> Any:
+    def read_stale(self, operation: Any) -> Any:
         """Answer a stale read from this replica's state; reject an operation that would write."""
         sessions: Any = self.cluster.service
         state = self.driver.state.machine.machine
@@ -190,7 +190,7 @@ class Server:
 
     # Peers and effects.
 
-    def receive(self, source: NodeId, stamped: tuple[Stamp, Hashable]) -> None:
+    def receive(self, source: NodeId, stamped: tuple[SyncStamp, Hashable]) -> None:
         """Queue a peer's message, preserving the order of arrival."""
         stamp, message = stamped
         if not self.peers.admit(source, stamp):
@@ -230,7 +230,7 @@ class Server:
             case Apply(index, _, term):
                 self.applied, self.term = index, max(self.term, term)
                 self.digests.begin_entry(index)
-            case Checkpoint():
+            case PeriodEnd():
                 if digest := self.digests.end_period(effect):
                     self.publish(digest)
             case Restore(index, table):
@@ -246,14 +246,14 @@ class Server:
                     self.answer(NotLeader(each.client, each.number, self.leader))
             case MembersChanged(members):
                 self.digests.replicas = self.replicas(dict(members))
-                log.info("%s: the nodes are now %s", self.node, ", ".join(dict(members)))
-                self.meet(members)
+                log.info("%s: the members are now %s", self.node, ", ".join(dict(members)))
+                self.on_members(members)
             case Lead(term):
                 self.term = max(self.term, term)
                 self.elections_won += 1
                 self.dated = 0.0
                 log.info("%s leads in term %d", self.node, term)
-            case Follow(leader):
+            case LeaderChanged(leader):
                 self.follow(leader)
             case _:
                 pass
@@ -278,7 +278,7 @@ class Server:
         self.answered += 1
         if pending := self.waiting.pop((answer.client, answer.number), None):
             self.waiting_bytes -= pending.size
-            self.tell(pending.connection, answer)
+            self.respond(pending.connection, answer)
 
     def set_limit(self) -> None:
         """Limit the pending requests to what the service can apply in a heartbeat interval.
@@ -288,9 +288,9 @@ class Server:
         busy, answered = self.driver.busy - self.seen[0], self.answered - self.seen[1]
         self.seen = self.driver.busy, self.answered
         if busy > PERIOD / 2:
-            self.most = max(1, int(self.timing.interval * answered / busy))
+            self.max_pending = max(1, int(self.timing.interval * answered / busy))
         else:
-            self.most = min(2 * self.most, MOST)
+            self.max_pending = min(2 * self.max_pending, MAX_PENDING)
         self.clock.call_at(self.clock.now() + PERIOD, self.set_limit)
 
 

@@ -34,9 +34,9 @@ class Timing:
     acknowledgements: tuple[type, ...] = ()
     has_data: Callable[[Any], bool] = lambda _: False
     interval: float = 0.1
-    patience: tuple[float, float] = (0.75, 1.5)
+    election_timeout: tuple[float, float] = (0.75, 1.5)
     tick: float = inf
 
     def duration(self, timer: Hashable, random: Random) -> float:
         """Return how long ``timer`` runs this time."""
-        return self.interval if timer in self.regular else random.uniform(*self.patience)
+        return self.interval if timer in self.regular else random.uniform(*self.election_timeout)

@@ -23,17 +23,17 @@ from paxiom.impl.runtime.ports import Disk, Random
 from paxiom.impl.service import CLOCK, Close, Open, Table, operations_in
 
 STOP_CLEANLY = (
-    "Run the old code, stop the clients, wait until paxiom cluster status shows no node behind, and stop "
-    "the nodes with SIGINT or SIGTERM"
+    "Run the old code, stop the clients, wait until paxiom cluster status shows no node behind, "
+    "and stop the nodes with SIGINT or SIGTERM"
 )
 
 
 def open_journal(
-    cluster: Cluster, folder: DataDirectory, disk: Disk, random: Random, *, upgrade: bool = False
+    cluster: Cluster, directory: DataDirectory, disk: Disk, random: Random, *, upgrade: bool = False
 ) -> Journal:
     """Read a node's journal, or raise RefusedError if ``cluster`` cannot safely run on it."""
-    owner, path = folder.owner, folder.path
-    is_changed = owner.code not in ("", cluster.code)
+    identity, path = directory.identity, directory.path
+    is_changed = identity.code not in ("", cluster.code)
     if is_changed and not upgrade:
         raise RefusedError(
             f"the code of {cluster.name} has changed since it wrote {path}, and could replay the "
@@ -41,16 +41,16 @@ def open_journal(
         )
     if is_changed and not has_snapshots(cluster):
         raise RefusedError(f"{cluster.protocol} has no snapshots, so it cannot be upgraded")
-    if problem := incompatibility(owner.schemas, cluster.codec_of_service.schemas()):
+    if problem := incompatibility(identity.schemas, cluster.codec_of_service.schemas()):
         raise RefusedError(f"{problem}: an upgrade may only append fields, with defaults")
     try:
         journal = Journal(disk, cluster.codec, random)
-        if journal.is_new and owner.code:
+        if journal.is_new and identity.code:
             raise DamagedJournalError("it is gone")  # noqa: TRY301 - one message for all damage
     except DamagedJournalError as error:
         raise RefusedError(
-            f"{path / 'journal'} is damaged: {error}. Do not repair it: {owner.node} may have "
-            "promised what is lost. Replace the node with paxiom cluster member"
+            f"{path / 'journal'} is damaged: {error}. Do not repair it: {identity.node} may have "
+            "acknowledged what is lost. Replace the node with paxiom cluster member"
         ) from None
     except MalformedError as error:
         raise RefusedError(

@@ -402,7 +402,7 @@ class Zab(LogProtocol[Server, Message]):
 
     def fire(self, state: Server, timer: Hashable) -> Step[Server]:
         """Follow the oracle."""
-        assert isinstance(timer, Trust), f"{timer} is no timer of Zab"
+        assert isinstance(timer, Trust), f"{timer} is not a timer of Zab"
         return self.finish_step(state, self.follow_oracle(state, timer.leader))
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:

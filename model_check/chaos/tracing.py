@@ -35,7 +35,7 @@ from paxiom.model_check.traces.recording import trace_document
 from paxiom.spec.properties.histories import Recorded, judge
 from paxiom.spec.property import Explanation, Subject, always
 
-MOST = 300  # steps in a trace
+MAX_STEPS = 300  # steps in a trace
 CRASH = next(fault for fault in FAULTS if fault.status is Status.DOWN and fault.keeps_disk)
 
 Note = Callable[[driver.Event | None, Step[Any]], object]
@@ -79,7 +79,7 @@ def seen(node: NodeId, event: driver.Event | None) -> Event:
     match event:
         case driver.Receive(source, message):
             return Deliver(Envelope(source, node, message))
-        case driver.Request(command):
+        case driver.ClientCommand(command):
             return ClientRequest(command)
         case driver.Fire(timer):
             return Fire(timer)
@@ -146,12 +146,12 @@ def steps_until(
     first = {moment.node: moment for moment in reversed(moments)}
     locals_ = {node: first[node].local for node in nodes}
     until = [each for each in moments if each.events < end and each is not first[each.node]]
-    kept = relevant(until, locals_)[-MOST:]
+    kept = relevant(until, locals_)[-MAX_STEPS:]
     for moment in until[: until.index(kept[0])]:
         locals_[moment.node] = moment.local
     expected = Counter(filter(None, map(arrives, kept)))
     flight = sent_before(kept)
-    before = kept[0].events if len(kept) == MOST else 0
+    before = kept[0].events if len(kept) == MAX_STEPS else 0
 
     def world(events: int) -> GlobalState:
         history = tuple(known(call, events) for call in calls if call.called < events)

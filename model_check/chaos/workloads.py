@@ -13,7 +13,7 @@ from paxiom.impl.service import Service
 from paxiom.impl.services.kv import Cas, Delete, Get, KeyValueStore, Put
 from paxiom.model_check.model.model import UserError
 
-FEW: dict[Any, tuple[Any, ...]] = {
+EXAMPLES: dict[Any, tuple[Any, ...]] = {
     str: ("a", "b", "c"),
     int: (1, 2, 3),
     float: (0.5, 1.5),
@@ -42,21 +42,21 @@ def calls_of(service: Service, random: Random) -> Iterator[Any]:
         yield from kv_calls(random)
     operation, *_ = hints_of(service)
     while True:
-        yield made_up(operation, random)
+        yield example_of(operation, random)
 
 
-def made_up(hint: Any, random: Random) -> Any:
+def example_of(hint: Any, random: Random) -> Any:
     """Return a value of type ``hint`` from a small domain, so that operations conflict."""
     if get_origin(hint) in (Union, UnionType, Literal):
         chosen = random.choice(get_args(hint))
-        return chosen if get_origin(hint) is Literal else made_up(chosen, random)
-    if hint in FEW:
-        return random.choice(FEW[hint])
+        return chosen if get_origin(hint) is Literal else example_of(chosen, random)
+    if hint in EXAMPLES:
+        return random.choice(EXAMPLES[hint])
     if isinstance(hint, type) and issubclass(hint, Enum):
         return random.choice(list(hint))
     if is_dataclass(hint) and isinstance(hint, type):
         hints = get_type_hints(hint)
-        return hint(**{field.name: made_up(hints[field.name], random) for field in fields(hint)})
+        return hint(**{field.name: example_of(hints[field.name], random) for field in fields(hint)})
     raise UserError(
-        f"no operation can be made up: {hint} is no number, text, enum, or dataclass of these"
+        f"cannot generate operations: {hint} is not a number, string, enum or dataclass of these"
     )

@@ -31,11 +31,11 @@ class Replication:
     """A node that votes and has no data, or several: n3,n6."""
 
     @property
-    def words(self) -> list[str]:
+    def args(self) -> list[str]:
         """The same options as on the command line."""
-        words = ["--protocol", self.protocol, "--groups", str(self.groups)]
-        words += ["--mutant", self.mutant] if self.mutant else []
-        return words + (["--witness", self.witness] if self.witness else [])
+        args = ["--protocol", self.protocol, "--groups", str(self.groups)]
+        args += ["--mutant", self.mutant] if self.mutant else []
+        return args + (["--witness", self.witness] if self.witness else [])
 
     def cluster(self, title: str, service: Service, nodes: tuple[NodeId, ...]) -> Cluster:
         """Return the cluster, or say why there is none."""

@@ -240,9 +240,9 @@ class RaftMembership(RaftMembershipLogs):
         self, t: Term, end: Entry, e: Entry
     ) -> Formula:
         """Or was passed."""
-        may_stand = self.exists_in_a_log(end) & (self.term(end) < t) & ~self.started(t)
+        may_campaign = self.exists_in_a_log(end) & (self.term(end) < t) & ~self.started(t)
         return implies(
-            may_stand & self.settled(e),
+            may_campaign & self.settled(e),
             self.contains(end, e) | self.passed(end, t) | self.is_deposed(t),
         )
 

@@ -8,6 +8,7 @@ import pytest
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.quorum import (
     EachLine,
+    FullLine,
     Joint,
     Nodes,
     QuorumError,
@@ -15,13 +16,12 @@ from paxiom.impl.quorum import (
     QuorumSystem,
     Threshold,
     Weighted,
-    WholeLine,
     byzantine,
     flexible,
     grid_protocol,
-    liars,
     majorities,
     majority,
+    max_byzantine,
     minimal_quorums,
     row_and_column,
     tolerates,
@@ -40,7 +40,7 @@ def grid(rows: int, wide: int) -> tuple[Nodes, ...]:
 SYSTEMS: dict[str, QuorumSystem] = {
     "threshold": Threshold(node_ids(4), 2),
     "weighted": Weighted(tuple(zip(node_ids(4), (0, 1, 2, 3), strict=True)), 3),
-    "a whole row": WholeLine(grid(2, 3)),
+    "a whole row": FullLine(grid(2, 3)),
     "one of each row": EachLine(grid(2, 3)),
     "both": Joint(EachLine(grid(2, 3)), Threshold(node_ids(6), 3)),
 }
@@ -123,7 +123,7 @@ def test_the_error_names_two_quorums_that_do_not_intersect() -> None:
     with pytest.raises(
         QuorumError, match=r"\{n1, n2\} and \{n3, n4\} share no node, not 1 of \{n1, n2, n3, n4\}"
     ):
-        flexible(node_ids(4), 2, 2).require_meeting()
+        flexible(node_ids(4), 2, 2).require_intersection()
 
 
 def test_two_quorums_must_share_a_data_node() -> None:
@@ -132,7 +132,7 @@ def test_two_quorums_must_share_a_data_node() -> None:
     with pytest.raises(
         QuorumError, match=r"\{n1, n3\} and \{n2, n3\} share only \{n3\}, not 1 of \{n1, n2\}"
     ):
-        with_witnesses((n1, n2), (n3,)).require_meeting()
+        with_witnesses((n1, n2), (n3,)).require_intersection()
 
 
 def test_two_quorums_must_share_an_honest_node() -> None:
@@ -140,7 +140,7 @@ def test_two_quorums_must_share_an_honest_node() -> None:
     pair = QuorumPair(Threshold(members, 3), Threshold(members, 2), Threshold(members, 2))
 
     assert pair.mismatch() == (frozenset(members[:3]), frozenset({members[0], members[3]}))
-    byzantine(members).require_meeting()
+    byzantine(members).require_intersection()
 
 
 def met(pair: QuorumPair, enough: Callable[[set[NodeId]], bool]) -> bool:
@@ -161,7 +161,7 @@ def test_flexible_quorums_meet_exactly_if_their_sizes_exceed_the_members(members
 
 @pytest.mark.parametrize("members", range(1, 8))
 def test_byzantine_quorums_share_more_nodes_than_may_lie(members: int) -> None:
-    pair, faulty = byzantine(node_ids(members)), liars(members)
+    pair, faulty = byzantine(node_ids(members)), max_byzantine(members)
 
     assert pair.mismatch() is None
     assert met(pair, lambda common: len(common) > faulty)

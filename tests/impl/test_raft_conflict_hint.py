@@ -39,22 +39,29 @@ def log_of(*terms: tuple[int, int]) -> Log:
     return tuple(Entry(term) for term, count in terms for _ in range(count))
 
 
-def stable_of(raft: Raft, log: Log, gone: int = 0) -> Stable:
-    """Return a persisted ``log``, with a snapshot in place of the first ``gone`` entries."""
+def stable_of(raft: Raft, log: Log, last_included_index: int = 0) -> Stable:
+    """Return a persisted ``log``, compacted up to ``last_included_index``."""
     if not isinstance(raft, SnapshotRaft):
         return Stable(TERM - 1, None, log)
-    term, members = term_at(log, gone), raft.members_for_snapshot(raft.start(N1).state)
-    snapshot = Snapshot(gone, term, "machine", members)
-    return CompactedStable(TERM - 1, None, CompactedLog(gone, term, log[gone:], snapshot))
+    term, members = (
+        term_at(log, last_included_index),
+        raft.members_for_snapshot(raft.start(N1).state),
+    )
+    snapshot = Snapshot(last_included_index, term, "machine", members)
+    return CompactedStable(
+        TERM - 1, None, CompactedLog(last_included_index, term, log[last_included_index:], snapshot)
+    )
 
 
-def restarted(raft: Raft, log: Log, gone: int = 0) -> Server:
-    return raft.recover(N2, stable_of(raft, log, gone)).state
+def restarted(raft: Raft, log: Log, last_included_index: int = 0) -> Server:
+    return raft.recover(N2, stable_of(raft, log, last_included_index)).state
 
 
-def catch_up(raft: Raft, log: Log, follower: Server, gone: int = 0) -> tuple[list[int], int]:
+def catch_up(
+    raft: Raft, log: Log, follower: Server, last_included_index: int = 0
+) -> tuple[list[int], int]:
     """Elect a leader with ``log``; return the hints and round trips until the follower matches."""
-    stable = replace(stable_of(raft, log, gone), term=TERM, vote=N1)
+    stable = replace(stable_of(raft, log, last_included_index), term=TERM, vote=N1)
     elected = raft.become_leader(raft.recover(N1, stable).state)
     state, message = elected.state, sent(elected)[N2]
     hints: list[int] = []
@@ -112,7 +119,7 @@ def test_committed_entries_are_not_resent(commit: int) -> None:
 
 @pytest.mark.parametrize("raft", COMPACTING, ids=IDS)
 @pytest.mark.parametrize(
-    ("theirs", "gone", "hints"),
+    ("theirs", "last_included_index", "hints"),
     [
         pytest.param(log_of((1, 300)), 50, [51], id="term starts in the snapshot"),
         pytest.param(log_of((1, 100), (2, 200)), 50, [101], id="term starts after it"),
@@ -121,9 +128,9 @@ def test_committed_entries_are_not_resent(commit: int) -> None:
     ],
 )
 def test_the_hint_is_above_what_is_compacted(
-    raft: Raft, theirs: Log, gone: int, hints: list[int]
+    raft: Raft, theirs: Log, last_included_index: int, hints: list[int]
 ) -> None:
-    follower = restarted(raft, theirs, gone)
+    follower = restarted(raft, theirs, last_included_index)
 
     assert catch_up(raft, log_of((1, 100), (3, 100)), follower) == (hints, len(hints) + 1)
 
@@ -133,7 +140,7 @@ def test_a_hint_into_the_leaders_snapshot_starts_its_transfer(raft: Raft) -> Non
     """A rejection, an offer, a chunk, and the entries after the snapshot."""
     follower = restarted(raft, log_of((1, 10)))
 
-    assert catch_up(raft, log_of((1, 500)), follower, gone=400) == ([11], 4)
+    assert catch_up(raft, log_of((1, 500)), follower, last_included_index=400) == ([11], 4)
 
 
 @given(st.lists(st.integers(1, 4), min_size=1).map(sorted), st.data())

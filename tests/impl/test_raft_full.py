@@ -58,6 +58,6 @@ def test_a_witness_takes_no_place_that_needs_data() -> None:
     assert Timer.ELECTION not in cluster.protocol.timers(cluster.nodes[N2])
     assert cluster.protocol.read(cluster.nodes[N2], "read") is None
     refused = cluster.protocol.rejection(leader, ConfChange(remove=frozenset({N1, N3})))
-    assert refused == Rejection("only witnesses would be left, which have no data")
+    assert refused == Rejection("only witnesses, which store no data, would remain")
     cluster.request(N1, TransferLeadership())
     assert leaders(cluster) == [N1, N3]

@@ -36,7 +36,7 @@ def members(cluster: Cluster, node: NodeId = N1) -> Configuration:
     return found
 
 
-def objection(cluster: Cluster, change: ConfChange) -> str:
+def rejection(cluster: Cluster, change: ConfChange) -> str:
     found = cluster.protocol.rejection(cluster.nodes[N1], change)
     assert found
     assert cluster.protocol.request(cluster.nodes[N1], change) is None
@@ -98,21 +98,23 @@ def test_members_are_no_command_for_the_service(cluster: Cluster) -> None:
 
 
 def test_a_leader_says_why_it_refuses_a_change(cluster: Cluster) -> None:
-    assert objection(cluster, ConfChange(add=of(N1))) == "these are the members already"
-    assert objection(cluster, ConfChange(learners=of(N1))) == "these are the members already"
-    assert "last voter" in objection(cluster, ConfChange(remove=of(N1, N2, N3)))
+    assert rejection(cluster, ConfChange(add=of(N1))) == "the configuration is already in effect"
+    assert (
+        rejection(cluster, ConfChange(learners=of(N1))) == "the configuration is already in effect"
+    )
+    assert "last voter" in rejection(cluster, ConfChange(remove=of(N1, N2, N3)))
 
     cluster.is_lost = lambda _: True
     cluster.request(N1, ConfChange(add=of(N4)))
 
-    assert "another change" in objection(cluster, ConfChange(remove=of(N2)))
+    assert "another change" in rejection(cluster, ConfChange(remove=of(N2)))
 
 
 def test_a_new_leader_first_commits_an_entry() -> None:
     made = Cluster(Membership(nodes=NODES, quorum=majority(NODES[:3]), noop=False))
     made.fire(N1, Timer.ELECTION)
 
-    assert "in its term" in objection(made, ConfChange(add=of(N4)))
+    assert "in its term" in rejection(made, ConfChange(add=of(N4)))
 
 
 def test_a_leader_hands_over_to_a_voter() -> None:

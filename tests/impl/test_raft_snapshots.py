@@ -16,11 +16,11 @@ from paxiom.impl.raft.snapshots import (
     CompactedLog,
     CompactedStable,
     InstallSnapshot,
-    Received,
+    InstallSnapshotResponse,
     Snapshot,
     SnapshotRaft,
     SnapshotServer,
-    short,
+    compacted,
 )
 from paxiom.impl.service import Replicated
 from paxiom.spec.properties.services import Queue
@@ -67,7 +67,7 @@ def test_a_short_log_is_like_a_tuple_whose_first_entries_are_gone(
 def test_a_snapshot_replaces_what_is_applied() -> None:
     step = RAFT.compact(server(CompactedLog(entries=(E1, E2, E3)), commit=2), ("a", "b"))
 
-    assert short(step.state.log) == SHORT
+    assert compacted(step.state.log) == SHORT
     assert step.effects == (Persist(step.state.stable),)
 
 
@@ -76,7 +76,7 @@ def test_a_server_may_keep_entries_for_followers_that_are_a_little_behind() -> N
         server(CompactedLog(entries=(E1, E2, E3)), commit=2), ("a", "b")
     )
 
-    assert short(step.state.log) == CompactedLog(1, 1, (E2, E3), AB)
+    assert compacted(step.state.log) == CompactedLog(1, 1, (E2, E3), AB)
 
 
 def test_a_snapshot_is_taken_when_there_is_enough_to_discard() -> None:
@@ -143,7 +143,7 @@ def test_entries_after_the_snapshot_stay_if_its_last_entry_is_there(
 
     assert step
     after, answer = step.state, AppendEntriesResponse(2, success=True, index=2)
-    assert short(after.log) == CompactedLog(2, 1, left, AB)
+    assert compacted(after.log) == CompactedLog(2, 1, left, AB)
     assert (after.commit, after.applied) == (2, 2)
     assert step.effects == (Persist(after.stable), Restore(2, ("a", "b")), Send(N2, answer))
 
@@ -159,7 +159,7 @@ def test_a_late_or_repeated_chunk_is_ignored() -> None:
     assert late
     assert step
     assert late.effects == ()
-    assert step.effects == (Send(N2, Received(2, 2, 1)),)
+    assert step.effects == (Send(N2, InstallSnapshotResponse(2, 2, 1)),)
     again = RAFT.receive(step.state, N2, first)
     assert again
     assert again.effects == ()

@@ -172,7 +172,10 @@ def test_what_only_reads_must_not_write() -> None:
     """Only one copy would know."""
     assert attempt(Sum(), 7, Peek(0)) == (7, 7)
     state, answer = attempt(Sum(), 7, Peek(1))
-    assert (state, answer.reason) == (7, "Peek(amount=1) says that it only reads, but it writes")
+    assert (state, answer.reason) == (
+        7,
+        "Peek(amount=1) is declared read-only, but changes the state",
+    )
 
 
 def test_an_exit_from_a_signal_handler_is_no_answer() -> None:

@@ -5,7 +5,6 @@ from collections.abc import Hashable
 import pytest
 
 from paxiom.impl.byzantine.zyzzyva import (
-    Answer,
     Certificate,
     Committed,
     LocalCommit,
@@ -14,6 +13,7 @@ from paxiom.impl.byzantine.zyzzyva import (
     Ready,
     Replica,
     Reports,
+    SpecResponse,
     Timer,
     ViewChange,
     Zyzzyva,
@@ -56,14 +56,14 @@ def sent(step: Step[Replica] | Step[Hashable] | None, to: NodeId) -> list[object
 def test_a_replica_executes_an_order_at_once_and_answers() -> None:
     step = receive(ZYZ.start(N2).state, (N1, OrderRequest(0, A)))
 
-    assert Reply(Answer(0, A)) in step.effects
-    assert sent(step, N3) == [Answer(0, A)]
+    assert Reply(SpecResponse(0, A)) in step.effects
+    assert sent(step, N3) == [SpecResponse(0, A)]
 
 
 def test_the_primary_orders_the_first_request() -> None:
     step = ZYZ.request(ZYZ.start(N1).state, A)
 
-    assert sent(step, N2) == [OrderRequest(0, A), Answer(0, A)]
+    assert sent(step, N2) == [OrderRequest(0, A), SpecResponse(0, A)]
     assert step is not None
     assert ZYZ.request(step.state, B) is None
     assert ZYZ.request(ZYZ.start(N2).state, A) is None
@@ -81,11 +81,13 @@ def test_a_replica_ignores_other_orders() -> None:
 
 def test_three_equal_answers_are_a_certificate() -> None:
     """The replica's own included, and none counted twice."""
-    executed = receive(ZYZ.start(N2).state, (N1, OrderRequest(0, A)), (N1, Answer(0, A))).state
-    step = receive(executed, (N3, Answer(0, A)))
+    executed = receive(
+        ZYZ.start(N2).state, (N1, OrderRequest(0, A)), (N1, SpecResponse(0, A))
+    ).state
+    step = receive(executed, (N3, SpecResponse(0, A)))
 
-    assert ZYZ.receive(executed, N1, Answer(0, A)) is None
-    assert ZYZ.receive(executed, N3, Answer(0, B)) is None
+    assert ZYZ.receive(executed, N1, SpecResponse(0, A)) is None
+    assert ZYZ.receive(executed, N3, SpecResponse(0, B)) is None
     assert step.effects == (Reply(LocalCommit(Certificate(0, A))),)
     assert (step.state.status, step.state.certificate) == (Committed(), Certificate(0, A))
 
@@ -134,7 +136,7 @@ def test_a_new_primary_orders_what_was_reported() -> None:
     step = receive(left.state, (N3, report), (N4, report))
 
     assert sent(left, N1) == [ViewChange(1)]
-    assert sent(step, N1) == [OrderRequest(1, A), Answer(1, A)]
+    assert sent(step, N1) == [OrderRequest(1, A), SpecResponse(1, A)]
 
 
 def test_a_replica_accepts_only_what_was_reported() -> None:
@@ -161,10 +163,10 @@ def test_an_old_certificate_is_shown_late(kind: type[Zyzzyva], ordered: Value) -
     by = made(kind)
     n2 = by.start(N2).state
     n3, n4 = (receive(by.start(each).state, (N1, OrderRequest(0, B))).state for each in (N3, N4))
-    first = by.byzantine_receive(None, N1, N3, Answer(0, B))
+    first = by.byzantine_receive(None, N1, N3, SpecResponse(0, B))
     assert first is not None
     hidden = ViewChange(2, Certificate(0, B))
-    assert hidden in sent(by.byzantine_receive(first.state, N1, N4, Answer(0, B)), N3)
+    assert hidden in sent(by.byzantine_receive(first.state, N1, N4, SpecResponse(0, B)), N3)
 
     (n2, of_n2), (n3, of_n3), (n4, _) = (leave(each, by) for each in (n2, n3, n4))
     free = receive(n2, (N1, ViewChange(1)), (N3, of_n3), by=by).state

@@ -9,16 +9,16 @@ import pytest
 from paxiom.impl import quorum
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.quorum import (
+    FullLine,
     Joint,
     QuorumPair,
     QuorumSystem,
     Threshold,
-    WholeLine,
     byzantine,
     grid_protocol,
-    liars,
     majorities,
     majority,
+    max_byzantine,
     row_and_column,
     tolerates,
     weighted_majorities,
@@ -109,7 +109,7 @@ def test_no_quorum_system_is_left_out_here() -> None:
         if hasattr(each, "is_quorum") and each is not QuorumSystem
     }
 
-    assert systems == {"Threshold", "Weighted", "WholeLine", "EachLine", "Joint"}
+    assert systems == {"Threshold", "Weighted", "FullLine", "EachLine", "Joint"}
 
 
 def quorums_of(implemented: QuorumSystem, members: tuple[NodeId, ...]) -> Sets:
@@ -170,7 +170,7 @@ def test_weighted_majorities_are_those_of_the_theorem(weights: tuple[int, ...]) 
 
 
 def lines(system: QuorumSystem, members: tuple[NodeId, ...]) -> Sets:
-    assert isinstance(system, WholeLine)
+    assert isinstance(system, FullLine)
     return [frozenset(members.index(node) + 1 for node in line) for line in system.lines]
 
 
@@ -203,7 +203,7 @@ def test_a_cover_and_a_column_are_those_of_the_theorem(rows: int, wide: int) -> 
 
 @pytest.mark.parametrize("n", range(1, 7))
 def test_byzantine_quorums_are_those_of_the_theorem(n: int) -> None:
-    members, f = node_ids(n), liars(n)
+    members, f = node_ids(n), max_byzantine(n)
     for sets, lying in product(both_kinds(byzantine(members)), combinations(range(1, n + 1), f)):
         made = Instance(n, {**sets, "F": frozenset(lying)}, {"f": f})
         follows("⌈(n+f+1)/2⌉ share an honest node", made)
@@ -240,4 +240,4 @@ def test_what_may_stop_is_what_the_theorems_say(n: int) -> None:
         assert made.satisfies(even.given) == survives
         assert made.satisfies(even.goals) or not survives
 
-    assert tolerates(byzantine(members).first) >= liars(n)
+    assert tolerates(byzantine(members).first) >= max_byzantine(n)

@@ -35,10 +35,10 @@ def impatient(
 ) -> Cluster:
     """Return a cluster that elects a leader at once."""
     made = cluster(service or KeyValueStore(), "test", tuple(nodes), protocol)
-    return replace(made, timing=replace(made.timing, interval=0.01, patience=(0.03, 0.06)))
+    return replace(made, timing=replace(made.timing, interval=0.01, election_timeout=(0.03, 0.06)))
 
 
-def place(data: Path, address: str, certificates: Path | None = None) -> NodeConfig:
+def config(data: Path, address: str, certificates: Path | None = None) -> NodeConfig:
     """Return where the only node of a cluster runs."""
     known = Certificates(certificates) if certificates else None
     return NodeConfig(node=N1, peers={N1: address}, listen=address, data=data, certificates=known)
@@ -46,10 +46,10 @@ def place(data: Path, address: str, certificates: Path | None = None) -> NodeCon
 
 @asynccontextmanager
 async def running(
-    cluster: Cluster, *places: NodeConfig, upgrade: bool = False
+    cluster: Cluster, *configs: NodeConfig, upgrade: bool = False
 ) -> AsyncIterator[list[Node]]:
     """Run nodes, from when they listen."""
-    nodes = [Node(cluster, each, upgrade=upgrade) for each in places]
+    nodes = [Node(cluster, each, upgrade=upgrade) for each in configs]
     tasks = [asyncio.create_task(node.run()) for node in nodes]
     try:
         for each, task in zip(nodes, tasks, strict=True):
@@ -62,7 +62,7 @@ async def running(
         await asyncio.gather(*tasks)
 
 
-def places(data: Path, count: int = 3) -> list[NodeConfig]:
+def configs(data: Path, count: int = 3) -> list[NodeConfig]:
     """Return where the nodes of a cluster run, each with a directory in ``data``."""
     peers = dict(zip(node_ids(count), free_addresses(count), strict=True))
     return [NodeConfig(node=n, peers=peers, listen=at, data=data / n) for n, at in peers.items()]

@@ -34,7 +34,7 @@ class StillWorld:
     def read(self) -> bytes:
         return self.content
 
-    def has_room(self) -> bool:
+    def has_space(self) -> bool:
         return self.room
 
     def append(self, content: bytes, done: Done) -> None:

@@ -34,7 +34,7 @@ class Evidence:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pbft(ViewChanges):
-    """PBFT, with every message that Byzantine replicas can send within ``views`` views and ``slots`` slots.
+    """PBFT, with all Byzantine messages for the first ``views`` views and ``slots`` slots.
 
     Fewer than a third of the ``nodes`` may be Byzantine. A ``quorum`` has 2f+1 of 3f+1 nodes. If
     ``byzantine_node`` is given, any other Byzantine replica stays silent.

@@ -29,7 +29,7 @@ from typing import assert_never
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId, Round
 from paxiom.impl.protocol import Apply, Effect, Reply, Restore, Send, Step, broadcast
-from paxiom.impl.quorum import QuorumSystem, liars
+from paxiom.impl.quorum import QuorumSystem, max_byzantine
 from paxiom.impl.requests import Request, last_number
 
 State = tuple[Request, ...]  # of the service: the requests executed
@@ -189,7 +189,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
     @property
     def tolerates(self) -> int:
         """Tolerate f Byzantine replicas among 3f+1 (PBFT 3)."""
-        return liars(len(self.nodes))
+        return max_byzantine(len(self.nodes))
 
     # Rules: clients.
 

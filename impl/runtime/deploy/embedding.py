@@ -12,7 +12,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.deploy.presets import cluster
-from paxiom.impl.runtime.disk.data_dir import RefusedError, began_with
+from paxiom.impl.runtime.disk.data_dir import RefusedError, founders_of
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig
@@ -63,7 +63,7 @@ async def serve(
         peers: HOST:PORT of each founding member; with ``join``, only that of this node.
         data: The data directory, which is created if necessary.
         listen: The address to listen on; by default ``peers[name]``.
-        join: The address of a running node, whose cluster ``paxiom cluster member add`` will add this to.
+        join: The address of a member, to join its cluster; then run ``paxiom cluster member add``.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
         insecure: Allow listening to other machines without certificates.
         upgrade: Accept data that another version of the service has written.
@@ -80,7 +80,7 @@ async def serve(
     made = service() if isinstance(service, type) else service
     if name not in peers:
         raise RefusedError(f"peers must have the address of {name} itself")
-    place = NodeConfig(
+    config = NodeConfig(
         node=NodeId(name),
         peers={NodeId(node): peers[node] for node in sorted(peers)},
         listen=listen or peers[name],
@@ -89,12 +89,12 @@ async def serve(
     )
     for address in peers.values():
         parse(address)
-    if not (is_local(parse(place.listen)[0]) or certificates or insecure):
+    if not (is_local(parse(config.listen)[0]) or certificates or insecure):
         raise RefusedError(
-            f"other machines can reach {place.listen}: pass certificates or insecure"
+            f"other machines can reach {config.listen}: pass certificates or insecure"
         )
-    first, place = await founders(place, join)
-    node = Node(cluster(made, title_of(type(made)), first), place, upgrade=upgrade)
+    first, config = await founders(config, join)
+    node = Node(cluster(made, title_of(type(made)), first), config, upgrade=upgrade)
 
     def report(_: object) -> None:
         if node.failure:
@@ -120,25 +120,25 @@ def title_of(cls: type) -> str:
     return file.stem if module.__name__.startswith("paxiom.") else f"{file.name}:{cls.__name__}"
 
 
-async def founders(place: NodeConfig, join: str | None) -> tuple[tuple[NodeId, ...], NodeConfig]:
+async def founders(config: NodeConfig, join: str | None) -> tuple[tuple[NodeId, ...], NodeConfig]:
     """Return the founding members of a node's cluster, and its place with the current members.
 
     The data directory knows them, or else the node at ``join``; otherwise they are the peers.
     """
-    if known := began_with(place.data):
-        return known, place
+    if known := founders_of(config.data):
+        return known, config
     if not join:
-        return tuple(place.peers), place
-    if parse(own := place.peers[place.node])[0] in ("0.0.0.0", "::"):  # noqa: S104 - rejected
+        return tuple(config.peers), config
+    if parse(own := config.peers[config.node])[0] in ("0.0.0.0", "::"):  # noqa: S104 - rejected
         raise RefusedError(
-            f"other nodes cannot reach {place.node} at {own}: give its address with --advertise, "
+            f"other nodes cannot reach {config.node} at {own}: give its address with --advertise, "
             "or in peers"
         )
     try:
         async with AsyncClient(
-            codec_of_clients(), [join], place.certificates, JOIN_TIMEOUT
+            codec_of_clients(), [join], config.certificates, JOIN_TIMEOUT
         ) as client:
             welcome = await client.welcome()
     except ConnectionError as error:
         raise RefusedError(f"no node answers at {join}: {error}") from None
-    return welcome.first, replace(place, members=welcome.nodes)
+    return welcome.first, replace(config, members=welcome.nodes)

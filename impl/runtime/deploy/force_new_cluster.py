@@ -15,7 +15,7 @@ from paxiom.impl.raft.core import Server
 from paxiom.impl.raft.membership import Membership
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import Cluster, codec_of_clients
-from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError, read_owner
+from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError, read_identity
 from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
 from paxiom.impl.runtime.messages import Status, StatusRequest
 from paxiom.impl.runtime.network.addresses import parse
@@ -27,9 +27,9 @@ TIMEOUT = 5.0  # seconds until a node counts as down
 
 
 async def force_new_cluster(
-    old: Cluster, new: Cluster, place: NodeConfig, report: Callable[[str], object]
+    old: Cluster, new: Cluster, config: NodeConfig, report: Callable[[str], object]
 ) -> int:
-    """Make the node at ``place`` the only member of ``new``; return the length of its logs.
+    """Make the node at ``config`` the only member of ``new``; return the length of its logs.
 
     ``report`` gets a line for each node that was asked.
 
@@ -37,46 +37,46 @@ async def force_new_cluster(
         RefusedError: The old cluster may still have a majority, or another node has more data.
     """
     if not isinstance(old.log, Membership):
-        raise RefusedError(f"the nodes of {old.protocol} are always the same: none goes on alone")
-    if place.node in old.witnesses:
-        raise RefusedError(f"{place.node} is a witness: it has no data to go on with")
-    if read_owner(place.data) is None:
-        raise RefusedError(f"{place.data} has no data of {place.node}")
+        raise RefusedError(f"{old.protocol} has fixed membership, so it cannot force a new cluster")
+    if config.node in old.witnesses:
+        raise RefusedError(f"{config.node} is a witness: it has no data for a new cluster")
+    if read_identity(config.data) is None:
+        raise RefusedError(f"{config.data} has no data of {config.node}")
     with ExitStack() as opened:
-        folder = DataDirectory(place.data, str(old), place.node, old.log.nodes)
-        opened.callback(folder.close)
-        disk = opened.enter_context(closing(FileDisk(place.data, lambda _: None)))
-        journal = open_journal(old, folder, disk, Random())  # noqa: S311 - for a size limit
+        directory = DataDirectory(config.data, str(old), config.node, old.log.nodes)
+        opened.callback(directory.close)
+        disk = opened.enter_context(closing(FileDisk(config.data, lambda _: None)))
+        journal = open_journal(old, directory, disk, Random())  # noqa: S311 - for a size limit
         if journal.is_new:
-            raise RefusedError(f"{place.data} has no data of {place.node}")
+            raise RefusedError(f"{config.data} has no data of {config.node}")
         records = journal.record if old.groups > 1 else (journal.record,)
-        servers = [old.log.recover(place.node, record).state for record in records]
+        servers = [old.log.recover(config.node, record).state for record in records]
         others = {node: at for server in servers for node, at in old.log.members(server)}
-        others |= {NodeId(node): at for node, at in folder.owner.addresses.items()} | {
-            **place.peers
+        others |= {NodeId(node): at for node, at in directory.identity.addresses.items()} | {
+            **config.peers
         }
-        del others[place.node]
+        del others[config.node]
         for group, server in enumerate(servers):
-            found = await survey(others, place, group)
+            found = await survey(others, config, group)
             for node, status in found.items() if group == 0 else ():
                 state = f"has applied {status.applied} entries" if status else "is down"
                 report(f"{node} at {others[node]} {state}")
             require_loss(old.log, server, {node: each for node, each in found.items() if each})
-        folder.update(  # first: if the rest fails, the node cannot lead the old cluster
+        directory.update(  # first: if the rest fails, the node cannot lead the old cluster
             cluster=str(new),
-            mark=token_hex(8),
+            incarnation=token_hex(8),
             known=dict.fromkeys(others, LOST),
             first=new.log.nodes,
             addresses={},
             rolled_back="",
         )
-        alone = tuple(old.log.alone(place.node, server.stable) for server in servers)
+        alone = tuple(old.log.alone(config.node, server.stable) for server in servers)
         replace_file(disk.path, journal.file_with(alone if old.groups > 1 else alone[0]))
         return sum(server.last_index for server in servers)
 
 
 async def survey(
-    nodes: Mapping[NodeId, str], place: NodeConfig, group: int
+    nodes: Mapping[NodeId, str], config: NodeConfig, group: int
 ) -> dict[NodeId, Status | None]:
     """Return the status of each node, or None if nothing accepts a connection at its address."""
     if unknown := [node for node, address in nodes.items() if not address]:
@@ -90,7 +90,7 @@ async def survey(
             return None
         writer.close()
         try:
-            async with AsyncClient(codec_of_clients(), [address], place.certificates, 0) as client:
+            async with AsyncClient(codec_of_clients(), [address], config.certificates, 0) as client:
                 status: Status = await client.channel(group).query(
                     address, StatusRequest(), TIMEOUT
                 )
@@ -111,12 +111,12 @@ def require_loss(log: Membership, server: Server, alive: Mapping[NodeId, Status]
     if log.quorum_of(server).is_quorum(alive.keys()) or any(
         status.leader not in (None, server.id) for status in alive.values() if not status.is_witness
     ):
-        raise RefusedError(f"{names} answer, and can go on: use paxiom cluster member")
+        raise RefusedError(f"{names} respond, and may have a quorum: use paxiom cluster member")
     for node, status in alive.items():
         if status.applied > server.last_index and not status.is_witness:
             raise RefusedError(
                 f"{node} has applied {status.applied} entries, and {server.id} has only "
-                f"{server.last_index}: let {node} go on instead"
+                f"{server.last_index}: recover from {node} instead"
             )
     if alive and log.quorum_of(server).is_quorum({server.id, *alive}):
         raise RefusedError(

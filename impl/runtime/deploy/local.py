@@ -24,7 +24,7 @@ class Processes:
     The nodes' directories are in ``data``. Each process first executes the Python code ``first``.
     """
 
-    words: Sequence[str]
+    args: Sequence[str]
     addresses: Mapping[NodeId, str]
     data: Path
     first: str = ""
@@ -33,14 +33,14 @@ class Processes:
     def start(self, node: NodeId, peers: Mapping[NodeId, str] = {}) -> None:
         """Start a node; ``peers`` overrides the addresses at which it reaches the others."""
         others = {**self.addresses, **peers}
-        words = [
-            *self.words,
+        args = [
+            *self.args,
             *("--name", node, "--listen", self.addresses[node], "--data", str(self.data / node)),
             *("--peers", ",".join(f"{name}={address}" for name, address in others.items())),
         ]
         environment = {**os.environ, **FIXED_ORDER, PARENT: str(os.getpid())}
-        words = command("cluster", "start", *words, first=self.first)
-        self.running[node] = subprocess.Popen(words, env=environment)  # noqa: S603 - it is paxiom
+        args = command("cluster", "start", *args, first=self.first)
+        self.running[node] = subprocess.Popen(args, env=environment)  # noqa: S603 - it is paxiom
 
     def stop(self) -> None:
         """Stop all nodes, and wait for them."""
@@ -54,9 +54,9 @@ class Processes:
                 process.wait()
 
 
-def command(*words: str, first: str = "") -> list[str]:
+def command(*args: str, first: str = "") -> list[str]:
     """Return the command line that runs ``paxiom`` with ``args`` in a new process."""
-    return [sys.executable, "-c", first + MAIN, *words]
+    return [sys.executable, "-c", first + MAIN, *args]
 
 
 async def parent_is_gone() -> None:

@@ -10,7 +10,7 @@ from paxiom.impl.multi_paxos.snapshots import SnapshotPaxos
 from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
-from paxiom.impl.raft.snapshots import InstallSnapshot, Received, SnapshotRaft
+from paxiom.impl.raft.snapshots import InstallSnapshot, InstallSnapshotResponse, SnapshotRaft
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.encoding.chunks import Chunks
@@ -54,7 +54,7 @@ RAFT = Preset(
     Timing(
         regular=frozenset({raft.Timer.HEARTBEAT}),
         cumulative=(raft.AppendEntries, InstallSnapshot),
-        acknowledgements=(raft.AppendEntriesResponse, Received),
+        acknowledgements=(raft.AppendEntriesResponse, InstallSnapshotResponse),
         has_data=has_data,
     ),
     TransferLeadership(),

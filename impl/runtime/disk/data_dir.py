@@ -29,7 +29,7 @@ class RefusedError(Exception):
         ...     connect(KeyValueStore, "nowhere")
         ... except RefusedError as error:
         ...     print(error)
-        'nowhere' is no address: write HOST:PORT, such as 127.0.0.1:7001
+        'nowhere' is not an address: write HOST:PORT, such as 127.0.0.1:7001
     """
 
 
@@ -52,7 +52,7 @@ class NodeIdentity:
 
     cluster: str
     node: str
-    mark: str
+    incarnation: str
     known: dict[str, str] = field(default_factory=dict)
     first: tuple[str, ...] = ()
     addresses: dict[str, str] = field(default_factory=dict)
@@ -73,8 +73,8 @@ class DataDirectory:
                 self.lock = os.open(path, os.O_RDONLY)
                 opened.callback(self.close)
                 fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                found = read_owner(path)
-                self.owner = found or NodeIdentity(
+                found = read_identity(path)
+                self.identity = found or NodeIdentity(
                     cluster, node, token_hex(8), first=first, format=FORMAT
                 )
                 self.check(cluster, node)
@@ -91,53 +91,53 @@ class DataDirectory:
 
     def check(self, cluster: str, node: NodeId) -> None:
         """Raise RefusedError if the data is another node's."""
-        if self.owner.cluster != cluster:
+        if self.identity.cluster != cluster:
             raise RefusedError(
-                f"{self.path} has the data of another cluster: {self.owner.cluster}; this one is "
-                f"{cluster}. Name another folder with --data"
+                f"{self.path} has the data of another cluster: {self.identity.cluster}; this "
+                f"one is {cluster}. Name another directory with --data"
             )
-        if self.owner.node != node:
-            raise RefusedError(f"{self.path} has the data of {self.owner.node}, not of {node}")
+        if self.identity.node != node:
+            raise RefusedError(f"{self.path} has the data of {self.identity.node}, not of {node}")
 
     def update(self, **changes: Any) -> None:
         """Change fields of the owner, durably."""
-        owner = replace(self.owner, **changes)
-        replace_file(self.file, json.encode(owner, enc_hook=str))
-        self.owner = owner
+        identity = replace(self.identity, **changes)
+        replace_file(self.file, json.encode(identity, enc_hook=str))
+        self.identity = identity
 
-    def has_met(self, node: NodeId, mark: str) -> bool:
+    def is_same_incarnation(self, node: NodeId, incarnation: str) -> bool:
         """Return whether ``node`` has the data directory that it had at its first contact."""
-        if node not in self.owner.known:
-            self.update(known={**self.owner.known, node: mark})
-        return self.owner.known[node] == mark
+        if node not in self.identity.known:
+            self.update(known={**self.identity.known, node: incarnation})
+        return self.identity.known[node] == incarnation
 
     def close(self) -> None:
         """Release the lock."""
         os.close(self.lock)
 
 
-def read_owner(path: Path) -> NodeIdentity | None:
+def read_identity(path: Path) -> NodeIdentity | None:
     """Return whose data is in a directory, or None if it is new."""
     file = path / "owner.json"
     if not file.exists():
         if others := {each.name for each in path.glob("*")} - {"owner.new", "lost+found"}:
             raise RefusedError(
-                f"{path} has other files, such as {min(others)}; name an empty folder"
+                f"{path} has other files, such as {min(others)}; name an empty directory"
             )
         return None
     try:
-        owner = json.decode(file.read_bytes(), type=NodeIdentity)
+        identity = json.decode(file.read_bytes(), type=NodeIdentity)
     except (MsgspecError, UnicodeError) as error:
         raise RefusedError(f"{file} is not as paxiom writes it: {error}") from None
-    if owner.format != FORMAT:
+    if identity.format != FORMAT:
         raise RefusedError(
-            f"{path} has format {owner.format}, and this version of paxiom reads format {FORMAT}; "
+            f"{path} has format {identity.format}, but this paxiom reads format {FORMAT}; "
             "run it with the version that wrote it"
         )
-    return owner
+    return identity
 
 
-def began_with(path: Path) -> tuple[NodeId, ...]:
+def founders_of(path: Path) -> tuple[NodeId, ...]:
     """Return the founding members of a directory's cluster; none if the directory is new."""
-    owner = read_owner(path)
-    return tuple(map(NodeId, owner.first)) if owner else ()
+    identity = read_identity(path)
+    return tuple(map(NodeId, identity.first)) if identity else ()

@@ -39,14 +39,14 @@ class FileDisk:
     ``post`` schedules a call on the node's thread.
     """
 
-    def __init__(self, folder: Path, post: Post) -> None:
-        self.folder, self.post = folder, post
+    def __init__(self, directory: Path, post: Post) -> None:
+        self.directory, self.post = directory, post
         self.syncs, self.last_sync = Histogram(), 0.0
-        self.path, self.reserve = folder / "journal", folder / "reserve"
+        self.path, self.reserve = directory / "journal", directory / "reserve"
         self.file = self.open()
         sync(self.file)  # a killed process may have left a record in the page cache only
-        sync_directory(folder)
-        self.has_room()
+        sync_directory(directory)
+        self.has_space()
         self.jobs: SimpleQueue[Job | None] = SimpleQueue()
         self.thread = Thread(target=self.work, name="disk", daemon=True)
         self.thread.start()
@@ -59,7 +59,7 @@ class FileDisk:
         """Return the content."""
         return self.path.read_bytes()
 
-    def has_room(self) -> bool:
+    def has_space(self) -> bool:
         """Return whether there is free space beyond the reserve, which is created if missing."""
         try:
             if not self.reserve.exists():

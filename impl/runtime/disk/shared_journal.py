@@ -12,7 +12,7 @@ from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.ports import Clock, Done
 
 
-def journals_of(journal: Journal, clock: Clock, groups: int) -> "Sequence[Journal | Part]":
+def journals_of(journal: Journal, clock: Clock, groups: int) -> "Sequence[Journal | GroupJournal]":
     """Return a journal for each group: ``journal`` itself, or views of it."""
     return [journal] if groups == 1 else SharedJournal(journal, clock, groups).parts
 
@@ -23,7 +23,7 @@ class SharedJournal:
     def __init__(self, journal: Journal, clock: Clock, groups: int) -> None:
         self.journal, self.clock = journal, clock
         self.files = 0  # begun so far
-        self.parts = tuple(Part(self, group) for group in range(groups))
+        self.parts = tuple(GroupJournal(self, group) for group in range(groups))
         self.waiting: list[tuple[int, Hashable, Done]] = []
         self.is_writing = False
 
@@ -54,7 +54,7 @@ class SharedJournal:
             self.begin()
 
 
-class Part:
+class GroupJournal:
     """One group's view of a shared journal."""
 
     def __init__(self, shared: SharedJournal, group: int) -> None:

@@ -15,12 +15,14 @@ def parse(address: str) -> tuple[str, int]:
     """Return host and port of an address such as ``127.0.0.1:7001`` or ``[::1]:7001``."""
     found = re.fullmatch(r"(?:\[([0-9a-fA-F:.]+)\]|([^\s:/\[\]]+)):(\d{1,5})", address)
     if not found or int(found[3]) > 65_535:  # noqa: PLR2004 - the last port
-        raise RefusedError(f"{address!r} is no address: write HOST:PORT, such as 127.0.0.1:7001")
+        raise RefusedError(
+            f"{address!r} is not an address: write HOST:PORT, such as 127.0.0.1:7001"
+        )
     host = found[1] or found[2]
     try:
         host.encode("idna")  # as the resolver does, which would raise no OSError
     except UnicodeError:
-        raise RefusedError(f"{address!r} is no address: its host name is invalid") from None
+        raise RefusedError(f"{address!r} is not an address: its host name is invalid") from None
     return host, int(found[3])
 
 
@@ -39,14 +41,14 @@ class Certificates:
     node's name as its common name.
     """
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
         self.serving = self.context(ssl.PROTOCOL_TLS_SERVER)
         self.calling = self.context(ssl.PROTOCOL_TLS_CLIENT)
 
     def context(self, protocol: int) -> ssl.SSLContext:
         """Return a context for mutual TLS."""
-        authority, own, key = (self.folder / name for name in FILES)
+        authority, own, key = (self.directory / name for name in FILES)
         context = ssl.SSLContext(protocol)
         context.check_hostname = False  # the common name is checked instead
         context.verify_mode = ssl.CERT_REQUIRED
@@ -55,7 +57,7 @@ class Certificates:
             context.load_cert_chain(own, key)
         except OSError as error:  # also those of OpenSSL
             files = ", ".join(FILES)
-            raise RefusedError(f"{self.folder} must have {files}: {error}") from None
+            raise RefusedError(f"{self.directory} must have {files}: {error}") from None
         return context
 
 

@@ -28,13 +28,13 @@ def ignore(*_: object) -> None:
 class Connection(asyncio.Protocol):
     """Passes the content of each frame to ``receive``, and the reason for its end to ``closed``.
 
-    A frame of more than ``most`` bytes ends it, as does an exception in ``receive``. ``grown`` is
-    called when its buffers are large, and ``written`` when frames have left. ``offered`` is
-    called before more than a small frame is taken, and may pause it.
+    A frame of more than ``max_frame`` bytes ends it, as does an exception in ``receive``.
+    ``grown`` is called when its buffers are large, and ``written`` when frames have left.
+    ``offered`` is called before more than a small frame is taken, and may pause it.
     """
 
     def __init__(self) -> None:
-        self.most = STRANGER
+        self.max_frame = STRANGER
         self.receive: Callable[[bytes], object] = ignore
         self.closed: Callable[[str], object] = ignore
         self.grown: Callable[[], object] = ignore
@@ -90,7 +90,7 @@ class Connection(asyncio.Protocol):
                     break
                 self.receive(content)
         except MalformedError as error:
-            self.close(f"what arrived is no message of paxiom: {error}")
+            self.close(f"malformed message: {error}")
         except Exception as error:  # nothing that arrives may end the node
             log.warning("closing a connection after %s", type(error).__name__, exc_info=True)
             self.close(f"{type(error).__name__} while handling a message")
@@ -100,8 +100,10 @@ class Connection(asyncio.Protocol):
         if len(self.arrived) < HEAD.size:
             return None
         length, checksum = HEAD.unpack_from(self.arrived)
-        if length > self.most:
-            raise MalformedError(f"{length:,} bytes in one message; at most {self.most:,} may be")
+        if length > self.max_frame:
+            raise MalformedError(
+                f"{length:,} bytes in one message; the limit is {self.max_frame:,}"
+            )
         end = HEAD.size + length
         if len(self.arrived) < end:
             return None

@@ -44,7 +44,7 @@ decode_peek = msgpack.Decoder(tuple[Literal["Peek"], int, Raw]).decode
 
 
 class Gateway:
-    """Authorizes new connections, and passes them to the ``desks`` of their groups.
+    """Authorizes new connections, and passes them to the ``handlers`` of their groups.
 
     ``nodes`` has the address of every node that is or was a member; ``greeted`` is called when one
     connects. If ``is_certified``, a certificate is a node's if its common name is in ``nodes``, and
@@ -55,15 +55,15 @@ class Gateway:
         self,
         cluster: Cluster,
         node: NodeId,
-        folder: DataDirectory,
+        directory: DataDirectory,
         nodes: Mapping[NodeId, str],
         greeted: Callable[[Hello], object],
-        desks: Sequence["GroupHandler"],
+        handlers: Sequence["GroupHandler"],
         *,
         is_certified: bool,
     ) -> None:
-        self.cluster, self.node, self.folder = cluster, node, folder
-        self.nodes, self.greeted, self.desks = nodes, greeted, desks
+        self.cluster, self.node, self.directory = cluster, node, directory
+        self.nodes, self.greeted, self.handlers = nodes, greeted, handlers
         self.is_certified = is_certified
         self.decode_hello = cluster.codec.decoder(Hello)
         self.peers: dict[tuple[NodeId, int], Connection] = {}  # one for each node and group
@@ -71,7 +71,7 @@ class Gateway:
     @property
     def clients(self) -> list[Connection]:
         """The connections of clients."""
-        return [each for desk in self.desks for each in desk.clients if not each.is_closed]
+        return [each for handler in self.handlers for each in handler.clients if not each.is_closed]
 
     def accept(self, admit: Admit) -> Connection:
         """Return the protocol of a new connection, which calls ``admit`` after its handshake."""
@@ -87,29 +87,32 @@ class Gateway:
     def greet(self, connection: Connection, admit: Admit, content: bytes) -> None:
         """Handle the Hello."""
         hello, certified = self.decode_hello(content), certified_name(connection.transport)
-        if reason := self.objection(hello, certified):
+        if reason := self.rejection(hello, certified):
             connection.send(self.cluster.codec.encode(Refusal(reason)))
             connection.close(reason)
             return
-        desk = self.desks[hello.group]
+        handler = self.handlers[hello.group]
         if hello.node:
             self.greeted(hello)
             if old := self.peers.get((hello.node, hello.group)):
                 old.close()
             self.peers[hello.node, hello.group] = connection
-            connection.most, connection.receive = FROM_NODE, partial(desk.from_node, hello.node)
+            connection.max_frame, connection.receive = (
+                FROM_NODE,
+                partial(handler.from_node, hello.node),
+            )
         else:
-            connection.most, connection.grown = FROM_CLIENT, self.limit_memory
+            connection.max_frame, connection.grown = FROM_CLIENT, self.limit_memory
             is_admin = not self.is_certified or certified in self.nodes
-            desk.welcome(connection, self.nodes, is_admin=is_admin)
+            handler.welcome(connection, self.nodes, is_admin=is_admin)
         admit()
 
-    def objection(self, hello: Hello, certified: str | None) -> str | None:
+    def rejection(self, hello: Hello, certified: str | None) -> str | None:
         """Return the reason to reject a connection, or None."""
         node, own = hello.node, str(self.cluster)
         if hello.version != VERSION:
-            return f"{self.node} speaks version {VERSION} of the protocol, not {hello.version}"
-        if hello.group not in range(len(self.desks)):
+            return f"{self.node} uses version {VERSION} of the protocol, not {hello.version}"
+        if hello.group not in range(len(self.handlers)):
             return f"{own} has no group {hello.group}"
         if node is None:
             limit = share_of_descriptors(2, MAX_CLIENTS)
@@ -120,13 +123,13 @@ class Gateway:
         if hello.cluster != own:
             return f"{self.node} belongs to another cluster: {own}"
         if node not in self.nodes or node == self.node:
-            return f"{self.node} knows no other node {node}; paxiom cluster member adds one"
+            return f"{self.node} has no peer called {node}; paxiom cluster member adds one"
         if hello.code != self.cluster.code:
             return f"{self.node} runs another version of {self.cluster.name}: upgrade all nodes"
-        if not self.folder.has_met(node, hello.mark):
+        if not self.directory.is_same_incarnation(node, hello.incarnation):
             return (
-                f"{node} comes without the data that it had. Give it back its folder: without it, "
-                "it does not know what it has promised"
+                f"{node} has lost its data directory, and with it its votes and log. Restore "
+                "the directory, or replace the node"
             )
         return None
 
@@ -190,7 +193,7 @@ class GroupHandler:
         try:
             _, name, number, operation = decode_request(content)
         except MsgspecError:
-            self.tell(connection, self.answer(connection, content))
+            self.respond(connection, self.answer(connection, content))
         else:
             self.request(connection, Client(name), number, operation)
         self.throttle(connection)
@@ -198,10 +201,10 @@ class GroupHandler:
     def request(self, connection: Connection, client: Client, number: int, content: Raw) -> None:
         """Pass a request to the server, if it is valid."""
         if client == CLOCK or len(client) > MAX_NAME:
-            raise MalformedError("that is no name of a session")
+            raise MalformedError("invalid session name")
         operation, problem = self.validated(content)
         if problem:
-            self.tell(connection, Response(client, number, problem))
+            self.respond(connection, Response(client, number, problem))
         else:
             self.clients[connection].unanswered.add((client, number))
             size = len(content) + len(client)
@@ -231,7 +234,7 @@ class GroupHandler:
         except MsgspecError:
             question = self.decode_question(content)
         else:
-            return StaleReadResponse(number, self.peek(operation))
+            return StaleReadResponse(number, self.read_stale(operation))
         if isinstance(question, StatusRequest):
             return self.status()
         if not self.clients[connection].is_admin:
@@ -245,14 +248,14 @@ class GroupHandler:
             return ConfChangeResponse(None, Rejection(str(error)))
         return self.server.change(question)
 
-    def peek(self, content: Raw) -> Any:
+    def read_stale(self, content: Raw) -> Any:
         """Return the answer to a stale read."""
         if (node := self.server.node) in self.cluster.witnesses:
             return Failure("LookupError", f"{node} is a witness, without data: ask another node")
         operation, problem = self.validated(content)
-        return problem or self.server.peek(operation)
+        return problem or self.server.read_stale(operation)
 
-    def tell(self, connection: Connection | None, answer: ToClient) -> None:
+    def respond(self, connection: Connection | None, answer: ToClient) -> None:
         """Answer a client. Encoding waits for the socket, as many answers may share a value."""
         if isinstance(answer, Response | NotLeader) and connection in self.clients:
             self.clients[connection].unanswered.discard((answer.client, answer.number))

@@ -105,7 +105,7 @@ def _parse(name: str, text: str) -> History:
     for line, record in records:
         fields = _named_fields(line, record)
         unknown |= fields.keys() - {*Event.__struct_fields__, *METADATA}
-        # Jepsen's checkers ignore other fields. In other formats, one may hold the key or the result.
+        # Jepsen's checkers ignore other fields. In other formats they may hold a key or result.
         if unknown and is_json:
             raise ValueError(
                 f"line {line}: unknown field {min(unknown)!r}; remove it, or rename it to one of "

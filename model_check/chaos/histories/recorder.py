@@ -91,7 +91,7 @@ class Recorder:
         return judge(self.calls.values(), self.service)
 
     def require_linearizable(self) -> None:
-        """Raise NotLinearizableError, with the offending calls, unless the history is linearizable."""
+        """Raise NotLinearizableError, with the offending calls, if the check fails."""
         if found := self.judge().unexplained:
             raise NotLinearizableError(self.explained(found))
 

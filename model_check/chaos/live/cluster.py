@@ -19,7 +19,7 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.local import Processes
 from paxiom.model_check.chaos.histories.history import SECOND
 from paxiom.model_check.chaos.histories.recorder import Recorder
-from paxiom.model_check.chaos.live.faulty_node import Fault
+from paxiom.model_check.chaos.live.faulty_node import MachineFault
 from paxiom.model_check.chaos.live.flight_recorder import flight
 from paxiom.model_check.chaos.live.proxies import HOST, Proxies
 from paxiom.model_check.chaos.tracing import trace_of
@@ -30,7 +30,7 @@ from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 CLIENTS = 5
 TIMEOUT = 3.0  # seconds until a client gives up
 PAUSE = 0.0, 0.1  # seconds between two calls of a client
-CALM = 1.0, 3.0  # seconds from the end of a fault to the next one
+QUIET = 1.0, 3.0  # seconds from the end of a fault to the next one
 LASTING = 0.5, 4.0  # seconds that a fault lasts
 PERIOD = 0.2  # seconds between two status polls
 START = 30.0  # seconds until there must be a leader
@@ -38,7 +38,7 @@ FIRST = "from paxiom.model_check.chaos.live.faulty_node import install; install(
 
 
 @dataclass
-class Outcome:
+class ChaosResult:
     """The faults injected, the leaders seen, and the result of checking the history."""
 
     recorder: Recorder
@@ -67,23 +67,23 @@ class Chaos:
     def __init__(
         self,
         cluster: Cluster,
-        words: Sequence[str],
+        args: Sequence[str],
         data: Path,
         seed: int,
-        tell: Callable[[str], object],
+        report: Callable[[str], object],
     ) -> None:
         self.cluster, self.service = cluster, cluster.service
         self.random = Random(seed)  # noqa: S311 - the same for the same seed
         self.addresses = {
             node: f"{HOST}:{port}" for node, port in zip(node_ids(3), free_ports(3), strict=True)
         }
-        self.tell = tell
-        self.processes = Processes(words, self.addresses, data, FIRST)
+        self.report = report
+        self.processes = Processes(args, self.addresses, data, FIRST)
         self.proxies = Proxies(self.addresses)
-        self.outcome = Outcome(Recorder(self.service, cluster.codec_of_service))
+        self.outcome = ChaosResult(Recorder(self.service, cluster.codec_of_service))
         self.began = self.heard = time.monotonic()
 
-    async def run(self, seconds: float, operations: Iterator[Any]) -> Outcome:
+    async def run(self, seconds: float, operations: Iterator[Any]) -> ChaosResult:
         """Run clients and inject faults for ``seconds``; then heal, and let all calls finish."""
         self.peers = await self.proxies.open()
         try:
@@ -95,7 +95,7 @@ class Chaos:
                 for number in range(CLIENTS):
                     tasks.create_task(self.call(number, operations, seconds))
                 watching = tasks.create_task(self.watch())
-                await self.strike(seconds)
+                await self.inject_fault(seconds)
                 await asyncio.sleep(2 * TIMEOUT)
                 watching.cancel()
         finally:
@@ -166,7 +166,7 @@ class Chaos:
 
     # Faults.
 
-    async def strike(self, seconds: float) -> None:
+    async def inject_fault(self, seconds: float) -> None:
         """Inject faults one at a time, preferring the leader."""
         faults = self.faults()
         order: list[str] = []
@@ -177,31 +177,31 @@ class Chaos:
             if self.outcome.leaders and self.random.random() < 1 / 2:
                 node = self.outcome.leaders[max(self.outcome.leaders)]
             self.outcome.faults.append((self.now, name, node))
-            self.tell(f"{self.now:5.1f} s  {name}: {node}")
+            self.report(f"{self.now:5.1f} s  {name}: {node}")
             begin, end = faults[name]
             begin(node)
             await asyncio.sleep(lasting)
             end(node)
-            await asyncio.sleep(self.random.uniform(*CALM))
+            await asyncio.sleep(self.random.uniform(*QUIET))
 
     def faults(self) -> dict[str, tuple[Callable[[NodeId], object], Callable[[NodeId], object]]]:
         """Return the functions that start and end each kind of fault."""
         paused, resumed = (partial(self.send, each) for each in (signal.SIGSTOP, signal.SIGCONT))
         cut = {
-            "cut off": lambda source, to, node: node in (source, to),
-            "sends nothing": lambda source, _, node: node == source,
-            "hears nothing": lambda _, to, node: node == to,
+            "partition": lambda source, to, node: node in (source, to),
+            "outbound partition": lambda source, _, node: node == source,
+            "inbound partition": lambda _, to, node: node == to,
         }
         machine = {
-            "slow disk": Fault(stall=1),
-            "full disk": Fault(full=True),
-            "torn write": Fault(torn=True),
-            "wrong clock": Fault(ahead=7_200),
+            "slow disk": MachineFault(stall=1),
+            "full disk": MachineFault(full=True),
+            "torn write": MachineFault(torn=True),
+            "clock skew": MachineFault(ahead=7_200),
         }
         return {
             "kill -9": (partial(self.send, signal.SIGKILL), self.restart),
             "pause": (paused, resumed),
-            "slow network": (self.slow_down, lambda _: self.proxies.heal()),
+            "slow links": (self.slow_down, lambda _: self.proxies.heal()),
             **{
                 name: (partial(self.cut, which), lambda _: self.proxies.heal())
                 for name, which in cut.items()
@@ -232,7 +232,7 @@ class Chaos:
         for (source, _), proxy in self.proxies.between.items():
             proxy.delay = 0.2 if source == node else 0.0
 
-    def break_machine(self, fault: Fault, node: NodeId) -> None:
+    def break_machine(self, fault: MachineFault, node: NodeId) -> None:
         """Inject a disk or clock fault."""
         fault.write(self.processes.data / node)
 

@@ -1,6 +1,6 @@
 """A node as ``paxiom cluster start`` runs it, on a disk and with a clock that can fail.
 
-What is wrong is in the file ``fault`` beside the node's data: see :class:`Fault`.
+What is wrong is in the file ``fault`` beside the node's data: see :class:`MachineFault`.
 """
 
 import os
@@ -19,7 +19,7 @@ from paxiom.model_check.chaos.live.flight_recorder import FlightRecorder
 from paxiom.model_check.chaos.short_logs import ShortJournal
 
 
-class Fault(msgspec.Struct, frozen=True, omit_defaults=True):
+class MachineFault(msgspec.Struct, frozen=True, omit_defaults=True):
     """A machine's fault, which lasts while its file exists."""
 
     stall: float = 0  # extra seconds per write
@@ -27,19 +27,19 @@ class Fault(msgspec.Struct, frozen=True, omit_defaults=True):
     torn: bool = False  # the power is cut in the middle of the next write
     ahead: float = 0  # clock skew, in seconds
 
-    def write(self, folder: Path) -> None:
+    def write(self, directory: Path) -> None:
         """Inject the fault into the node with this data directory."""
-        new = folder / "fault.new"
+        new = directory / "fault.new"
         new.write_bytes(msgspec.json.encode(self))
-        new.replace(folder / "fault")
+        new.replace(directory / "fault")
 
     @staticmethod
-    def read(folder: Path) -> "Fault":
+    def read(directory: Path) -> "MachineFault":
         """Return the current fault."""
         try:
-            return msgspec.json.decode((folder / "fault").read_bytes(), type=Fault)
+            return msgspec.json.decode((directory / "fault").read_bytes(), type=MachineFault)
         except FileNotFoundError:
-            return Fault()
+            return MachineFault()
 
 
 class FaultyDisk(FileDisk):
@@ -47,34 +47,34 @@ class FaultyDisk(FileDisk):
 
     def append_now(self, content: bytes) -> None:
         """Append ``content``, subject to the current fault."""
-        fault = Fault.read(self.folder)
+        fault = MachineFault.read(self.directory)
         time.sleep(fault.stall)
         if fault.torn:
-            (self.folder / "fault").unlink()
+            (self.directory / "fault").unlink()
             os.write(self.file, content[: len(content) // 2])
             os.kill(os.getpid(), signal.SIGKILL)
         if fault.full:
             raise OSError(ENOSPC, os.strerror(ENOSPC))
         super().append_now(content)
 
-    def has_room(self) -> bool:
+    def has_space(self) -> bool:
         """Return whether there is free space."""
-        return not Fault.read(self.folder).full and super().has_room()
+        return not MachineFault.read(self.directory).full and super().has_space()
 
 
 class FaultyClock(LoopClock):
     """A wall clock with skew."""
 
-    folder = Path()
+    directory = Path()
 
     def date(self) -> float:
         """Return the skewed wall-clock time."""
-        return super().date() + Fault.read(self.folder).ahead
+        return super().date() + MachineFault.read(self.directory).ahead
 
 
 def install() -> None:
     """Give this process's node the faulty disk and clock, early compaction and a recorder."""
-    FaultyClock.folder = Path(sys.argv[sys.argv.index("--data") + 1])
+    FaultyClock.directory = Path(sys.argv[sys.argv.index("--data") + 1])
     own = {"FileDisk": FaultyDisk, "LoopClock": FaultyClock}
     vars(node).update(own, Server=FlightRecorder)
     vars(upgrade).update(Journal=ShortJournal)

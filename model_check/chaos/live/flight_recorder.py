@@ -35,7 +35,7 @@ class FlightRecorder(Server):
 
     def __init__(self, cluster: Replicated, *arguments: Any, **ports: Any) -> None:
         super().__init__(with_short_log(cluster), *arguments, **ports)
-        self.file = (ports["journal"].disk.folder / FILE).open("ab", buffering=0)
+        self.file = (ports["journal"].disk.directory / FILE).open("ab", buffering=0)
         self.note(None)
         watch(self.driver, lambda event, _: self.note(event))
 
@@ -45,7 +45,7 @@ class FlightRecorder(Server):
         match event:
             case driver.Receive(source, message):
                 what = "receive", str(source), message
-            case driver.Request(command):
+            case driver.ClientCommand(command):
                 what = "request", command
             case driver.Fire(timer):
                 what = "fire", repr(timer)
@@ -91,7 +91,7 @@ def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[flo
                 event = driver.Receive(NodeId(source), message)
                 step = protocol.receive(state, event.source, message)
             case "request", command:
-                event = driver.Request(command)
+                event = driver.ClientCommand(command)
                 step = protocol.request(state, command)
             case ("tick",):
                 event, step = driver.Tick(), protocol.tick(state)

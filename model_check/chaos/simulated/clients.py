@@ -21,12 +21,12 @@ def reraise(error: Exception) -> NoReturn:
     raise error
 
 
-class Client:
+class SimulatedClient:
     """A ``core`` for one ``group``, and its transport. A node's address is its name."""
 
     def __init__(self, simulation: "Simulation", name: str, group: int) -> None:
         self.simulation, self.name, self.group = simulation, name, group
-        self.connections: dict[str, Connection] = {}
+        self.connections: dict[str, SimulatedConnection] = {}
         clock, random = Process(simulation.world, 0, 1, reraise), simulation.world.random
         nodes = simulation.cluster.log.nodes
         self.core = ClientCore(nodes, clock, self, lambda: f"{random.getrandbits(48):012x}")
@@ -38,7 +38,7 @@ class Client:
 
     def connect(self, address: str) -> None:
         """Open a connection."""
-        new = self.connections[address] = Connection(
+        new = self.connections[address] = SimulatedConnection(
             self, self.simulation.machines[NodeId(address)]
         )
         self.simulation.carry(self.name, address, None, new.accept, is_reliable=True)
@@ -57,10 +57,10 @@ class Client:
 
 
 @dataclass(eq=False)
-class Connection:
+class SimulatedConnection:
     """A connection that, unlike TCP, also loses and reorders messages after its handshake."""
 
-    client: Client
+    client: SimulatedClient
     machine: "Machine"
     is_open: bool = True
 
@@ -74,7 +74,7 @@ class Connection:
     def welcome(self, server: Server) -> None:
         """Complete the handshake."""
         members = tuple((node, str(node)) for node, _ in server.driver.members)
-        self.tell(Welcome(self.client.simulation.cluster.name, members))
+        self.respond(Welcome(self.client.simulation.cluster.name, members))
 
     def request(self, request: Request, server: Server) -> None:
         """Pass a request to the server with its size, as the real ``GroupHandler`` does."""
@@ -82,7 +82,7 @@ class Connection:
             operation = self.client.simulation.cluster.codec.encode(request.operation)
             server.request(request, self, len(operation) + len(request.client))
 
-    def tell(self, message: Hashable) -> None:
+    def respond(self, message: Hashable) -> None:
         """Send a message to the client."""
         ends, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
         is_reliable = isinstance(message, Welcome)

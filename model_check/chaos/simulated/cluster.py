@@ -12,15 +12,15 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Lead
 from paxiom.impl.runtime.cluster import LIFETIME, Cluster
 from paxiom.impl.runtime.disk.journal import DamagedJournalError, Journal
-from paxiom.impl.runtime.disk.shared_journal import Part, journals_of
+from paxiom.impl.runtime.disk.shared_journal import GroupJournal, journals_of
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.vr import Recovering, ViewstampedReplication
 from paxiom.model_check.chaos.histories.recorder import Recorder
 from paxiom.model_check.chaos.short_logs import ShortJournal, with_short_log
-from paxiom.model_check.chaos.simulated.clients import Client, Connection
-from paxiom.model_check.chaos.simulated.world import Action, Disk, Process, SlowLink, World
+from paxiom.model_check.chaos.simulated.clients import SimulatedClient, SimulatedConnection
+from paxiom.model_check.chaos.simulated.world import Action, Process, SimulatedDisk, SlowLink, World
 
 DELAY, SYNC = (0.0002, 0.005), (0.001, 0.03)  # seconds for a message and a write, on average
 STEP = 0.1  # seconds between two checks of a condition
@@ -51,9 +51,9 @@ class Machine:
 
     def __init__(self, simulation: "Simulation", name: NodeId) -> None:
         self.simulation, self.name = simulation, name
-        self.disk = Disk(simulation.world, simulation.sync)
+        self.disk = SimulatedDisk(simulation.world, simulation.sync)
         self.process: Process | None = None
-        self.connections: list[Connection] = []
+        self.connections: list[SimulatedConnection] = []
         self.intact: bytes | None = None
         self.expected: tuple[type[Exception], ...] = ()  # with which the node may stop
         self.restored: int | None = None  # the sequence number of the old copy
@@ -77,7 +77,7 @@ class Machine:
         journals = journals_of(self.journal, self.process, cluster.groups)
         self.servers = [self.serve(group, each) for group, each in enumerate(journals)]
 
-    def serve(self, group: int, journal: Journal | Part) -> Server:
+    def serve(self, group: int, journal: Journal | GroupJournal) -> Server:
         """Run the node in a group."""
         assert self.process
         cluster = self.simulation.cluster
@@ -89,7 +89,7 @@ class Machine:
             network=Wires(self, group),
             journal=journal,
             random=self.simulation.world.random,
-            tell=Connection.tell,
+            respond=SimulatedConnection.respond,
         )
         server.driver.perform = partial(self.perform, group, server.driver.perform)
         return server
@@ -228,18 +228,18 @@ class Machine:
         if self.process:
             self.process.pause()
 
-    def go_deaf(self) -> None:
+    def drop_inbound(self) -> None:
         """Drop all messages from other nodes: a one-way partition."""
         self.simulation.cuts |= {(node, self.name) for node in self.simulation.machines}
 
-    def go_mute(self) -> None:
+    def drop_outbound(self) -> None:
         """Drop all messages to other nodes: a one-way partition."""
         self.simulation.cuts |= {(self.name, node) for node in self.simulation.machines}
 
     def isolate(self) -> None:
         """Partition the node from the others; clients still reach it."""
-        self.go_deaf()
-        self.go_mute()
+        self.drop_inbound()
+        self.drop_outbound()
 
     def slow_disk(self) -> None:
         """Make each write take seconds."""
@@ -253,7 +253,7 @@ class Machine:
         """Make writes fail."""
         self.disk.is_broken = True
 
-    def turn_clock(self) -> None:
+    def skew_clock(self) -> None:
         """Skew the wall clock by up to two hours."""
         if self.process:
             self.process.error = self.simulation.world.random.uniform(-SKEW, SKEW)
@@ -322,7 +322,7 @@ class Simulation:
         for node in cluster.log.nodes:
             self.machines[node] = self.machine(self, node)
         self.clients = [  # each with one for each group
-            [Client(self, str(number), group) for group in range(cluster.groups)]
+            [SimulatedClient(self, str(number), group) for group in range(cluster.groups)]
             for number in range(clients)
         ]
 
@@ -388,14 +388,14 @@ class Simulation:
             return
         self.recorder.answer(number, answer, self.world.now)
         for action in list(self.after_answer):
-            self.surprise(action)
+            self.run_once(action)
 
     def at_next_answer(self, action: Action) -> None:
         """Run ``action`` when a client next gets a result, or after a second."""
         self.after_answer.append(action)
-        self.world.call_at(self.world.now + 1, partial(self.surprise, action))
+        self.world.call_at(self.world.now + 1, partial(self.run_once, action))
 
-    def surprise(self, action: Action) -> None:
+    def run_once(self, action: Action) -> None:
         """Run ``action``, unless it has already run."""
         if action in self.after_answer:
             self.after_answer.remove(action)
@@ -413,23 +413,24 @@ class Simulation:
         return self.machines[latest.node if latest else min(self.machines)]
 
 
+# Seeds draw from the faults in this order.
 FAULTS: dict[str, Callable[[Machine], None]] = {
-    "power cut": Machine.cut_power,
+    "lossy network": Machine.disturb_network,
+    "bit flip": Machine.flip_bit,
+    "broken disk": Machine.break_disk,
+    "inbound partition": Machine.drop_inbound,
+    "full disk": Machine.fill_disk,
+    "partition": Machine.isolate,
+    "outbound partition": Machine.drop_outbound,
     "outage": Machine.cut_power,
     "pause": Machine.pause,
-    "deaf node": Machine.go_deaf,
-    "mute node": Machine.go_mute,
-    "isolated node": Machine.isolate,
-    "slow disk": Machine.slow_disk,
-    "full disk": Machine.fill_disk,
-    "broken disk": Machine.break_disk,
-    "wrong clock": Machine.turn_clock,
-    "bad network": Machine.disturb_network,
-    "bit flip": Machine.flip_bit,
-    "restore": Machine.restore_disk,
+    "power cut": Machine.cut_power,
     "restart after snapshot": Machine.restart_after_snapshot,
-    "slow links": Machine.slow_links,
+    "restore": Machine.restore_disk,
     "session expiry": Machine.expire_sessions,
+    "slow disk": Machine.slow_disk,
+    "slow links": Machine.slow_links,
+    "clock skew": Machine.skew_clock,
 }
 CRASHES = {  # faults in which a node loses its memory
     *("power cut", "outage", "full disk", "broken disk"),

@@ -22,7 +22,7 @@ from paxiom.model_check.chaos.simulated.cluster import (
 from paxiom.model_check.chaos.workloads import KEYS, calls_of
 from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, overlap
 
-CLIENTS, CALLS, STRIKES = 5, 200, 7
+CLIENTS, CALLS, FAULT_COUNT = 5, 200, 7
 SECONDS, REST = 20.0, 5.0  # seconds with faults, and for recovery after them
 FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after that
 TOGETHER = 0.005  # seconds within which all clients call
@@ -30,7 +30,7 @@ SOON = 0.01  # seconds until a busy client is asked again
 
 
 @dataclass(frozen=True, slots=True)
-class Call:
+class ScheduledCall:
     """A client's call, made at ``at`` or once its previous call has ended."""
 
     at: float
@@ -39,7 +39,7 @@ class Call:
 
 
 @dataclass(frozen=True, slots=True)
-class Strike:
+class FaultEvent:
     """A fault at the leader, or at the node with this index, that lasts for ``seconds``.
 
     It is delayed until a client gets a result, when a lost write is most likely to show.
@@ -51,7 +51,7 @@ class Strike:
     seconds: float
 
 
-Schedule = tuple[Call | Strike, ...]
+Schedule = tuple[ScheduledCall | FaultEvent, ...]
 
 
 def schedule(service: Service, seed: int) -> Schedule:
@@ -60,15 +60,18 @@ def schedule(service: Service, seed: int) -> Schedule:
     operations = calls_of(service, random)
     interval = SECONDS * CLIENTS / CALLS
     calls = [
-        Call(number // CLIENTS * interval + random.uniform(0, TOGETHER), number % CLIENTS, each)
+        ScheduledCall(
+            number // CLIENTS * interval + random.uniform(0, TOGETHER), number % CLIENTS, each
+        )
         for number, each in enumerate(islice(operations, CALLS))
     ]
     is_store = isinstance(service, KeyValueStore)  # final reads detect lost writes
     final = map(Get, KEYS) if is_store else islice(operations, CLIENTS)
-    calls += [Call(SECONDS + REST, at % CLIENTS, each) for at, each in enumerate(final)]
-    faults = ["outage", *random.sample(sorted(FAULTS.keys() - {"outage"}), STRIKES - 1)]
-    strikes = [
-        Strike(
+    calls += [ScheduledCall(SECONDS + REST, at % CLIENTS, each) for at, each in enumerate(final)]
+    others = [name for name in FAULTS if name != "outage"]
+    faults = ["outage", *random.sample(others, FAULT_COUNT - 1)]
+    fault_events = [
+        FaultEvent(
             at=random.uniform(SECONDS / 10, SECONDS * 9 / 10),
             fault=fault,
             node=random.choice([None, None, 0, 1, 2]),
@@ -76,11 +79,11 @@ def schedule(service: Service, seed: int) -> Schedule:
         )
         for fault in faults
     ]
-    return (*calls, *strikes)
+    return (*calls, *fault_events)
 
 
 @dataclass(frozen=True, slots=True)
-class Run:
+class SimulationResult:
     """A finished simulation, with its faults and the result of checking its history.
 
     ``final`` holds the calls made after all faults had ended.
@@ -108,7 +111,7 @@ class Run:
         return bool(self.judgement.unexplained or self.simulation.failures or self.is_stuck)
 
     @property
-    def is_telling(self) -> bool:
+    def is_meaningful(self) -> bool:
         """Whether the run was meaningful: it had a failover and concurrent conflicting calls."""
         simulation = self.simulation
         return len(simulation.elections) > simulation.cluster.groups and overlap(
@@ -122,14 +125,14 @@ def run(
     given: Schedule | None = None,
     server: type[Server] = Server,
     kind: type[Simulation] = Simulation,
-) -> Run:
+) -> SimulationResult:
     """Run the schedule of a seed, or the one ``given``."""
     simulation = kind(cluster, seed, clients=CLIENTS, server=server)
     world, machines = simulation.world, list(simulation.machines.values())
     faults: list[tuple[float, str, NodeId]] = []
     final: list[int] = []  # numbers of calls
 
-    def call(it: Call) -> None:
+    def call(it: ScheduledCall) -> None:
         if simulation.is_free(it.client):
             is_final = it.at >= SECONDS + REST
             if is_final:
@@ -138,7 +141,7 @@ def run(
         else:
             world.call_at(world.now + SOON, partial(call, it))
 
-    def strike(it: Strike) -> None:
+    def inject_fault(it: FaultEvent) -> None:
         machine = simulation.leader if it.node is None else machines[it.node % len(machines)]
         if not simulation.inject(it.fault, machine):
             return
@@ -149,17 +152,19 @@ def run(
 
     given = schedule(cluster.service, seed) if given is None else given
     for each in given:
-        if isinstance(each, Call):
+        if isinstance(each, ScheduledCall):
             world.call_at(each.at, partial(call, each))
         else:
-            world.call_at(each.at, partial(simulation.at_next_answer, partial(strike, each)))
+            world.call_at(each.at, partial(simulation.at_next_answer, partial(inject_fault, each)))
     world.run(min(SECONDS, REST + max((each.at for each in given), default=0)))
     simulation.heal()
-    while len(simulation.recorder.calls) < sum(isinstance(each, Call) for each in given):
+    while len(simulation.recorder.calls) < sum(isinstance(each, ScheduledCall) for each in given):
         world.run(STEP)
     simulation.heal()
     recorder = simulation.recorder
-    return Run(simulation, faults, recorder.judge(), [recorder.calls[each] for each in final])
+    return SimulationResult(
+        simulation, faults, recorder.judge(), [recorder.calls[each] for each in final]
+    )
 
 
 def shortened(given: Schedule, is_enough: Callable[[Schedule], bool]) -> Schedule:

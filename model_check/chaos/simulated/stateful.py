@@ -54,8 +54,8 @@ def simulated(
         def call(self, client: int, operation: Any) -> None:
             self.simulation.call(client, operation)
 
-        @rule(fault=st.sampled_from(sorted(FAULTS)), node=st.none() | nodes)
-        def strike(self, fault: str, node: NodeId | None) -> None:
+        @rule(fault=st.sampled_from(list(FAULTS)), node=st.none() | nodes)
+        def inject_fault(self, fault: str, node: NodeId | None) -> None:
             """Inject a fault at ``node``, or at the leader."""
             machines = self.simulation.machines
             self.simulation.inject(fault, machines[node] if node else self.simulation.leader)

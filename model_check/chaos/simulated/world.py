@@ -109,7 +109,7 @@ class SlowLink:
         return self.busy_until + self.latency
 
 
-class Disk:
+class SimulatedDisk:
     """The :class:`~paxiom.impl.runtime.ports.Disk` of a machine; ``process`` uses it.
 
     ``content`` is durable; a power cut may also leave a prefix of the pending write. ``versions``
@@ -131,7 +131,7 @@ class Disk:
         """Return the content."""
         return self.content
 
-    def has_room(self) -> bool:
+    def has_space(self) -> bool:
         """Return whether the disk is not full; if so, there is a reserve again."""
         self.has_reserve = not self.is_full
         return self.has_reserve

@@ -87,5 +87,5 @@ def multi_paxos_snapshots(
         properties=(*plain.properties, spec.machine_has_applied),
         observe=observe_replica,
         bounds=tuple(map(of_server, plain.bounds)),
-        expected_actions=(f"fire {SNAPSHOT}", "receive Progress", "receive News"),
+        expected_actions=(f"fire {SNAPSHOT}", "receive Progress", "receive CatchUp"),
     )

@@ -3,10 +3,10 @@
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
 
-from paxiom.impl.byzantine.zyzzyva import Answer, Certificate, LocalCommit, Replica, Zyzzyva
+from paxiom.impl.byzantine.zyzzyva import Certificate, LocalCommit, Replica, SpecResponse, Zyzzyva
 from paxiom.impl.names import MAX_LABELS, NodeId, node_ids, values
 from paxiom.impl.protocol import Reply
-from paxiom.impl.quorum import Threshold, liars
+from paxiom.impl.quorum import Threshold, max_byzantine
 from paxiom.model_check.model.model import (
     Bound,
     Delivery,
@@ -30,11 +30,11 @@ class ClientKnowledge:
     """
 
     byzantine: int
-    answers: frozenset[tuple[NodeId, Answer | LocalCommit]] = frozenset()
-    completed: frozenset[Answer | LocalCommit] = frozenset()
+    answers: frozenset[tuple[NodeId, SpecResponse | LocalCommit]] = frozenset()
+    completed: frozenset[SpecResponse | LocalCommit] = frozenset()
 
 
-def subject(answer: Answer | LocalCommit) -> Answer | Certificate:
+def subject(answer: SpecResponse | LocalCommit) -> SpecResponse | Certificate:
     """Return what has the view and the request."""
     return answer.certificate if isinstance(answer, LocalCommit) else answer
 
@@ -45,7 +45,7 @@ class Clients(Monitor):
     def __init__(self, nodes: int, quorum: int, byzantine: int) -> None:
         """Take their numbers."""
         self.byzantine = byzantine
-        self.enough = {Answer: nodes - byzantine, LocalCommit: quorum - byzantine}
+        self.enough = {SpecResponse: nodes - byzantine, LocalCommit: quorum - byzantine}
 
     def initial(self) -> ClientKnowledge:
         """Return no answers."""
@@ -59,13 +59,13 @@ class Clients(Monitor):
         """Count an answer, unless its request has completed."""
         assert isinstance(history, ClientKnowledge)
         match event:
-            case Emitted(node, Reply(Answer() | LocalCommit() as answer)):
+            case Emitted(node, Reply(SpecResponse() | LocalCommit() as answer)):
                 return self.count(history, node, answer)
             case _:
                 return history
 
     def count(
-        self, told: ClientKnowledge, node: NodeId, answer: Answer | LocalCommit
+        self, told: ClientKnowledge, node: NodeId, answer: SpecResponse | LocalCommit
     ) -> ClientKnowledge:
         """Add an answer; when they are enough, forget those for the same request."""
         request = subject(answer).request
@@ -88,7 +88,7 @@ def is_honest(replica: Replica) -> bool:
     return isinstance(replica, Replica)
 
 
-def completed(honest: Honest, told: ClientKnowledge) -> frozenset[Answer | LocalCommit]:
+def completed(honest: Honest, told: ClientKnowledge) -> frozenset[SpecResponse | LocalCommit]:
     """Return what has completed, unless fewer nodes are Byzantine than was assumed.
 
     Nothing is missed: a node that behaves may as well be called Byzantine.
@@ -114,7 +114,7 @@ def one_request_completes(honest: Honest, told: ClientKnowledge) -> bool:
 @reachable(Subject.ALL)
 def fast_path_completes(honest: Honest, told: ClientKnowledge) -> bool:
     """A request completes with the answers of all nodes."""
-    return any(isinstance(each, Answer) for each in completed(honest, told))
+    return any(isinstance(each, SpecResponse) for each in completed(honest, told))
 
 
 @reachable(Subject.ALL)
@@ -139,7 +139,7 @@ def zyzzyva(
     require_counts("zyzzyva", 1, MAX_LABELS, nodes=nodes, requests=requests)
     require_counts("zyzzyva", 1, views=views)
     names, commands = node_ids(nodes), values(requests)
-    faulty = liars(nodes)
+    faulty = max_byzantine(nodes)
     return Model(
         name="zyzzyva",
         protocol=protocol(

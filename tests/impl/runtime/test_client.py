@@ -21,7 +21,7 @@ from paxiom.impl.runtime.messages import NotLeader, Welcome
 from paxiom.impl.service import Open, Response, SessionExpired
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from support.processes import cluster
-from support.running import free_addresses, impatient, places, running
+from support.running import configs, free_addresses, impatient, running
 from support.still_world import StillWorld
 
 N1, N2 = node_ids(2)
@@ -125,7 +125,7 @@ def test_a_session_that_is_about_to_expire_is_not_used() -> None:
 def test_a_client_whose_fields_differ_from_the_service_is_rejected(tmp_path: Path) -> None:
     swapped = make_dataclass("Put", [("value", str), ("key", str)], frozen=True)
     swapped.__module__ = Put.__module__
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
         old = AsyncClient(codec_of_clients(swapped), [where.listen], None, 60)

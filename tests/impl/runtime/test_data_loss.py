@@ -24,7 +24,7 @@ from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.targets.models import import_file
-from support.running import impatient, places, running, state_of, until
+from support.running import configs, impatient, running, state_of, until
 
 N1, N2, N3 = NODES = node_ids(3)
 
@@ -105,7 +105,7 @@ def files(directory: Path) -> dict[str, bytes]:
     ids=["apply", "imported module", "initial state"],
 )
 def test_changed_code_is_refused(version: Versions, tmp_path: Path, change: Any) -> None:
-    where = places(tmp_path, 1)
+    where = configs(tmp_path, 1)
     deposit(version(), where, 5_000)
     before = files(where[0].data)
     with pytest.raises(RefusedError, match="start the new code with --upgrade"):
@@ -143,7 +143,7 @@ def test_configuration_counts_though_no_type_hint_names_it(version: Versions, se
 def test_an_upgrade_replays_nothing_even_for_a_node_that_was_behind(
     version: Versions, tmp_path: Path, protocol: str
 ) -> None:
-    where, old = places(tmp_path), version(nodes=3, protocol=protocol)
+    where, old = configs(tmp_path), version(nodes=3, protocol=protocol)
     deposit(old, where, 1)
     deposit(old, where[:2], 5_000)
     new = version("deposits: int = 0", "deposits: int = 0\n    note: str = ''", 1_000, 3, protocol)
@@ -152,7 +152,7 @@ def test_an_upgrade_replays_nothing_even_for_a_node_that_was_behind(
 
 
 def test_an_upgrade_is_refused_after_a_crash(version: Versions, tmp_path: Path) -> None:
-    (where,), old = places(tmp_path, 1), version()
+    (where,), old = configs(tmp_path, 1), version()
 
     async def crash() -> None:
         async with running(old, where), connect(old.service, where.listen) as bank:
@@ -177,7 +177,7 @@ def test_an_upgrade_is_refused_after_a_crash(version: Versions, tmp_path: Path) 
 def test_an_upgrade_that_would_misread_the_snapshot_is_refused(
     version: Versions, tmp_path: Path, old: str, new: str, reason: str
 ) -> None:
-    where = places(tmp_path, 1)
+    where = configs(tmp_path, 1)
     deposit(version(), where, 5_000)
     with pytest.raises(RefusedError, match=reason):
         deposit(version(old, new), where, 1, upgrade=True)
@@ -187,7 +187,7 @@ def test_an_upgrade_that_would_misread_the_snapshot_is_refused(
 def test_a_directory_of_an_older_format_is_left_untouched(
     version: Versions, tmp_path: Path
 ) -> None:
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
     where.data.mkdir()
     (where.data / "owner.json").write_text(json.dumps({"cluster": "c", "node": "n1", "mark": "m"}))
     before = files(where.data)
@@ -204,7 +204,7 @@ def test_a_directory_of_an_older_format_is_left_untouched(
 def test_a_node_restored_from_an_old_copy_stops_and_shows_in_the_status(
     tmp_path: Path, protocol: str
 ) -> None:
-    (first, second, _), cluster = places(tmp_path), impatient(NODES, protocol=protocol)
+    (first, second, _), cluster = configs(tmp_path), impatient(NODES, protocol=protocol)
 
     async def run() -> None:
         async with running(cluster, first) as (peer,):
@@ -228,17 +228,17 @@ def test_a_node_restored_from_an_old_copy_stops_and_shows_in_the_status(
 # --- forcing a new cluster ------------------------------------------------------------------------
 
 
-async def force(place: NodeConfig) -> list[str]:
+async def force(config: NodeConfig) -> list[str]:
     """Force a new cluster, with no address but the node's own, and return who was asked."""
     asked: list[str] = []
-    alone = replace(place, peers={place.node: place.listen})
-    await force_new_cluster(impatient(NODES), impatient([place.node]), alone, asked.append)
+    alone = replace(config, peers={config.node: config.listen})
+    await force_new_cluster(impatient(NODES), impatient([config.node]), alone, asked.append)
     return asked
 
 
 @pytest.mark.thorough
 def test_a_new_cluster_is_forced_only_without_a_live_majority(tmp_path: Path) -> None:
-    (first, second, third), cluster = places(tmp_path), impatient(NODES)
+    (first, second, third), cluster = configs(tmp_path), impatient(NODES)
 
     async def run() -> None:
         async with running(cluster, first):
@@ -248,7 +248,7 @@ def test_a_new_cluster_is_forced_only_without_a_live_majority(tmp_path: Path) ->
             ):
                 await store.call(Put("x", "1"))
             async with running(cluster, second):
-                with pytest.raises(RefusedError, match="n1 and n2 answer"):
+                with pytest.raises(RefusedError, match="n1 and n2 respond"):
                     await force(third)
             with pytest.raises(RefusedError):  # n1 is a majority with n3 itself
                 await force(third)
@@ -263,14 +263,14 @@ def test_a_new_cluster_is_forced_only_without_a_live_majority(tmp_path: Path) ->
         ]
         async with running(impatient([N3]), third), connect(KeyValueStore, third.listen) as store:
             assert await store.call(Get("x")) == "1"
-            with pytest.raises(RefusedError, match="n3 answer"):
+            with pytest.raises(RefusedError, match="n3 respond"):
                 await force(first)
 
     asyncio.run(run())
 
 
 def test_a_new_cluster_is_refused_if_an_address_is_unknown(tmp_path: Path) -> None:
-    first, *_ = places(tmp_path)
+    first, *_ = configs(tmp_path)
 
     async def run() -> None:
         async with running(impatient(NODES), replace(first, peers={N1: first.listen})):

@@ -17,10 +17,10 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.digests import (
     MODULUS,
     PERIOD,
-    Checkpoint,
     Digest,
     Digests,
     DivergedError,
+    PeriodEnd,
     digest,
     digest_change,
 )
@@ -89,7 +89,7 @@ def period(digests: Digests, answer: Any = None, state: Any = 0) -> Digest:
     """Return the digest of a first period with one answer."""
     digests.begin_entry(1)
     digests.add(answer)
-    found = digests.end_period(Checkpoint(PERIOD, state))
+    found = digests.end_period(PeriodEnd(PERIOD, state))
     assert found
     return found
 
@@ -124,5 +124,5 @@ def test_a_replica_that_installs_a_snapshot_agrees_from_the_next_period_on() -> 
     own = Digests(N1, NODES)
     own.begin_entry(1)
     own.restore(Map({"a": 1}))
-    assert own.end_period(Checkpoint(PERIOD, Map({"b": 1}))) is None
+    assert own.end_period(PeriodEnd(PERIOD, Map({"b": 1}))) is None
     assert period(own, state=Map({"c": 1})) == period(Digests(N2, NODES), state=Map({"c": 1}))

@@ -18,9 +18,9 @@ Calls = SimpleQueue[Callable[[], object]]
 class Waiting:
     """Waits for the end of a write, and returns its error."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, directory: Path) -> None:
         self.calls: Calls = SimpleQueue()
-        self.disk = FileDisk(folder, self.calls.put)
+        self.disk = FileDisk(directory, self.calls.put)
 
     def __call__(self, write: Callable[..., None], content: bytes) -> OSError | None:
         found: list[OSError | None] = []
@@ -69,8 +69,8 @@ def test_on_a_full_disk_the_file_stays_as_it_was(
             assert wait.disk.read() == b"ab"
         assert not wait.disk.reserve.exists(), "votes may take its room"
         full.setattr(Path, "write_bytes", lambda *_: almost_full(0, b""))
-        assert not wait.disk.has_room()
-    assert wait.disk.has_room()
+        assert not wait.disk.has_space()
+    assert wait.disk.has_space()
     assert wait(wait.disk.append, b"c") is None
     assert wait.disk.read() == b"abc"
 

@@ -12,7 +12,7 @@ from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Reply, Send, Step
 from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.runtime.driver import Driver, Fire, Follow, Ignored, Receive, Request
+from paxiom.impl.runtime.driver import ClientCommand, Driver, Fire, Ignored, LeaderChanged, Receive
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.encoding.differences import Difference
 from paxiom.impl.runtime.timing import Timing
@@ -53,7 +53,9 @@ class Scripted(LogProtocol[int, tuple[Effect, ...]]):
 
 
 def driver_in(world: StillWorld, **options: Any) -> Driver[int]:
-    timing = Timing(regular=frozenset({"beat"}), cumulative=(str,), patience=(1, 2), **options)
+    timing = Timing(
+        regular=frozenset({"beat"}), cumulative=(str,), election_timeout=(1, 2), **options
+    )
     random = Random(1)  # noqa: S311 - it shall not be random
     return Driver(
         Scripted(),
@@ -76,7 +78,7 @@ def world() -> StillWorld:
 def driver(world: StillWorld) -> Driver[int]:
     driver = driver_in(world)
     world.sync()
-    assert world.tell() == [Follow(N2)]
+    assert world.tell() == [LeaderChanged(N2)]
     return driver
 
 
@@ -168,8 +170,8 @@ def test_a_timer_restarted_in_the_same_turn_does_not_fire(
 
 
 def test_ignored_commands_are_told(world: StillWorld, driver: Driver[int]) -> None:
-    driver.add(Request(None))
-    driver.add(Request("x"))
+    driver.add(ClientCommand(None))
+    driver.add(ClientCommand("x"))
     world.advance(0)
     assert world.tell() == [Ignored(None), Reply("x")]
 
@@ -182,7 +184,7 @@ def test_a_restart_finds_the_last_record(world: StillWorld, driver: Driver[int])
     world.advance(0)
     world.told.clear()
     driver_in(world)
-    assert world.tell() == [Reply("recovered a"), Follow(N2)]
+    assert world.tell() == [Reply("recovered a"), LeaderChanged(N2)]
 
 
 def test_a_node_stops_when_its_disk_fails(world: StillWorld, driver: Driver[int]) -> None:
@@ -201,7 +203,7 @@ def test_on_a_full_disk_a_node_only_votes(world: StillWorld, driver: Driver[int]
     assert world.tell() == [Reply("recovered started")]
     driver.add(Receive(N2, (Persist("b" * 1000), Reply("large"))))
     driver.add(Receive(N2, (Persist("c"), Reply("small"))))
-    driver.add(Request("x"))
+    driver.add(ClientCommand("x"))
     world.advance(10)
     world.sync()
     assert world.tell() == [Reply("small"), Ignored("x")], "and no timer has fired"
@@ -216,7 +218,7 @@ def test_after_a_pause_all_ticks_come_before_anything_else(world: StillWorld) ->
     world.sync()
     world.advance(0.02)
     assert world.tell().count(Reply("tick")) == 2
-    driver.add(Request("read"))
+    driver.add(ClientCommand("read"))
     world.time += 0.03  # in which nothing is done
-    driver.turn()
+    driver.run_batch()
     assert world.tell() == [*[Reply("tick")] * 3, Reply("read")]

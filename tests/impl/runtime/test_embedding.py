@@ -13,7 +13,7 @@ from paxiom import RefusedError, connect, serve
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime.disk import disk
-from paxiom.impl.runtime.disk.data_dir import began_with
+from paxiom.impl.runtime.disk.data_dir import founders_of
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.targets.models import import_file
 from support.command import Run
@@ -73,8 +73,8 @@ def test_a_failure_reaches_the_host(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     ("peers", "reason"),
     [
         ({"n2": "127.0.0.1:1"}, "the address of n1 itself"),
-        ({"n1": "127.0.0.1:1", "n2": "there"}, "'there' is no address"),
-        ({"n1": "127.0.0.1:1", "n2": "a..example:1"}, "is no address"),
+        ({"n1": "127.0.0.1:1", "n2": "there"}, "'there' is not an address"),
+        ({"n1": "127.0.0.1:1", "n2": "a..example:1"}, "is not an address"),
         ({"n1": "a.example:1"}, "pass certificates or insecure"),
     ],
 )
@@ -135,4 +135,4 @@ def test_a_restart_may_name_the_current_members_instead_of_the_founders(tmp_path
 
     asyncio.run(host("n2", gone))
     asyncio.run(host("n3", new))
-    assert began_with(tmp_path) == ("n1", "n2")
+    assert founders_of(tmp_path) == ("n1", "n2")

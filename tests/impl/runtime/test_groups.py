@@ -145,20 +145,20 @@ def test_clients_find_the_groups(tmp_path: Path) -> None:
     names = node_ids(3)
     store = replace(impatient(names, Countable()), groups=3)
     addresses = dict(zip(names, free_addresses(3), strict=True))
-    places = [
+    configs = [
         NodeConfig(node=name, peers=addresses, listen=address, data=tmp_path / name)
         for name, address in addresses.items()
     ]
 
     async def write() -> None:
-        async with running(store, *places), connect(Countable, *addresses.values()) as client:
+        async with running(store, *configs), connect(Countable, *addresses.values()) as client:
             await asyncio.gather(*(client.call(Put(f"k{at}", str(at))) for at in range(30)))
             with pytest.raises(OperationError, match=r"Count\(\) has the key None, and not text"):
                 await client.call(Count())
 
     async def read() -> None:
         stranger = AsyncClient(store.codec_of_clients, [*addresses.values()], None, 10)
-        async with running(store, *places):
+        async with running(store, *configs):
             for at in range(30):
                 assert await stranger.call(Get(f"k{at}")) == str(at)
             while await stranger.call(Get("k1"), stale=True) != "1":  # noqa: ASYNC110 - a node

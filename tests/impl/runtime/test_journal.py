@@ -32,7 +32,7 @@ class Memory:
     def read(self) -> bytes:
         return self.content
 
-    def has_room(self) -> bool:
+    def has_space(self) -> bool:
         return True
 
     def append(self, content: bytes, done: Done) -> None:

@@ -39,10 +39,10 @@ from support.processes import cluster as cluster_process
 from support.processes import port_of_three
 from support.running import (
     N1,
+    configs,
     free_addresses,
     impatient,
     issue_certificates,
-    places,
     running,
     state_of,
     until,
@@ -63,7 +63,7 @@ async def raw_client(address: str) -> Connection:
 
 def test_a_client_certificate_allows_client_operations_only(tmp_path: Path) -> None:
     issue_certificates(tls := tmp_path / "tls", "n1", "alice")
-    (where,), cluster, alice = places(tmp_path, 1), impatient(), NodeId("alice")
+    (where,), cluster, alice = configs(tmp_path, 1), impatient(), NodeId("alice")
     add_alice = ConfChange(learners=frozenset({alice}), addresses=((alice, "127.0.0.1:1"),))
 
     async def refusal(name: NodeId) -> str:
@@ -82,7 +82,7 @@ def test_a_client_certificate_allows_client_operations_only(tmp_path: Path) -> N
                 await client.call(Put("x", "1"))
                 with pytest.raises(RefusedError, match="needs the certificate of a node"):
                     await client.change(add_alice)
-            assert "knows no other node alice" in await refusal(alice)
+            assert "has no peer called alice" in await refusal(alice)
             assert "the certificate is for alice, not for n1" in await refusal(N1)
             async with connect(KeyValueStore, where.listen, certificates=tls / "n1") as admin:
                 await admin.change(add_alice)
@@ -92,7 +92,7 @@ def test_a_client_certificate_allows_client_operations_only(tmp_path: Path) -> N
 
 
 def test_a_client_that_may_sign_cannot_issue_itself_a_nodes_certificate(tmp_path: Path) -> None:
-    (where,), root = places(tmp_path, 1), trustme.CA()
+    (where,), root = configs(tmp_path, 1), trustme.CA()
     alice = root.create_child_ca()  # as from `openssl req -x509 -CA`, whose default is CA:TRUE
     for name, signer in (("n1", root), ("forged", alice)):
         (own := tmp_path / f"tls-{name}").mkdir()
@@ -114,7 +114,7 @@ def test_a_client_that_may_sign_cannot_issue_itself_a_nodes_certificate(tmp_path
 
 @pytest.mark.parametrize("is_volume", [False, True])
 def test_data_is_private(tmp_path: Path, *, is_volume: bool) -> None:
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
     if is_volume:
         (where.data / "lost+found").mkdir(parents=True)
         where.data.chmod(0o755)
@@ -132,7 +132,7 @@ def test_data_is_private(tmp_path: Path, *, is_volume: bool) -> None:
 
 @pytest.mark.thorough
 def test_a_node_that_missed_a_change_learns_of_the_new_member_and_its_move(tmp_path: Path) -> None:
-    (first, second, third), cluster = places(tmp_path), impatient(node_ids(3))
+    (first, second, third), cluster = configs(tmp_path), impatient(node_ids(3))
     n4, (old, new) = NodeId("n4"), free_addresses(2)
 
     def fourth(at: str) -> NodeConfig:
@@ -170,7 +170,7 @@ def nested(depth: int) -> Any:
 
 
 def test_bad_requests_fail_at_once_and_change_nothing(tmp_path: Path) -> None:
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
     bad = [bytes(MAX_OPERATION), MAX_ANSWER, 2**62, nested(100), nested(5_000), nan, "\ud800", [1]]
 
     async def run() -> None:
@@ -183,7 +183,7 @@ def test_bad_requests_fail_at_once_and_change_nothing(tmp_path: Path) -> None:
                     await client.call(operation)
             assert state_of(node) == ()
             for address in ("nowhere", "a:99999"):
-                with pytest.raises(RefusedError, match="is no address"):
+                with pytest.raises(RefusedError, match="is not an address"):
                     await client.change(ConfChange(addresses=((N1, address),)))
             await client.call(bytes(MAX_OPERATION - 5))
             assert len(await client.call(MAX_ANSWER - 5)) == MAX_ANSWER - 5
@@ -192,7 +192,7 @@ def test_bad_requests_fail_at_once_and_change_nothing(tmp_path: Path) -> None:
 
 
 def test_closing_a_client_closes_its_sessions(tmp_path: Path) -> None:
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
         async with running(impatient(), where) as (node,):
@@ -207,7 +207,7 @@ def test_closing_a_client_closes_its_sessions(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("is_stale", [False, True])
 def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_stale: bool) -> None:
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
         async with (
@@ -226,10 +226,10 @@ def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_sta
                         else Request(session, number, Get("x"))
                     )
                 )
-            await until(lambda: any(each.is_congested for each in node.reception.clients))
+            await until(lambda: any(each.is_congested for each in node.gateway.clients))
             assert await store.call(Get("y")) is None
-            assert sum(each.buffered for each in node.reception.clients) < 3_000_000
-            assert sum(len(each.leaving) for each in node.reception.clients) <= handlers.WINDOW
+            assert sum(each.buffered for each in node.gateway.clients) < 3_000_000
+            assert sum(len(each.leaving) for each in node.gateway.clients) <= handlers.WINDOW
             greedy.close()
 
     asyncio.run(run())
@@ -239,19 +239,19 @@ def test_requests_repeated_on_another_connection_do_not_block_the_first(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(handlers, "WINDOW", 2)
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
         async with running(impatient(), where) as (node,):
             lines = [await raw_client(where.listen) for _ in range(2)]
-            await until(lambda: len(node.reception.clients) == 2 and node.status().leader)
+            await until(lambda: len(node.gateway.clients) == 2 and node.status().leader)
             for line in lines:
                 for number in (1, 2):
                     line.send(encode(Request(Client("twice"), number, Get("x"))))
             await until(lambda: node.status().answered >= 2)
             for line in lines:
                 line.close()
-            await asyncio.wait_for(until(lambda: not node.reception.clients), 10)
+            await asyncio.wait_for(until(lambda: not node.gateway.clients), 10)
 
     asyncio.run(run())
 
@@ -260,12 +260,12 @@ def test_a_full_server_takes_no_large_request_from_any_connection(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(server, "MAX_WAITING_BYTES", 10_000)
-    (where,), seen = places(tmp_path, 1), list[int]()
+    (where,), seen = configs(tmp_path, 1), list[int]()
 
     async def run() -> None:
         async with running(impatient(), where) as (node,):
             (own,), lines = node.servers, [await raw_client(where.listen) for _ in range(8)]
-            await until(lambda: len(node.reception.clients) == 8 and own.leader)
+            await until(lambda: len(node.gateway.clients) == 8 and own.leader)
             for number, line in enumerate(lines):
                 line.send(encode(Request(Client("large"), number, Get("x" * 10_000))))
             submit = own.submit
@@ -285,7 +285,7 @@ def test_unfinished_requests_share_a_budget(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(handlers, "MAX_BUFFERED", 2_000_000)
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
         async with running(impatient(), where):
@@ -339,7 +339,7 @@ def test_a_connection_without_a_hello_is_closed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(listener, "HANDSHAKE", 0.01)
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
         async with running(impatient(), where):
@@ -353,7 +353,7 @@ def test_clients_beyond_the_limit_are_told_so(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(handlers, "MAX_CLIENTS", 1)
-    (where,) = places(tmp_path, 1)
+    (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
         async with running(impatient(), where), connect(KeyValueStore, where.listen) as first:

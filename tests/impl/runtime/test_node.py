@@ -30,19 +30,19 @@ from paxiom.impl.runtime.network.links import Link
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import CLOCK
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from support.running import N1, free_addresses, impatient, issue_certificates, place, running
+from support.running import N1, config, free_addresses, impatient, issue_certificates, running
 
 N2 = NodeId("n2")
 
 Talk = Callable[[str], Coroutine[Any, Any, None]]
 
 
-def with_a_node(folder: Path, talk: Talk, **options: Any) -> None:
+def with_a_node(directory: Path, talk: Talk, **options: Any) -> None:
     """Run a node, and ``talk`` to its address."""
 
     async def run() -> None:
         (address,) = free_addresses(1)
-        async with running(impatient(**options), place(folder / "data", address)):
+        async with running(impatient(**options), config(directory / "data", address)):
             await talk(address)
 
     asyncio.run(run())
@@ -104,12 +104,12 @@ def test_each_call_counts_once_though_the_leader_stops(
 
     async def run() -> None:
         addresses = dict(zip(names, free_addresses(3), strict=True))
-        places = [
+        configs = [
             NodeConfig(node=name, peers=addresses, listen=address, data=tmp_path / name)
             for name, address in addresses.items()
         ]
         async with (
-            running(cluster, *places) as nodes,
+            running(cluster, *configs) as nodes,
             connect(Counter, *addresses.values(), timeout=60) as counter,
         ):
             assert await counter.call(1) == 1
@@ -145,7 +145,7 @@ def test_a_node_that_was_away_gets_a_snapshot(
                 await store.call(Put("x", str(number)))
             assert all(each.servers[0].driver.state.server.log.snapshot.index for each in nodes)
             async with running(cluster, last) as (node,):
-                while node.servers[0].peek(Get("x")) != "99":  # noqa: ASYNC110 - a node
+                while node.servers[0].read_stale(Get("x")) != "99":  # noqa: ASYNC110 - a node
                     await asyncio.sleep(0.01)
 
     asyncio.run(run())
@@ -200,12 +200,12 @@ def test_strangers_are_refused_with_a_reason(tmp_path: Path) -> None:
     cluster, (_, n2, n3) = impatient(node_ids(2)), node_ids(3)
     name = str(cluster)
     reasons = {
-        Hello(VERSION + 1): f"n1 speaks version {VERSION}",
+        Hello(VERSION + 1): f"n1 uses version {VERSION}",
         Hello(VERSION, n2, "lock on raft, nodes n1, n2"): "n1 belongs to another cluster: test on",
-        Hello(VERSION, n3, name, address="127.0.0.1:1"): "n1 knows no other node n3",
-        Hello(VERSION, N1, name): "n1 knows no other node n1",
+        Hello(VERSION, n3, name, address="127.0.0.1:1"): "n1 has no peer called n3",
+        Hello(VERSION, N1, name): "n1 has no peer called n1",
         Hello(VERSION, n2, name, "old", code="0"): "n1 runs another version of test",
-        Hello(VERSION, n2, name, "new", code=cluster.code): "n2 comes without the data that it had",
+        Hello(VERSION, n2, name, "new", code=cluster.code): "n2 has lost its data directory",
     }
 
     async def refusal(address: str, hello: Hello) -> str:
@@ -221,7 +221,7 @@ def test_strangers_are_refused_with_a_reason(tmp_path: Path) -> None:
         here, there = free_addresses(2)
         where = NodeConfig(node=N1, peers={N1: here, n2: there}, listen=here, data=tmp_path / "n1")
         async with running(cluster, where) as (node,):
-            assert node.reception.folder.has_met(n2, "old")
+            assert node.gateway.directory.is_same_incarnation(n2, "old")
             for hello, reason in reasons.items():
                 assert (await refusal(here, hello)).startswith(reason)
 
@@ -257,7 +257,7 @@ def test_prometheus_finds_the_metrics(tmp_path: Path) -> None:
 
     async def run() -> None:
         here, there = free_addresses(2)
-        async with running(impatient(), replace(place(tmp_path, here), metrics=there)):
+        async with running(impatient(), replace(config(tmp_path, here), metrics=there)):
             async with connect(KeyValueStore, here) as store:
                 await store.call(Put("x", "1"))
             answer = await get(there, "/metrics")
@@ -308,14 +308,14 @@ def test_a_service_that_is_not_deterministic_is_stopped(
     monkeypatch.setattr(digests, "PERIOD", 4)
     names = node_ids(2)
     addresses = dict(zip(names, free_addresses(2), strict=True))
-    places = [
+    configs = [
         NodeConfig(node=name, peers=addresses, listen=address, data=tmp_path / name)
         for name, address in addresses.items()
     ]
 
     async def run() -> None:
         async with (
-            running(impatient(names, Fickle()), *places),
+            running(impatient(names, Fickle()), *configs),
             connect(Fickle, *addresses.values(), timeout=3) as service,
         ):
             with suppress(UnknownOutcome, ConnectionError):
@@ -329,11 +329,11 @@ def test_a_service_that_is_not_deterministic_is_stopped(
 # --- folders ------------------------------------------------------------------------------------
 
 
-def refused(folder: Path, cluster: Cluster) -> str:
-    """Return why a node cannot run with the data in ``folder``."""
+def refused(directory: Path, cluster: Cluster) -> str:
+    """Return why a node cannot run with the data in ``directory``."""
 
     async def run() -> None:
-        Node(cluster, place(folder, "127.0.0.1:1"))
+        Node(cluster, config(directory, "127.0.0.1:1"))
 
     with pytest.raises(RefusedError) as caught:
         asyncio.run(run())
@@ -375,7 +375,7 @@ def test_a_damaged_journal_is_left_alone(tmp_path: Path) -> None:
     content = file.read_bytes()
     broken = content[:50] + bytes([content[50] ^ 1]) + content[51:]
     file.write_bytes(broken)
-    assert "is broken. Do not repair it: n1 may have promised what is lost" in refused(
+    assert "is broken. Do not repair it: n1 may have acknowledged what is lost" in refused(
         data, cluster
     )
     assert file.read_bytes() == broken
@@ -385,7 +385,7 @@ def test_a_damaged_journal_is_left_alone(tmp_path: Path) -> None:
 
 def test_a_port_in_use(tmp_path: Path) -> None:
     async def talk(address: str) -> None:
-        node = Node(impatient(), place(tmp_path / "other", address))
+        node = Node(impatient(), config(tmp_path / "other", address))
         with pytest.raises(RefusedError, match=rf"cannot listen on {address}: .*in use"):
             await node.run()
 
@@ -407,7 +407,7 @@ def test_with_certificates_strangers_hear_nothing(tmp_path: Path, certificates: 
 
     async def run() -> None:
         (address,) = free_addresses(1)
-        async with running(impatient(), place(tmp_path / "data", address, own)):
+        async with running(impatient(), config(tmp_path / "data", address, own)):
             async with connect(KeyValueStore, address, certificates=other) as store:
                 await store.call(Put("x", "1"))
             async with connect(KeyValueStore, address, timeout=0.2) as store:
@@ -423,7 +423,7 @@ def test_nodes_have_the_names_in_their_certificates(tmp_path: Path, certificates
 
     async def run() -> None:
         (address,) = free_addresses(1)
-        async with running(impatient(), place(tmp_path / "data", address, own)):
+        async with running(impatient(), config(tmp_path / "data", address, own)):
             link = Link(N2, address, b"", Random(1), other)  # noqa: S311 - for patience alone
             assert await link.connect() == "the certificate there is for n1"
 

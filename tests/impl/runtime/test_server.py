@@ -14,16 +14,16 @@ from paxiom.impl.raft.reads import ReadIndex, ReadIndexResponse
 from paxiom.impl.requests import Client, ConfChange, Request
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.runtime.messages import NotLeader, Ping, Probe, ProbeReply, RolledBack, Stamp
+from paxiom.impl.runtime.messages import NotLeader, Ping, Probe, ProbeReply, RolledBack, SyncStamp
 from paxiom.impl.runtime.peers import RolledBackError
-from paxiom.impl.runtime.server import BATCH_BYTES, FEW, MAX_WAIT, Server
+from paxiom.impl.runtime.server import BATCH_BYTES, INITIAL_PENDING, MAX_WAIT, Server
 from paxiom.impl.service import Failure, Open, Response, Service
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from support.still_world import StillWorld
 
 N1, N2, N3 = node_ids(3)
 STRANGER = Client("stranger")
-STAMP = Stamp(boot=1, recovered=0, synced=0)
+STAMP = SyncStamp(boot=1, recovered=0, synced=0)
 
 
 @dataclass
@@ -46,7 +46,7 @@ class OneServer:
             network=self.world,
             journal=Journal(self.world, running.codec, random),
             random=random,
-            tell=lambda connection, answer: self.answers.append((connection, answer)),
+            respond=lambda connection, answer: self.answers.append((connection, answer)),
         )
 
     def advance(self, seconds: float = 0) -> None:
@@ -56,7 +56,7 @@ class OneServer:
             self.world.sync()
             self.world.advance(0)
 
-    def receive(self, source: NodeId, message: Any, stamp: Stamp = STAMP) -> None:
+    def receive(self, source: NodeId, message: Any, stamp: SyncStamp = STAMP) -> None:
         """Deliver a message of a peer."""
         self.server.receive(source, (stamp, message))
 
@@ -94,7 +94,7 @@ def test_a_request_is_answered_once_it_is_applied() -> None:
     assert one.ask(name, 1, Put("x", "1")) == Response(name, 1, None)
     assert one.ask(name, 1, Cas("x", "1", "2")) == Response(name, 1, None), "the answer is repeated"
     assert one.ask(name, 2, Get("x")) == Response(name, 2, "1")
-    assert one.server.peek(Get("x")) == "1"
+    assert one.server.read_stale(Get("x")) == "1"
 
 
 def test_reads_take_neither_an_entry_of_the_log_nor_a_write_to_disk() -> None:
@@ -194,17 +194,17 @@ def test_a_slow_service_holds_back_requests() -> None:
     one = leader(one=OneServer(service=Slow(world), world=world))
     name = one.ask(STRANGER, 1, Open()).value
     one.advance(9)
-    assert one.server.most > 100 * FEW, "nothing was slow so far"
+    assert one.server.max_pending > 100 * INITIAL_PENDING, "nothing was slow so far"
     for number in range(1, 11):
         one.ask(name, number, 1)
     one.advance()
-    assert one.server.most == 1
+    assert one.server.max_pending == 1
     one.server.request(Request(name, 11, 1), "line")
     assert one.server.is_full
 
 
 def test_a_stale_call_that_would_write_is_rejected() -> None:
-    assert isinstance(leader().server.peek(Put("x", "1")), Failure)
+    assert isinstance(leader().server.read_stale(Put("x", "1")), Failure)
 
 
 def test_large_requests_fill_the_server() -> None:
@@ -291,7 +291,7 @@ def test_a_snapshot_leaves_few_large_entries_in_the_log() -> None:
         one.advance()
     driver = one.server.driver
     log = driver.protocol.fire(driver.state, SNAPSHOT).state.server.log
-    assert len(log) - log.gone == 4
+    assert len(log) - log.last_included_index == 4
 
 
 # --- peers that have lost data --------------------------------------------------------------------
@@ -300,13 +300,13 @@ def test_a_snapshot_leaves_few_large_entries_in_the_log() -> None:
 def test_a_peer_that_restarts_with_fewer_records_is_ignored_and_accused() -> None:
     one = OneServer(3)
     one.advance()
-    one.receive(N2, Ping(()), Stamp(boot=1, recovered=0, synced=5))
-    one.receive(N2, AppendEntries(9, 0, 0, (), 0), Stamp(boot=2, recovered=4, synced=99))
+    one.receive(N2, Ping(()), SyncStamp(boot=1, recovered=0, synced=5))
+    one.receive(N2, AppendEntries(9, 0, 0, (), 0), SyncStamp(boot=2, recovered=4, synced=99))
     one.advance()
     assert (one.server.leader, one.sent(N2)) == (None, [RolledBack(2)])
     assert one.server.peers.rolled_back == {N2}
 
-    one.receive(N2, AppendEntries(9, 0, 0, (), 0), Stamp(boot=3, recovered=5, synced=5))
+    one.receive(N2, AppendEntries(9, 0, 0, (), 0), SyncStamp(boot=3, recovered=5, synced=5))
     one.advance()
     assert (one.server.leader, one.server.peers.rolled_back) == (N2, set())
 
@@ -339,12 +339,12 @@ def test_a_change_needs_a_live_majority_of_the_new_voters(
 ) -> None:
     """n3 has died just before the request, and n4 has never run."""
     one, append = leader_with_unacknowledged_entry()
-    objection = None
+    rejection = None
     for _ in range(30):
         one.receive(N2, AppendEntriesResponse(append.term, success=True, index=1))
         one.advance(0.1)
-        objection = one.server.change(change).objection
-        if not (objection and objection.passes):
+        rejection = one.server.change(change).rejection
+        if not (rejection and rejection.retryable):
             break
-    assert (objection is None) is is_safe
-    assert is_safe or (objection and "would lose its quorum" in objection.reason)
+    assert (rejection is None) is is_safe
+    assert is_safe or (rejection and "would lose its quorum" in rejection.reason)

@@ -21,7 +21,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
-from support.running import impatient, places, running, state_of, until
+from support.running import configs, impatient, running, state_of, until
 
 
 class Mode(Flag):
@@ -198,7 +198,7 @@ def test_generated_states_survive_snapshot_restart_and_failover(typed: Typed, da
         return
 
     async def run(directory: Path) -> None:
-        where, acknowledged = places(directory), []
+        where, acknowledged = configs(directory), []
         async with connect(service, *(each.listen for each in where), timeout=60) as client:
 
             async def call_all() -> None:

@@ -18,7 +18,7 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.services.kv import KeyValueStore
 from paxiom.model_check.chaos.simulated.cluster import Simulation
-from paxiom.model_check.chaos.simulated.schedules import Run, Strike, run, schedule
+from paxiom.model_check.chaos.simulated.schedules import FaultEvent, SimulationResult, run, schedule
 from paxiom.model_check.protocols.raft.bugs.full import SnapshotWithoutMembers
 from paxiom.model_check.protocols.raft.bugs.membership import UsesAppliedConfiguration
 
@@ -48,7 +48,7 @@ class Restless(Simulation):
         old = frozenset(random.sample(members, random.randint(0, min(2, len(members)))))
         what = random.random()
         if what < 0.2:
-            server.driver.add(driver.Request(TransferLeadership()))
+            server.driver.add(driver.ClientCommand(TransferLeadership()))
         else:
             change = ConfChange(learners=new) if what < 0.4 else ConfChange(add=new, remove=old)
             self.request(change, server)
@@ -56,8 +56,8 @@ class Restless(Simulation):
     def request(self, change: ConfChange, server: Server) -> None:
         """The leader objects until it has heard from the new voters: ask again, as clients do."""
         begun = server.change(change)
-        self.changes += begun.leader == server.node and begun.objection is None
-        if begun.objection and begun.objection.passes and change in server.changes:
+        self.changes += begun.leader == server.node and begun.rejection is None
+        if begun.rejection and begun.rejection.retryable and change in server.changes:
             server.clock.call_at(server.clock.now() + 0.1, partial(self.request, change, server))
 
 
@@ -68,10 +68,12 @@ def kv(protocol: type[Membership] = FullRaft) -> Cluster:
     return replace(made, log=replace(made.log, quorum=majority(NODES[:3])))
 
 
-def restless(seed: int, protocol: type[Membership] = FullRaft) -> Run:
+def restless(seed: int, protocol: type[Membership] = FullRaft) -> SimulationResult:
     """Without restores: in the configuration of an old copy, the node alone may be a quorum."""
     drawn = schedule(KeyValueStore(), seed)
-    given = (each for each in drawn if not (isinstance(each, Strike) and each.fault == "restore"))
+    given = (
+        each for each in drawn if not (isinstance(each, FaultEvent) and each.fault == "restore")
+    )
     return run(kv(protocol), seed, tuple(given), kind=Restless)
 
 

@@ -12,7 +12,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.services.kv import Get, KeyValueStore
-from paxiom.model_check.chaos.live.cluster import Chaos, Outcome
+from paxiom.model_check.chaos.live.cluster import Chaos, ChaosResult
 from paxiom.model_check.chaos.live.flight_recorder import flight
 from paxiom.model_check.chaos.workloads import calls_of
 from paxiom.model_check.explore.result import Verdict
@@ -20,10 +20,10 @@ from paxiom.spec.properties.linearizability import Returned
 from support.still_world import StillWorld
 
 
-def chaos(folder: Path, seconds: float) -> tuple[Chaos, Outcome]:
+def chaos(directory: Path, seconds: float) -> tuple[Chaos, ChaosResult]:
     service, random = KeyValueStore(), Random(2)  # noqa: S311 - the same calls every time
     running = cluster(service, "kv", node_ids(3))
-    chaos = Chaos(running, ["kv"], folder, seed=2, tell=print)
+    chaos = Chaos(running, ["kv"], directory, seed=2, tell=print)
     return chaos, asyncio.run(chaos.run(seconds, calls_of(service, random)))
 
 

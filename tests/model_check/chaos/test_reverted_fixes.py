@@ -322,7 +322,7 @@ def catch_up_at_one_megabit() -> None:
     scenario.slow_down(bandwidth=125_000, latency=0.01)
     scenario.third.start()
     scenario.world.run(4)
-    assert scenario.third.servers[0].peek(Get("x"))
+    assert scenario.third.servers[0].read_stale(Get("x"))
     assert scenario.slow[scenario.first.name, scenario.third.name].sent < 1.2 * size, "flooded"
 
 
@@ -367,7 +367,7 @@ def an_attempt_lasts_one_second(patch: Patch) -> None:
         retry(core, call, *leader)
 
     patch.setattr(client_core, "BACKOFF", 1)
-    patch.setattr(ClientCore, "patience", 1.0)
+    patch.setattr(ClientCore, "attempt_timeout", 1.0)
     patch.setattr(ClientCore, "retry", impatient)
 
 

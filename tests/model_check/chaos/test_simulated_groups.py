@@ -73,7 +73,7 @@ def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
 
     assert ran.judgement == LinearizabilityResult()
     assert ran.simulation.failures == []
-    assert ran.is_telling
+    assert ran.is_meaningful
 
 
 @pytest.mark.thorough

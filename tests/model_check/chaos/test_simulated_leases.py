@@ -27,7 +27,7 @@ class Skewed(Simulation):
         careless = cluster(
             KeyValueStore(), "kv", node_ids(3), "raft-leases", without=("a rule", SkipsCheckQuorum)
         )
-        impatient = replace(careless.timing, interval=0.01, patience=(0.02, 0.04))
+        impatient = replace(careless.timing, interval=0.01, election_timeout=(0.02, 0.04))
         super().__init__(replace(careless, timing=impatient), seed, clients=2)
         self.elect()
         leader, self.end = self.leader, self.world.now + 1.5

@@ -17,7 +17,7 @@ def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
     ran = run(STORE, seed)
 
     assert not ran.is_wrong
-    assert ran.is_telling
+    assert ran.is_meaningful
     log = ran.simulation.machines[LAST].servers[0].driver.state.server.log
     assert len(log) > 100
     assert {entry.command for entry in log.entries} == {None}

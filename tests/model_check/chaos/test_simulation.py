@@ -16,7 +16,7 @@ from hypothesis.stateful import run_state_machine_as_test
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Persist
 from paxiom.impl.raft.core import Stable
-from paxiom.impl.raft.snapshots import SnapshotRaft, short
+from paxiom.impl.raft.snapshots import SnapshotRaft, compacted
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import Request
 from paxiom.impl.runtime import driver
@@ -27,7 +27,7 @@ from paxiom.impl.service import Response
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from paxiom.model_check.chaos.histories.recorder import NotLinearizableError
 from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
-from paxiom.model_check.chaos.simulated.schedules import REST, SECONDS, Call, run
+from paxiom.model_check.chaos.simulated.schedules import REST, SECONDS, ScheduledCall, run
 from paxiom.model_check.chaos.simulated.stateful import simulated
 from paxiom.model_check.chaos.workloads import KEYS
 from paxiom.model_check.protocols.raft.bugs.elections import RespondsBeforePersisting
@@ -48,7 +48,7 @@ class ReadsItsOwnState(Server):
 
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
         if isinstance(request.operation, Get) and self.leader == self.node:
-            value = self.peek(request.operation)
+            value = self.read_stale(request.operation)
             self.tell(connection, Response(request.client, request.number, value))
         else:
             super().request(request, connection, size)
@@ -70,7 +70,7 @@ def test_every_call_is_answered_as_if_there_were_one_store(protocol: str, seed: 
     assert ran.simulation.failures == []
     assert {call.operation for call in ran.final if call.result} == set(map(Get, KEYS))
     if protocol != "vr":  # which is spared a crash while another node is down
-        assert ran.is_telling
+        assert ran.is_meaningful
         assert len(ran.faults) == 7
 
 
@@ -96,7 +96,10 @@ class IgnoresReads(Server):
 
 
 def test_a_run_fails_if_a_final_read_is_not_answered() -> None:
-    calls = Call(SECONDS + REST, 0, Put("x", "a")), Call(SECONDS + REST, 1, Get("x"))
+    calls = (
+        ScheduledCall(SECONDS + REST, 0, Put("x", "a")),
+        ScheduledCall(SECONDS + REST, 1, Get("x")),
+    )
     ran = run(kv(nodes=1), 0, calls, IgnoresReads)
 
     assert ran.judgement == LinearizabilityResult()
@@ -140,8 +143,8 @@ class SavesItsSnapshotLater(SnapshotRaft):
     """
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
-        if short(after.log).snapshot != short(before.log).snapshot:
-            log = replace(short(after.log), snapshot=short(before.log).snapshot)
+        if compacted(after.log).snapshot != compacted(before.log).snapshot:
+            log = replace(compacted(after.log), snapshot=compacted(before.log).snapshot)
             after = replace(after, log=log)  # type: ignore[arg-type]  # the core uses it like a tuple
         return super().persist(before, after)
 
@@ -226,8 +229,8 @@ def test_a_leader_that_is_to_stop_is_replaced_before_anybody_times_out() -> None
     simulation = OverWires(kv(), seed=1)
     simulation.world.run(3)
     old = simulation.leader
-    old.do(lambda server: server.driver.add(driver.Request(TransferLeadership())))
-    simulation.world.run(simulation.cluster.timing.patience[0] / 2)
+    old.do(lambda server: server.driver.add(driver.ClientCommand(TransferLeadership())))
+    simulation.world.run(simulation.cluster.timing.election_timeout[0] / 2)
 
     assert simulation.leader is not old
     assert simulation.leader.servers[0].leader == simulation.leader.name

@@ -8,7 +8,7 @@ import pytest
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.chaos.simulated.schedules import Call, shortened
+from paxiom.model_check.chaos.simulated.schedules import ScheduledCall, shortened
 from paxiom.model_check.chaos.simulated.traced import TracedSimulation
 from paxiom.model_check.chaos.tracing import trace_of
 from paxiom.model_check.protocols.raft.bugs.elections import RespondsBeforePersisting
@@ -75,7 +75,7 @@ def test_a_trace_ends_with_the_first_answer_that_nobody_can_explain() -> None:
 
 def test_a_schedule_is_shortened() -> None:
     """To what is needed, here 3 and 17."""
-    calls = tuple(Call(number, 0, None) for number in range(40))
+    calls = tuple(ScheduledCall(number, 0, None) for number in range(40))
     needed = calls[3], calls[17]
 
     assert shortened(calls, lambda rest: set(needed) <= set(rest)) == needed

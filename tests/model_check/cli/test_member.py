@@ -14,7 +14,7 @@ from support.running import free_addresses
         ("member add n4", "write add NAME=HOST:PORT, remove NAME, or replace OLD NAME=HOST:PORT"),
         ("member remove n4=127.0.0.1:1", "write add NAME=HOST:PORT, remove NAME"),
         ("member replace n1", "write add NAME=HOST:PORT, remove NAME"),
-        ("member add n4=here", "'here' is no address: write HOST:PORT"),
+        ("member add n4=here", "'here' is not an address: write HOST:PORT"),
         ("member swap n1 n4=127.0.0.1:1", 'invalid value "swap"'),
         ("recover kv --data there", "say which node is to go on: add --name"),
         ("recover kv --data there --name n1 --listen 127.0.0.1:1", "there has no data of n1"),

@@ -21,7 +21,7 @@ from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.cli.commands.cluster.status import lines
 from support.command import Ran, Run, refused, spawn
 from support.processes import cluster, patiently, port_of_three
-from support.running import free_addresses, impatient, place
+from support.running import config, free_addresses, impatient
 from support.running import running as running_nodes
 
 COUNTER = """
@@ -93,25 +93,28 @@ nothing = 7
         ),
         ("kv --name n1", "--peers does not say where n1 is; add n1=HOST:PORT"),
         ("kv --name n1 --peers n1", "--peers has 'n1'; write NAME=HOST:PORT"),
-        ("kv --name n1 --peers n1=here", "'here' is no address: write HOST:PORT, such as 127.0.0."),
+        (
+            "kv --name n1 --peers n1=here",
+            "'here' is not an address: write HOST:PORT, such as 127.0.0.",
+        ),
         (
             "kv --name n1 --listen 0.0.0.0:1",
             "other machines can reach 0.0.0.0:1, and anybody there",
         ),
         ("kv --name n1 --listen a:1 --certificates .", ". must have ca.pem, cert.pem, key.pem: "),
-        ("kv --name n1 --listen 127.0.0.1:1 --metrics :::1", "':::1' is no address"),
+        ("kv --name n1 --listen 127.0.0.1:1 --metrics :::1", "':::1' is not an address"),
     ],
 )
-def test_what_cannot_run_is_refused(paxiom: Run, words: str, message: str) -> None:
+def test_what_cannot_run_is_refused(paxiom: Run, args: str, message: str) -> None:
     Path("counter.py").write_text(COUNTER)
-    ran = paxiom("cluster", "start", *words.split())
+    ran = paxiom("cluster", "start", *args.split())
     assert refused(ran).startswith(f"error: {message}")
 
 
 def test_a_call_to_nobody(paxiom: Run) -> None:
     (address,) = free_addresses(1)
-    for words in (("call", "Get('x')"), ("status",)):
-        ran = paxiom("cluster", *words, "--endpoints", address)
+    for args in (("call", "Get('x')"), ("status",)):
+        ran = paxiom("cluster", *args, "--endpoints", address)
         assert refused(ran).startswith(f"error: no node answers at {address}: Connect call failed")
 
 
@@ -120,12 +123,12 @@ def test_a_service_of_ones_own(tmp_path: Path) -> None:
     """Three processes; the data is found again, but not by a cluster that lacks a rule."""
     (tmp_path / "counter.py").write_text(COUNTER)
     port = port_of_three()
-    words = "counter.py:Counter", "--port", str(port)
+    args = "counter.py:Counter", "--port", str(port)
 
-    def paxiom(*words: str) -> Ran:
-        return spawn(*words, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
+    def paxiom(*args: str) -> Ran:
+        return spawn(*args, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
 
-    with cluster(tmp_path, *words) as running:
+    with cluster(tmp_path, *args) as running:
         first = patiently(lambda: paxiom("cluster", "call", "Add(5)"))
         assert first.out == "5\n"
         assert paxiom("cluster", "call", "Add(amount=2)").out == "7\n"
@@ -135,10 +138,10 @@ def test_a_service_of_ones_own(tmp_path: Path) -> None:
         assert len({each["leader"] for each in nodes.values()}) == 1
     assert running.returncode == 0
 
-    with cluster(tmp_path, *words):
+    with cluster(tmp_path, *args):
         assert patiently(lambda: paxiom("cluster", "call", "Add(0)")).out == "7\n"
 
-    with cluster(tmp_path, *words, "--mutant", "raft.is_of_current_term") as running:
+    with cluster(tmp_path, *args, "--mutant", "raft.is_of_current_term") as running:
         _, told = running.communicate()
         assert running.returncode == 2
         assert re.search("Counter-data/n. has the data of another cluster: counter.py:Count", told)
@@ -150,8 +153,8 @@ def test_a_service_in_groups(tmp_path: Path) -> None:
     port = port_of_three()
     (new,) = free_addresses(1)
 
-    def paxiom(*words: str) -> Ran:
-        return spawn(*words, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
+    def paxiom(*args: str) -> Ran:
+        return spawn(*args, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
 
     own = "--name", "n4", "--listen", new, "--data", "n4", "--join", f"127.0.0.1:{port}"
     with ExitStack() as running:
@@ -234,7 +237,7 @@ class Canvas:
 def test_call_reads_and_prints_enums_sets_and_maps(tmp_path: Path) -> None:
     async def run() -> Ran:
         (address,) = free_addresses(1)
-        async with running_nodes(impatient(service=Canvas()), place(tmp_path / "n1", address)):
+        async with running_nodes(impatient(service=Canvas()), config(tmp_path / "n1", address)):
             text = "Paint(Colour.RED, {7}, {'by': 'n1'})"
             return await asyncio.to_thread(
                 spawn, "cluster", "call", text, "--endpoints", address, cwd=tmp_path

@@ -19,7 +19,7 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.model_check.chaos.histories.history import FORMS
 from paxiom.model_check.chaos.histories.text import unexplained_lines
-from paxiom.model_check.chaos.live.cluster import Chaos, Outcome
+from paxiom.model_check.chaos.live.cluster import Chaos, ChaosResult
 from paxiom.model_check.chaos.simulated import schedules
 from paxiom.model_check.chaos.simulated.traced import shortened_trace
 from paxiom.model_check.chaos.workloads import calls_of
@@ -78,10 +78,10 @@ def chaos(
     logging.disable(logging.WARNING)
     if deterministic:
         return _simulate(running, range(seed, seed + (runs or 1)), run)
-    words = [service, "--protocol", protocol, *(("--mutant", mutant) if mutant else ())]
+    args = [service, "--protocol", protocol, *(("--mutant", mutant) if mutant else ())]
     calls = calls_of(made, Random(seed))  # noqa: S311 - the same calls for the same seed
-    with TemporaryDirectory(prefix="paxiom-") as folder:
-        chaos = Chaos(running, words, Path(folder), seed, say)
+    with TemporaryDirectory(prefix="paxiom-") as directory:
+        chaos = Chaos(running, args, Path(directory), seed, say)
         outcome = asyncio.run(chaos.run(seconds, calls))
         document = chaos.trace() if outcome.judgement.unexplained else None
     show(lambda width: _lines(outcome, width))
@@ -113,7 +113,7 @@ def _simulate(running: Cluster, seeds: range, how: TraceOptions) -> int:
             say(f"seed {seed} goes wrong: calls are not answered although all faults have ended")
             return exit_code(Verdict.VIOLATED.value)
         calls, faults = calls + len(ran.simulation.recorder.calls), faults + len(ran.faults)
-        telling, undecided = telling + ran.is_telling, undecided + bool(ran.judgement.undecided)
+        telling, undecided = telling + ran.is_meaningful, undecided + bool(ran.judgement.undecided)
     save_run(how, None, page_of)
     verdict = Verdict.PASSED if telling and not undecided else Verdict.INCOMPLETE
     facts = [
@@ -133,7 +133,7 @@ def _show_run(document: TraceDocument, how: TraceOptions) -> int:
     return exit_code(document.verdict)
 
 
-def _lines(outcome: Outcome, width: int) -> Iterator[Text]:
+def _lines(outcome: ChaosResult, width: int) -> Iterator[Text]:
     """Describe what has happened."""
     kinds = Counter(name for _, name, _ in outcome.faults)
     yield Text(

@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
-from paxiom.impl.runtime.disk.data_dir import RefusedError, began_with
+from paxiom.impl.runtime.disk.data_dir import RefusedError, founders_of
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.model_check.cli.commands.cluster.start import OneNode, ServiceName
 from paxiom.model_check.cli.exit_codes import SUCCESS
@@ -36,14 +36,16 @@ def recover(
         raise UserError("say which node is to go on: add --name")
     title, made = find_service(service)
     try:
-        place = one.place(one.name, data)
-        first = began_with(data) or tuple(place.peers)
+        config = one.config(one.name, data)
+        first = founders_of(data) or tuple(config.peers)
         old = how.cluster(title, made, first)
-        new = replace(how, witness="").cluster(title, made, (place.node,))
-        end = asyncio.run(force_new_cluster(old, new, place, say))
+        new = replace(how, witness="").cluster(title, made, (config.node,))
+        end = asyncio.run(force_new_cluster(old, new, config, say))
     except (RefusedError, UnsupportedTypeError) as error:
         raise UserError(str(error)) from None
-    address = place.peers[place.node]
-    say(f"{place.node} goes on alone, with {end} entries of the log")
-    say(f"run it with --peers {place.node}={address}, and add new nodes with paxiom cluster member")
+    address = config.peers[config.node]
+    say(f"{config.node} goes on alone, with {end} entries of the log")
+    say(
+        f"run it with --peers {config.node}={address}, and add new nodes with paxiom cluster member"
+    )
     return SUCCESS

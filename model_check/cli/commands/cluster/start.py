@@ -18,7 +18,7 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.embedding import founders
 from paxiom.impl.runtime.deploy.local import FIXED_ORDER, Processes, command, parent_is_gone
 from paxiom.impl.runtime.digests import DivergedError
-from paxiom.impl.runtime.disk.data_dir import RefusedError, began_with
+from paxiom.impl.runtime.disk.data_dir import RefusedError, founders_of
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig, new_event_loop
@@ -59,7 +59,7 @@ class OneNode:
     metrics: str | None = None
     """HOST:PORT for Prometheus, which reads http://HOST:PORT/metrics."""
 
-    def place(self, name: str, data: Path) -> NodeConfig:
+    def config(self, name: str, data: Path) -> NodeConfig:
         """Return where the node called ``name`` runs."""
         peers = {}
         for each in filter(None, self.peers.split(",")):
@@ -117,26 +117,26 @@ def start(
     if one.name is None and one != OneNode():
         raise UserError("only one node by itself has options such as --listen: add --name")
     title, made = find_service(service)
-    folder = data or Path(f"{title.rpartition(':')[2]}-data")
+    directory = data or Path(f"{title.rpartition(':')[2]}-data")
     try:
-        place = one.place(one.name, data or folder / one.name) if one.name else None
+        config = one.config(one.name, data or directory / one.name) if one.name else None
         names = node_ids(nodes)
-        if place:
-            names, place = asyncio.run(founders(place, one.join))
-        elif (first := began_with(folder / names[0])) and set(first) != set(names):
+        if config:
+            names, config = asyncio.run(founders(config, one.join))
+        elif (first := founders_of(directory / names[0])) and set(first) != set(names):
             raise UserError(
-                f"{folder} has the data of another cluster, with nodes {', '.join(first)}. Name "
+                f"{directory} has the data of another cluster, with nodes {', '.join(first)}. Name "
                 "another folder with --data"
             )
         running = how.cluster(title, made, names)
         running.code  # noqa: B018 - rejects an invalid service before any process starts
-        if place:
-            return _run_one(running, place, upgrade=upgrade)
+        if config:
+            return _run_one(running, config, upgrade=upgrade)
     except (RefusedError, UnsupportedTypeError) as error:
         raise UserError(str(error)) from None
     addresses = {node: f"{HOST}:{port + number}" for number, node in enumerate(names)}
-    words = [service, *how.words, *(["--upgrade"] if upgrade else [])]
-    return _run_all(Processes(words, addresses, folder))
+    args = [service, *how.args, *(["--upgrade"] if upgrade else [])]
+    return _run_all(Processes(args, addresses, directory))
 
 
 def _run_all(processes: Processes) -> int:
@@ -165,14 +165,14 @@ def _run_all(processes: Processes) -> int:
         processes.stop()
 
 
-def _run_one(running: Cluster, place: NodeConfig, *, upgrade: bool) -> int:
+def _run_one(running: Cluster, config: NodeConfig, *, upgrade: bool) -> int:
     """Run a node until a signal ends it."""
     if not FIXED_ORDER.items() <= os.environ.items():
         os.execve(sys.executable, command(*sys.argv[1:]), {**os.environ, **FIXED_ORDER})  # noqa: S606 - it is paxiom
     logging.basicConfig(level=logging.INFO, format="%(message)s")
 
     async def serve() -> None:
-        node, loop = Node(running, place, upgrade=upgrade), asyncio.get_running_loop()
+        node, loop = Node(running, config, upgrade=upgrade), asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGINT, node.stop)
         loop.add_signal_handler(signal.SIGTERM, node.leave)
         orphaned = loop.create_task(parent_is_gone())
@@ -185,9 +185,9 @@ def _run_one(running: Cluster, place: NodeConfig, *, upgrade: bool) -> int:
         with asyncio.Runner(loop_factory=new_event_loop) as runner:
             runner.run(serve())
     except OSError as error:
-        say(f"error: {place.node} has to stop, for its disk has failed: {error.strerror}")
+        say(f"error: {config.node} has to stop, for its disk has failed: {error.strerror}")
         return VIOLATED
     except (DivergedError, RolledBackError) as error:
-        say(f"error: {place.node} has to stop: {error}")
+        say(f"error: {config.node} has to stop: {error}")
         return VIOLATED
     return SUCCESS

@@ -146,7 +146,7 @@ class NewServerDoesNotVote(Membership):
     """A server does not vote before it knows that it may, though the candidate does."""
 
     def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        return self.may_stand(server) and super().may_grant_vote(server, candidate, request)
+        return self.may_campaign(server) and super().may_grant_vote(server, candidate, request)
 
 
 @bugs.add(
@@ -176,7 +176,7 @@ class StaysInInheritedJointConsensus(Membership):
 class StopsCampaigningEarly(Membership):
     """A server stands for no election once its removal is in its log, though not committed."""
 
-    def may_stand(self, server: Server) -> bool:
+    def may_campaign(self, server: Server) -> bool:
         return server.id in self.members_of(server).voters
 
 

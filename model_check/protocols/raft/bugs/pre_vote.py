@@ -66,7 +66,7 @@ class IgnoresFormerLeader(PreVoteRaft):
     followers send none, and their own timeouts end it.
     """
 
-    def is_unwelcome(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
+    def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         return self.leader_hint(server) is not None
 
 
@@ -119,8 +119,8 @@ class LeaderGrantsPreVote(PreVoteRaft):
     reached too late, which may happen in any case.
     """
 
-    def is_unwelcome(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        return not isinstance(server.role, Leader) and super().is_unwelcome(
+    def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
+        return not isinstance(server.role, Leader) and super().is_disruptive(
             server, candidate, request
         )
 
@@ -139,7 +139,7 @@ class VotesAgainstItsLeader(PreVoteRaft):
     The two servers that it separates depose each other for ever.
     """
 
-    def is_unwelcome(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
+    def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         return False
 
 

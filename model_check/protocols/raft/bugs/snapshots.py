@@ -9,13 +9,13 @@ from paxiom.impl.raft.snapshots import (
     CompactedLog,
     CompactedStable,
     InstallSnapshot,
+    InstallSnapshotResponse,
     Message,
-    Part,
-    Received,
+    PartialSnapshot,
     Snapshot,
     SnapshotRaft,
     SnapshotServer,
-    short,
+    compacted,
 )
 from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.model import Faults, Network
@@ -47,7 +47,7 @@ class AppendsAgain(SnapshotRaft):
     """A follower appends entries from the beginning of the log, though its snapshot has them."""
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
-        if append.prev_index == 0 and short(log).gone:
+        if append.prev_index == 0 and compacted(log).last_included_index:
             return log + append.entries
         return super().merge(log, append)
 
@@ -64,7 +64,7 @@ class SendsCompactedEntries(SnapshotRaft):
     """A leader sends entries to a follower that lacks the last one in the snapshot."""
 
     def needs_snapshot(self, log: Log, peer: Peer) -> bool:
-        return peer.next < short(log).gone
+        return peer.next < compacted(log).last_included_index
 
 
 @bugs.add(
@@ -126,9 +126,12 @@ class CompactedIsConflict(SnapshotRaft):
     """A follower takes an entry that is in its snapshot for one that conflicts."""
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
-        gone = short(log).gone
-        if append.prev_index < gone:
-            return log[:gone] + append.entries[gone - append.prev_index :]
+        last_included_index = compacted(log).last_included_index
+        if append.prev_index < last_included_index:
+            return (
+                log[:last_included_index]
+                + append.entries[last_included_index - append.prev_index :]
+            )
         return super().merge(log, append)
 
 
@@ -164,7 +167,7 @@ class IgnoresHigherTerm(SnapshotRaft):
     """A leader ignores the higher term in an answer about its snapshot."""
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
-        if isinstance(message, Received) and message.term > state.term:
+        if isinstance(message, InstallSnapshotResponse) and message.term > state.term:
             return None
         return super().receive(state, source, message)
 
@@ -183,7 +186,10 @@ class ForgetsTermOfSnapshot(SnapshotRaft):
     def replicate_to(self, server: Server, peer: Peer) -> Send:
         send = super().replicate_to(server, peer)
         append = send.message
-        if isinstance(append, AppendEntries) and append.prev_index == short(server.log).gone:
+        if (
+            isinstance(append, AppendEntries)
+            and append.prev_index == compacted(server.log).last_included_index
+        ):
             return replace(send, message=replace(append, prev_term=0))
         return send
 
@@ -216,7 +222,7 @@ class TruncatesFirst(SnapshotRaft):
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
         assert isinstance(after, CompactedStable)
-        truncated = replace(after, log=replace(after.log, snapshot=short(before.log).snapshot))
+        truncated = replace(after, log=replace(after.log, snapshot=compacted(before.log).snapshot))
         first = (Persist(truncated),) if truncated != after else ()
         return (*first, *super().persist(before, after))
 
@@ -259,7 +265,7 @@ class InstallsOldSnapshot(SnapshotRaft):
 class MixesSnapshots(SnapshotRaft):
     """A server puts together chunks of different snapshots."""
 
-    def continues(self, part: Part, install: InstallSnapshot) -> bool:
+    def continues(self, part: PartialSnapshot, install: InstallSnapshot) -> bool:
         return True
 
 

@@ -40,8 +40,8 @@ class TransfereeRunsPreVote(TransferRaft):
 class IgnoresTransferee(TransferRaft):
     """A server ignores a successor, as any candidate while there is a leader."""
 
-    def is_unwelcome(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        return PreVoteRaft.is_unwelcome(self, server, candidate, request)
+    def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
+        return PreVoteRaft.is_disruptive(self, server, candidate, request)
 
 
 @bugs.add(
@@ -73,5 +73,5 @@ class WritesDuringTransfer(TransferRaft):
 class TransfersToLaggingPeer(TransferRaft):
     """A leader tells the first server that answers to take over, though it lacks entries."""
 
-    def may_succeed(self, server: TransferServer, peer: Peer) -> bool:
-        return server.successor in (None, peer.node)
+    def may_transfer_to(self, server: TransferServer, peer: Peer) -> bool:
+        return server.transferee in (None, peer.node)

@@ -38,5 +38,5 @@ class WitnessComparesTerms(WitnessedRaft):
 class WitnessLeads(WitnessedRaft):
     """A witness stands for elections."""
 
-    def may_stand(self, server: Server) -> bool:
+    def may_campaign(self, server: Server) -> bool:
         return True

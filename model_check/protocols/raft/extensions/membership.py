@@ -113,7 +113,7 @@ def raft_membership(
     }
     if plain.after_gst:
         rounds = UnboundedRounds(
-            current=lambda server: server.term if changing.may_stand(server) else None,
+            current=lambda server: server.term if changing.may_campaign(server) else None,
             max_gap=terms + 1,
         )
         members["after_gst"] = replace(

@@ -49,10 +49,13 @@ class EntryRecorder(Replicated):
 def uncompacted(stable: CompactedStable) -> Stable:
     """Return persistent state with the entries that are gone: they are in the snapshot."""
     log = stable.log
-    gone = (log.snapshot.machine or ())[: log.gone]
-    if gone:  # of the last one the server still knows the term
-        gone = (*gone[:-1], replace(gone[-1], term=log.term))
-    return Stable(stable.term, stable.vote, gone + log.entries)
+    last_included_index = (log.snapshot.machine or ())[: log.last_included_index]
+    if last_included_index:  # of the last one the server still knows the term
+        last_included_index = (
+            *last_included_index[:-1],
+            replace(last_included_index[-1], term=log.term),
+        )
+    return Stable(stable.term, stable.vote, last_included_index + log.entries)
 
 
 def halves(entries: Entries) -> tuple[Entries, Entries]:
@@ -168,7 +171,11 @@ def raft_snapshots(
         plain,
         properties=(*plain.properties, spec.machine_has_applied),
         bounds=tuple(map(of_server, plain.bounds)),
-        expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive Received"),
+        expected_actions=(
+            f"fire {SNAPSHOT}",
+            "receive InstallSnapshot",
+            "receive InstallSnapshotResponse",
+        ),
         **shared,
     )
     if not refinement:

@@ -13,7 +13,7 @@ from paxiom.spec.property import Down
 
 def transferring(server: TransferServer) -> spec.Transferring | Down:
     """Return the part of a server that properties observe."""
-    more = {"name": server.id, "leaving": server.leaving, "successor": server.successor}
+    more = {"name": server.id, "leaving": server.leaving, "successor": server.transferee}
     return with_more(replica(server), spec.Transferring, **more)
 
 

@@ -37,7 +37,7 @@ class PlainRaft(PreVoteRaft):
     def needs_pre_votes(self, server: Server) -> bool:
         return False
 
-    def is_unwelcome(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
+    def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         return False
 
     def hears_quorum(self, server: Server) -> bool:

@@ -1,7 +1,8 @@
-"""Extensions of Raft that do not go together: they are refused, and rightly so."""
+"""Unsupported combinations of Raft's extensions are rejected, and three that would be unsafe."""
 
 from dataclasses import dataclass, replace
 from importlib import import_module
+from itertools import permutations
 from pkgutil import iter_modules
 from typing import Any, ClassVar
 
@@ -11,8 +12,8 @@ from paxiom.impl import raft
 from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import Send
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft import Leader, Server, Timer, conflicts
-from paxiom.impl.raft.conflicts import CONFLICTS, Conflict
+from paxiom.impl.raft import Leader, Raft, Server, Timer, core
+from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.lease import LeaseRaft, LeaseServer
 from paxiom.impl.raft.membership import MemberServer, Membership
 from paxiom.impl.raft.reads import Confirm
@@ -28,27 +29,43 @@ MODULES = [import_module(f"{raft.__name__}.{each.name}") for each in iter_module
 N1, N2, N3 = NODES = node_ids(3)
 
 
-def extension(name: str) -> type:
-    (found,) = {vars(module)[name] for module in MODULES if name in vars(module)}
-    assert isinstance(found, type)
-    return found
+EXTENSIONS = sorted(
+    {
+        each
+        for module in MODULES
+        for each in vars(module).values()
+        if isinstance(each, type) and issubclass(each, Raft)
+    },
+    key=lambda each: each.__name__,
+)
 
 
-@pytest.mark.parametrize("conflict", CONFLICTS, ids=lambda each: f"{each.one} {each.other}")
-def test_both_are_refused_with_the_reason(conflict: Conflict) -> None:
-    one, other = extension(conflict.one), extension(conflict.other)
+def test_unrelated_extensions_are_rejected_when_the_class_is_defined() -> None:
+    pairs = [
+        (one, other)
+        for one, other in permutations(EXTENSIONS, 2)
+        if not (issubclass(one, other) or issubclass(other, one))
+    ]
+    assert (LeaseRaft, Membership) in pairs
+    for one, other in pairs:
+        with pytest.raises(TypeError, match=f"combining {one.__name__} and {other.__name__}|MRO"):
+            type("Both", (one, other), {})
 
-    with pytest.raises(TypeError, match=f"Both: {conflict.one} and {conflict.other} .*because"):
-        type("Both", (one, other), {})
-    if conflict.remedy:
-        assert issubclass(extension(conflict.remedy), one)
-        assert issubclass(extension(conflict.remedy), other)
+
+def test_a_mutant_of_an_extension_combines_with_a_class_that_includes_it() -> None:
+    mutant = type("Mutant", (Membership,), {})
+    assert issubclass(type("Deployed", (mutant, FullRaft), {}), FullRaft)
+
+
+def test_a_state_class_that_lacks_an_extension_is_rejected() -> None:
+    with pytest.raises(TypeError, match=r"Bare\.state must be a subclass of MemberServer"):
+        type("Bare", (Membership,), {"state": Server})
 
 
 @pytest.fixture
 def allowed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nothing is refused."""
-    monkeypatch.setattr(conflicts, "CONFLICTS", ())
+    """Allow any combination."""
+    monkeypatch.setattr(core, "check_extensions", lambda _: None)
 
 
 @pytest.mark.usefixtures("allowed")

@@ -1,0 +1,32 @@
+"""Which extensions of Raft may be combined.
+
+Extensions are not orthogonal. A lease can outlive the configuration that granted it, or the
+transfer that deposes its holder; a witness can become a transferee, or campaign under the rules of
+membership changes. So only the combinations that this package defines, and tests, are supported:
+
+- ``TransferRaft`` includes ``PreVoteRaft``.
+- ``FollowerReadRaft`` and ``LeaseRaft`` each include ``ReadIndexRaft``.
+- ``LeaseTransferRaft`` combines leases and leadership transfer.
+- ``WitnessSnapshotRaft`` combines witnesses and snapshots.
+- ``FullRaft`` has everything except leases, and ``FullLeaseRaft`` has everything.
+"""
+
+from typing import Any
+
+
+def check_extensions(cls: Any) -> None:
+    """Raise TypeError unless a subclass of Raft has a supported combination of extensions."""
+    built_in = [each for each in cls.__mro__ if each.__module__.startswith(f"{__package__}.")]
+    leaves = [a for a in built_in if not any(b is not a and issubclass(b, a) for b in built_in)]
+    if len(leaves) > 1:
+        names = " and ".join(each.__name__ for each in leaves)
+        raise TypeError(
+            f"{cls.__name__}: combining {names} is not supported, because extensions interact; "
+            "inherit from FullRaft or FullLeaseRaft in paxiom.impl.raft.full"
+        )
+    for base in built_in:
+        if not issubclass(cls.state, base.state):
+            raise TypeError(
+                f"{cls.__name__}.state must be a subclass of {base.state.__name__}, which "
+                f"{base.__name__} requires"
+            )
