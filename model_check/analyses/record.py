@@ -104,8 +104,8 @@ def record_of(model: Model, result: Result) -> ResultRecord:
 def _trace(model: Model, result: Result) -> TraceDocument | None:
     if result.violation:
         return trace_document(model, result.violation)
-    if result.dead_end:
-        return behaviour_document(model, result.dead_end)
+    if result.deadlock:
+        return behaviour_document(model, result.deadlock)
     if result.liveness and result.liveness.exit:
         owed = next(
             prop

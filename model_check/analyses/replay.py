@@ -79,7 +79,7 @@ def _for_ever(model: Model, recorded: TraceDocument, again: Rerun, prop: Propert
     trace = replace(again.trace, cycle_start=first)
     part = gst_suffix(model, trace)
     if loop is None:
-        return replace(again, is_open=verdict_on(*part, prop) is Verdict.INCONCLUSIVE)
+        return replace(again, is_pending=verdict_on(*part, prop) is Verdict.INCONCLUSIVE)
     if not closes(*part):
         last = len(recorded.steps)
         steps = f"steps {loop.first} to {last} do" if loop.first < last else f"step {last} does"

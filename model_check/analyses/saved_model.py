@@ -1,6 +1,6 @@
 """The model of a saved run, made again.
 
-A trace says under ``made_by`` which built-in model it is of, with which options, or which mutant. A
+A trace says under ``origin`` which built-in model it is of, with which options, or which mutant. A
 user's file is named there, too, but never executed unless the user names it again: a trace may come
 from anywhere.
 """
@@ -27,14 +27,14 @@ from paxiom.model_check.traces.format import Origin, TraceDocument
 from paxiom.spec.abstract import SPECS
 
 
-def bug_of(made_by: Origin | None) -> Bug | None:
+def bug_of(origin: Origin | None) -> Bug | None:
     """Return the mutant that a run was made of."""
-    return zoo.bug(made_by.bug.number) if made_by and made_by.bug else None
+    return zoo.bug(origin.bug.number) if origin and origin.bug else None
 
 
-def _target_of(made_by: Origin | None) -> str:
+def _target_of(origin: Origin | None) -> str:
     """Return the built-in model that a run was made with."""
-    target = made_by.target if made_by else None
+    target = origin.target if origin else None
     if target is None:
         raise UserError(
             "the trace does not say which model it is of: name one after the trace, your own or "
@@ -55,15 +55,15 @@ def _is_ours(target: str) -> bool:
 
 
 @contextmanager
-def model_of(made_by: Origin | None, words: Sequence[str] = ()) -> Iterator[Model]:
+def model_of(origin: Origin | None, words: Sequence[str] = ()) -> Iterator[Model]:
     """Make the model of a run again, or the one named by ``words``, with the options there.
 
     If it is the same model, the options that the run was made with apply as well.
     """
-    if bug := _bug_to_repeat(made_by, words):
+    if bug := _bug_to_repeat(origin, words):
         yield bug.broken()
     else:
-        with run.load_model(*_target_and_options(made_by, words)) as model:
+        with run.load_model(*_target_and_options(origin, words)) as model:
             yield model
 
 
@@ -77,11 +77,11 @@ def as_recorded(model: Model, trace: TraceDocument) -> Model:
     return own if prop and (prop.name, prop.description) in known else model
 
 
-def family_of(made_by: Origin | None, words: Sequence[str] = ()) -> Family:
+def family_of(origin: Origin | None, words: Sequence[str] = ()) -> Family:
     """Return the models that differ from that of :func:`model_of` in the values of options."""
-    bug = _bug_to_repeat(made_by, words)
+    bug = _bug_to_repeat(origin, words)
     if bug is None:
-        target, words = _target_and_options(made_by, words)
+        target, words = _target_and_options(origin, words)
         found = run.find(target)
         given = parse_options(found.name, found.options(), words)
         values = {option: given.get(option, option.default) for option in found.options()}
@@ -106,19 +106,19 @@ def _names_model(words: Sequence[str]) -> bool:
     return bool(words) and not words[0].startswith("-")
 
 
-def _bug_to_repeat(made_by: Origin | None, words: Sequence[str]) -> Bug | None:
+def _bug_to_repeat(origin: Origin | None, words: Sequence[str]) -> Bug | None:
     """Return the mutant that a run shows, unless ``words`` name another model."""
-    has_target = made_by is not None and made_by.target is not None
-    bug = None if _names_model(words) or has_target else bug_of(made_by)
+    has_target = origin is not None and origin.target is not None
+    bug = None if _names_model(words) or has_target else bug_of(origin)
     if bug and words:
         raise UserError(f"bug {bug.number} has no options; name a model after the trace")
     return bug
 
 
-def _target_and_options(made_by: Origin | None, words: Sequence[str]) -> tuple[str, list[str]]:
+def _target_and_options(origin: Origin | None, words: Sequence[str]) -> tuple[str, list[str]]:
     """Return the model of a run and its options; those in ``words`` come last, and so prevail."""
     named = _names_model(words)
-    target = words[0] if named else _target_of(made_by)
-    if made_by and made_by.target == load.recorded_name(target):
-        return target, [*option_words(made_by.options), *words[named:]]
+    target = words[0] if named else _target_of(origin)
+    if origin and origin.target == load.recorded_name(target):
+        return target, [*option_words(origin.options), *words[named:]]
     return target, list(words[named:])

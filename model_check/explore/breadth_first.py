@@ -142,7 +142,7 @@ class BreadthFirstSearch:
             actions=dict(self.actions),
             pruned=dict(self.pruned),
             deadlocks=len(ends),
-            dead_end=self.run(ends[0]) if ends and deadlock else None,
+            deadlock=self.run(ends[0]) if ends and deadlock else None,
             copies=max(
                 (global_state.max_multiplicity(each.flight) for each in self.parents), default=0
             ),

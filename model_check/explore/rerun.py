@@ -48,7 +48,7 @@ class Rerun:
 
     ``taken`` are the numbers of the steps that were possible, ``left_out`` is the first other one,
     and ``mismatch`` the step at which an exact rerun had to stop. ``changed`` says why the run can no
-    longer go on for ever as it did. If ``is_open``, it ended before it satisfied a property of
+    longer go on for ever as it did. If ``is_pending``, it ended before it satisfied a property of
     whole runs.
     """
 
@@ -58,7 +58,7 @@ class Rerun:
     left_out: int | None
     mismatch: int | None = None
     changed: str | None = None
-    is_open: bool = False
+    is_pending: bool = False
 
 
 def steps_of(trace: Trace) -> list[ScheduledStep]:

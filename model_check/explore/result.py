@@ -108,7 +108,7 @@ class Result:
     actions: dict[str, int] = field(default_factory=dict)  # kind of step -> times taken
     pruned: dict[str, int] = field(default_factory=dict)  # bound -> steps cut off
     deadlocks: int = 0  # states without a next step, if every state was visited
-    dead_end: Trace | None = None  # a shortest run to one, on request
+    deadlock: Trace | None = None  # a shortest run to one, on request
     copies: int = 0  # of one message in flight at once; if FIFO, messages in one queue
     warnings: tuple[str, ...] = ()  # of what made no difference or may never end: see covered()
     states_after_gst: int = 0  # visited after the network became calm

@@ -331,7 +331,7 @@ class Model:
     ``skew`` gives each node a clock that can tick at any time, but is never more than this many
     ticks ahead of the slowest; ticks while a node is down have no effect on it. ``refines`` is the
     spec that the properties require the model to refine, if any: see
-    :mod:`paxiom.model_check.refinement.refinement`. ``made_by`` describes how to make the model
+    :mod:`paxiom.model_check.refinement.refinement`. ``origin`` describes how to make the model
     again: see :mod:`paxiom.model_check.analyses.saved_model`.
     """
 

@@ -105,7 +105,7 @@ def require_name(target: str) -> None:
 
 
 def recorded_name(target: str) -> str:
-    """Return the name that models made from ``target`` record under ``made_by``.
+    """Return the name that models made from ``target`` record under ``origin``.
 
     It has no path of this machine: a file is named as seen from the current directory.
     """

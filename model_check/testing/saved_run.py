@@ -42,7 +42,7 @@ def check_saved_run(
     document = parse(trace.name, trace.read_bytes())
     found = [folder / target for folder in trace.absolute().parents] if target else []
     target = next((str(each) for each in found if _file(each).is_file()), target)
-    with model_of(document.made_by, [target, *options] if target else options) as model:
+    with model_of(document.origin, [target, *options] if target else options) as model:
         require_holds(model, document, departs=departs)
 
 

@@ -33,7 +33,7 @@ class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """What the network may do; without ``senders``, messages do not carry who sent them.
 
     With ``newest``, a message replaces one that differs from it only in rounds. The pairs in
-    ``broken`` cannot reach each other.
+    ``partitioned`` cannot reach each other.
     """
 
     delivery: Delivery
@@ -41,7 +41,7 @@ class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
     drops: int | None
     senders: bool
     newest: bool = False
-    broken: list[list[str]] = []
+    partitioned: list[list[str]] = []
 
 
 class RequestsSummary(Struct, frozen=True, kw_only=True):
@@ -49,7 +49,7 @@ class RequestsSummary(Struct, frozen=True, kw_only=True):
 
     nodes: list[str]
     commands: list[Json]
-    each: int | None
+    per_node: int | None
 
 
 class ModelSummary(Struct, frozen=True, kw_only=True):
@@ -223,8 +223,8 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     version: Literal[3]
     paxiom: str
     model: ModelSummary
-    made_by: Origin | None
-    verdict: Literal["VIOLATED", "OPEN", "RUN"]
+    origin: Origin | None
+    verdict: Literal["VIOLATED", "INCONCLUSIVE", "EXAMPLE"]
     shortest: bool
     property: ViolatedProperty | None
     properties: list[PropertySummary]
@@ -239,8 +239,8 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
         """Refuse what the types alone allow; ``msgspec`` adds the place to the message."""
         if any(step.number != number for number, step in enumerate(self.steps, start=1)):
             raise ValueError(f"`steps` must be numbered from 1 to {len(self.steps)}")
-        if (self.property is None) != (self.verdict == "RUN"):
-            raise ValueError("`property` must be null if the verdict is RUN, and only then")
+        if (self.property is None) != (self.verdict == "EXAMPLE"):
+            raise ValueError("`property` must be null if the verdict is EXAMPLE, and only then")
         if self.cycle and self.cycle.first > len(self.steps) + 1:
             raise ValueError(f"`cycle` begins after step {len(self.steps)}, the last")
         if self.gst is not None and not 0 <= self.gst <= len(self.steps):

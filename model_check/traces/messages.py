@@ -49,7 +49,7 @@ class Passed:
 def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Passed]]:
     """Find all messages of a trace, and which of them each step received and sent."""
     about = document.model.network
-    network = _Network(about.delivery, about.broken, document.gst)
+    network = _Network(about.delivery, about.partitioned, document.gst)
     for each in document.initial.flight:
         for _ in range(each.copies):
             network.send(0, each.source, each.to, each.message)
@@ -92,10 +92,10 @@ def _fate(ends: tuple[End, ...]) -> str:
 
 
 class _Network:
-    """The network during a run; connections are ``broken`` until it is ``gst``."""
+    """The network during a run; connections are ``partitioned`` until it is ``gst``."""
 
-    def __init__(self, delivery: Delivery, broken: list[list[str]], gst: int | None) -> None:
-        self.delivery, self.broken, self.gst = delivery, broken, gst
+    def __init__(self, delivery: Delivery, partitioned: list[list[str]], gst: int | None) -> None:
+        self.delivery, self.partitioned, self.gst = delivery, partitioned, gst
         self.messages: list[_Copy] = []
         self.flying: defaultdict[Route, deque[_Copy]] = defaultdict(deque)
 
@@ -105,7 +105,7 @@ class _Network:
         if queue and self.delivery is Delivery.DUPLICATING:
             queue[0].sent.append(step)
             return queue[0].number
-        is_broken = [source, to] in self.broken or [to, source] in self.broken
+        is_broken = [source, to] in self.partitioned or [to, source] in self.partitioned
         is_cut_off = is_broken and (self.gst is None or step <= self.gst)
         copy = _Copy(len(self.messages) + 1, source, to, body, [step], is_cut_off)
         self.messages.append(copy)

@@ -76,18 +76,18 @@ def trace_document(model: Model, violation: Violation, *, shortest: bool = True)
 
 def inconclusive_document(model: Model, owed: Violation) -> TraceDocument:
     """Return a run that leaves the bounds before it satisfies a property of whole runs."""
-    return _document(model, owed.trace, "OPEN", owed, shortest=False)
+    return _document(model, owed.trace, "INCONCLUSIVE", owed, shortest=False)
 
 
 def behaviour_document(model: Model, trace: Trace) -> TraceDocument:
     """Return a run as a trace document without a violation."""
-    return _document(model, trace, "RUN", None, shortest=True)
+    return _document(model, trace, "EXAMPLE", None, shortest=True)
 
 
 def _document(
     model: Model,
     trace: Trace,
-    verdict: Literal["VIOLATED", "OPEN", "RUN"],
+    verdict: Literal["VIOLATED", "INCONCLUSIVE", "EXAMPLE"],
     shown: Violation | None,
     *,
     shortest: bool,
@@ -99,7 +99,7 @@ def _document(
         version=VERSION,
         paxiom=own_version(),
         model=summary_of(model),
-        made_by=msgspec.convert(model._origin, Origin) if model._origin else None,
+        origin=msgspec.convert(model._origin, Origin) if model._origin else None,
         verdict=verdict,
         shortest=shortest and trace.cycle_start is None,
         property=_property(end_model, end, shown, prop) if shown else None,
@@ -132,19 +132,23 @@ def _property(
 def summary_of(model: Model) -> ModelSummary:
     """Describe what is checked and within which bounds."""
     requests = model.requests
-    network = msgspec.convert(model.network, NetworkSummary, from_attributes=True)
-    broken = to_json(model.network.partitioned)
+    network = msgspec.convert(
+        replace(model.network, partitioned=()), NetworkSummary, from_attributes=True
+    )
+    partitioned = to_json(model.network.partitioned)
     return ModelSummary(
         name=model.name,
         protocol=type(model.protocol).__name__,
         nodes=to_json(model.nodes),
-        network=msgspec.structs.replace(network, newest=model.keeps_newest, broken=broken),
+        network=msgspec.structs.replace(
+            network, newest=model.keeps_newest, partitioned=partitioned
+        ),
         faults=asdict(model.faults),
         skew=model.skew,
         requests=RequestsSummary(
             nodes=to_json(requests.nodes),
             commands=to_json(requests.commands),
-            each=requests.per_node,
+            per_node=requests.per_node,
         )
         if requests
         else None,

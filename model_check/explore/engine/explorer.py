@@ -119,7 +119,7 @@ def explore(
             if deadlock and nearest is not None:
                 run = trace_of(search, ViolationSite(0, nearest))
             result = _result(search, watcher, compiled, runs, violation)
-            result = replace(result, deadlocks=count, dead_end=run)
+            result = replace(result, deadlocks=count, deadlock=run)
             if not model.after_gst or result.violation or result.stopped:
                 return result
             return _once_calm(search, result, limits)

@@ -77,7 +77,7 @@ def quorum_systems(most: int) -> dict[str, list[QuorumFacts | None]]:
 def _facts(pair: QuorumPair | None) -> QuorumFacts | None:
     if pair is None:
         return None
-    apart = [sorted(map(str, quorum)) for quorum in pair.mismatch() or ()]
+    apart = [sorted(map(str, quorum)) for quorum in pair.misfit() or ()]
     return QuorumFacts(
         reads_survive=tolerates(pair.first),
         writes_survive=tolerates(pair.second),

@@ -27,6 +27,6 @@ def to_pytest(trace: TraceDocument) -> bytes:
             "replays the trace: check the whole model under pytest, as in docs/how-to/ci.md"
         )
     name = re.sub(r"[^0-9a-z]+", "_", trace.property.name.lower()).strip("_") or "property"
-    origin = trace.made_by
+    origin = trace.origin
     target = f", {origin.target!a}" if origin and origin.target else ""
     return TEST.format(name=name, target=target).encode()

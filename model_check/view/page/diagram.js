@@ -143,7 +143,7 @@ export const headlineOf = ({ headline }) =>
   );
 
 /** The outcome of a step as labels: its effects, and the properties that it reaches or violates. */
-export const chips = ({ effects, violates, witnesses }) => [
+export const chips = ({ effects, violates, examples }) => [
   effects
     .filter(({ $ }) => $ !== "Send" && $ !== "Persist")
     .map((each) => h("span", { class: "chip effect" }, short(each))),

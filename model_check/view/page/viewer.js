@@ -155,12 +155,12 @@ export class Viewer {
 function titleOf({ property, steps, model, shortest, verdict }) {
   const what = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(model.name)}`;
   if (!property) return `Trace: ${what}`;
-  if (verdict === "OPEN") return `Inconclusive trace for ${plain(property.name)}: ${what}`;
+  if (verdict === "INCONCLUSIVE") return `Inconclusive trace for ${plain(property.name)}: ${what}`;
   const kind = shortest === false ? "Counterexample" : "Shortest counterexample";
   return `${kind} to ${plain(property.name)}: ${what}`;
 }
 
-function whatIsWrong({ property, made_by: origin, model }) {
+function whatIsWrong({ property, origin, model }) {
   const bug = origin?.bug;
   const text = (value) => plain(String(value).replace(/\s+/g, " "));
   const settings = Object.entries(model).map(([name, value]) => [
@@ -188,9 +188,9 @@ function whatIsWrong({ property, made_by: origin, model }) {
 
 function reasons({ traces, no_return_note: note, parts_at: parts, parts_why: why }) {
   const { why: explained, ending } = traces[0].story;
-  const { calm } = traces[0].document;
+  const { gst } = traces[0].document;
   const found = ending ? [`Ending: ${ending}.`, ...explained] : [...explained];
-  if (typeof calm === "number")
+  if (typeof gst === "number")
     found.unshift(calm ? `GST occurs after step ${calm}.` : "GST occurs in the initial state.");
   if (note) found.push(`⚑ ${note}`);
   if (traces[1] && parts === null) found.push("≠ The two traces are the same.");

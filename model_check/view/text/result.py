@@ -129,7 +129,7 @@ def _environment(result: ResultRecord) -> Iterator[Row]:
     if skew := model.skew:
         yield "clocks", f"one for each node, none more than {count(skew, 'tick')} ahead of another"
     if requests := model.requests:
-        limit = requests.each
+        limit = requests.per_node
         each = "any number of requests" if limit is None else f"up to {count(limit, 'request')}"
         nodes = ("each of " if len(requests.nodes) > 1 else "") + _names(requests.nodes)
         yield "requests", f"{nodes}: {each} for {_names(requests.commands, 'or')}"
@@ -163,7 +163,7 @@ def _network(network: NetworkSummary) -> str:
     drops = network.drops
     lost = "none" if not network.lossy else "any" if drops is None else f"up to {drops}"
     senders = "" if network.senders else "; without senders"
-    cut = "".join(f"; none between {_names(pair)}" for pair in network.broken)
+    cut = "".join(f"; none between {_names(pair)}" for pair in network.partitioned)
     return f"{delivery}, {lost} lost{senders}{cut}"
 
 

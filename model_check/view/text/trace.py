@@ -81,7 +81,7 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
     ):
         yield Text()
         yield from _constraints(document.cycle, width)
-    if view.rule and document.made_by and (bug := document.made_by.bug):
+    if view.rule and document.origin and (bug := document.origin.bug):
         yield Text()
         yield Text(f"Without {plain(bug.rule)}, as in {plain(bug.number)}: {plain(bug.place)}")
         yield from rule_text(bug.rule_doc, "  ", width)
@@ -127,7 +127,7 @@ def _margin(document: TraceDocument) -> str:
 def _notes(document: TraceDocument, run: Story) -> dict[int, Text]:
     """Return the notes between steps, keyed by the number of the step that follows."""
     notes: dict[int, str] = {}
-    if document.verdict == "RUN":  # only example traces name the goals they reach
+    if document.verdict == "EXAMPLE":  # only example traces name the goals they reach
         shown = (each for each in document.steps if each.examples)
         notes |= {each.number + 1: ", ".join(each.examples) for each in shown}
     if document.gst is not None:

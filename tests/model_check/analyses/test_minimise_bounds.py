@@ -51,8 +51,8 @@ def search(model: Model) -> Result:
     return explore(model, max_states=200_000)
 
 
-def shrunk(made_by: Origin | None, violation: Violation, *words: str) -> Shrinking:
-    done = Shrinking(family_of(made_by, words), search, violation)
+def shrunk(origin: Origin | None, violation: Violation, *words: str) -> Shrinking:
+    done = Shrinking(family_of(origin, words), search, violation)
     done.run()
     return done
 
@@ -75,8 +75,8 @@ def weak() -> tuple[Origin, Shrinking]:
     violation = simulate(model, walks=3000, depth=60, seed=1).violation
     assert violation is not None
     options = {**WIDE, "lossy": True, "crashes": 1}
-    made_by = Origin(target="paxos", options=options)
-    return made_by, shrunk(made_by, violation)
+    origin = Origin(target="paxos", options=options)
+    return origin, shrunk(origin, violation)
 
 
 @pytest.mark.thorough
@@ -123,7 +123,7 @@ def test_the_bounds_of_the_zoo_cannot_be_lowered(number: str) -> None:
     document = read(zoo_run(number))
     violation = replay(bug.broken(), document)
     assert violation is not None
-    done = shrunk(document.made_by, violation)
+    done = shrunk(document.origin, violation)
     found = values_of(done)
 
     assert done.is_smallest
@@ -135,10 +135,8 @@ def test_the_bounds_of_the_zoo_cannot_be_lowered(number: str) -> None:
 
 @pytest.mark.thorough
 def test_an_incomplete_search_proves_nothing(weak: tuple[Origin, Shrinking]) -> None:
-    made_by, wide = weak
-    done = Shrinking(
-        family_of(made_by), lambda model: explore(model, max_states=50), wide.violation
-    )
+    origin, wide = weak
+    done = Shrinking(family_of(origin), lambda model: explore(model, max_states=50), wide.violation)
     done.run()
 
     assert not done.is_smallest
@@ -174,8 +172,8 @@ def test_a_users_model_is_shrunk_along_its_options(paxiom: Run, run_of: Find) ->
         assert re.search(rf"^  {axis} +{was} -> {bug.found_at[axis]} ", told.out, re.MULTILINE)
     assert "No smaller value of any one of these shows it" in told.out
     assert len(small.steps) == bug.length
-    assert small.made_by is not None
-    assert small.made_by.options["nodes"] == bug.found_at["nodes"]
+    assert small.origin is not None
+    assert small.origin.options["nodes"] == bug.found_at["nodes"]
     assert paxiom("trace", "replay", "small", "mine.py").code == 1
 
 
@@ -232,7 +230,7 @@ def test_it_refuses_what_cannot_be_shrunk(
 ) -> None:
     run_of("mine.py", *SMALL, "--crashes=0")
     document = zoo_run("R21")
-    document["made_by"] = {"target": "raft", "options": {}}
+    document["origin"] = {"target": "raft", "options": {}}
     Path("stands").write_text(json.dumps(document))
 
     assert reason in refused(paxiom("trace", "shrink", *words))

@@ -287,7 +287,7 @@ def test_the_run_of_a_built_in_model_or_a_bug_names_it(paxiom: Run) -> None:
     assert paxiom("check", *words, "--trace=found").code == 1
     Path("bug").write_text(json.dumps(zoo_run("R31b")))
 
-    assert json.loads(Path("found").read_text())["made_by"] == {
+    assert json.loads(Path("found").read_text())["origin"] == {
         "target": "paxos",
         "options": {"nodes": 2, "ballots": 2, "phase1": 1, "phase2": 1, "lossy": True},
     }
@@ -311,28 +311,26 @@ def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
     Path("evil.py").write_text("raise SystemExit('run')")
     document = zoo_run("R31b")
     for target in ("evil.py", "evil.py:model", "./evil.py:paxos", "spec:evil.py", "spec:evil.py:x"):
-        document["made_by"] = {"target": target, "options": {}}
+        document["origin"] = {"target": target, "options": {}}
         Path("found").write_text(json.dumps(document))
         message = refused(paxiom("trace", "replay", "found"))
         assert "the trace names" in message
 
 
 @pytest.mark.parametrize(
-    ("made_by", "reason"),
+    ("origin", "reason"),
     [
         (None, "the trace does not say which model it is of: name one after the trace"),
-        ("paxos", "got `str` - at `$.made_by`"),
+        ("paxos", "got `str` - at `$.origin`"),
         ({"bug": zoo.bug("P03").summary() | {"number": "R999"}}, "there is no bug 'R999'"),
-        ({"bug": 7}, "got `int` - at `$.made_by.bug`"),
+        ({"bug": 7}, "got `int` - at `$.origin.bug`"),
         ({"target": "paxos", "options": {"x": 1}}, "paxos has no option --x"),
         ({"target": "paxos", "options": {"nodes": [1]}}, "--nodes takes a whole number"),
     ],
 )
-def test_an_origin_that_makes_no_sense_is_refused(
-    paxiom: Run, made_by: object, reason: str
-) -> None:
+def test_an_origin_that_makes_no_sense_is_refused(paxiom: Run, origin: object, reason: str) -> None:
     document = zoo_run("P03")
-    document["made_by"] = made_by
+    document["origin"] = origin
     Path("found").write_text(json.dumps(document))
 
     assert reason in refused(paxiom("trace", "replay", "found"))

@@ -42,8 +42,8 @@ def test_the_rule_keeps_the_run_from_going_wrong(bug: Bug) -> None:
     for one, other in zip(second.document.steps[:same], first.steps, strict=False):
         assert (one.node, one.event, one.after) == (other.node, other.event, other.after)
     assert [each for step in second.document.steps for each in step.violates] == []
-    assert second.document.verdict == "RUN"
-    assert second.document.made_by is None
+    assert second.document.verdict == "EXAMPLE"
+    assert second.document.origin is None
 
 
 @pytest.mark.parametrize(

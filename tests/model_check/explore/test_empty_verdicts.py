@@ -270,8 +270,8 @@ def test_dead_ends_are_counted_and_one_is_shown(explore: Explore) -> None:
     result = explore(modelled(Greeter()), deadlock=True)
 
     assert result.deadlocks == 1
-    assert result.dead_end is not None
-    assert [step.outcome.action for step in result.dead_end.steps] == [
+    assert result.deadlock is not None
+    assert [step.outcome.action for step in result.deadlock.steps] == [
         "fire speak",
         "receive hello",
     ]
@@ -282,7 +282,7 @@ def test_a_state_whose_steps_are_cut_off_is_not_a_dead_end(explore: Explore) -> 
     bound = Bound("nobody is greeted", lambda state: state != "greeted")
     result = explore(modelled(Greeter(), bounds=(bound,)))
 
-    assert (result.deadlocks, result.dead_end) == (0, None)
+    assert (result.deadlocks, result.deadlock) == (0, None)
 
 
 # --- searches without end ----------------------------------------------------------------------

@@ -60,7 +60,7 @@ def test_nothing_in_a_trace_breaks_out_of_the_test() -> None:
     """Whatever its names are, they are text."""
     document = zoo_run("R07")
     evil = '"""\nraise SystemExit("run")\n"""\\'
-    document["property"]["name"] = document["made_by"]["target"] = evil
+    document["property"]["name"] = document["origin"]["target"] = evil
     tree = ast.parse(to_pytest(read(document)))
 
     assert [type(each).__name__ for each in tree.body] == [
@@ -165,7 +165,11 @@ def test_a_built_in_model_is_made_with_its_options(paxiom: Run) -> None:
 
 
 def test_a_run_that_violates_nothing_makes_no_test(paxiom: Run) -> None:
-    document: dict[str, Any] = zoo_run("R07") | {"property": None, "verdict": "RUN", "evidence": []}
+    document: dict[str, Any] = zoo_run("R07") | {
+        "property": None,
+        "verdict": "EXAMPLE",
+        "evidence": [],
+    }
     Path("run").write_text(json.dumps(document))
 
     assert "this run violates nothing" in refused(

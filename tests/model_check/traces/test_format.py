@@ -82,7 +82,7 @@ def places(value: Any, path: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
 
 
 DOCUMENT = zoo_run("R07")
-SCALARS = st.none() | st.booleans() | st.integers(-1, 3) | st.sampled_from(["", "up", "RUN"])
+SCALARS = st.none() | st.booleans() | st.integers(-1, 3) | st.sampled_from(["", "up", "EXAMPLE"])
 ANYTHING = SCALARS | st.lists(SCALARS, max_size=2) | st.dictionaries(st.just("path"), SCALARS)
 
 

@@ -88,7 +88,11 @@ def test_a_run_that_ends_needs_no_step(models: dict[str, Any]) -> None:
 def test_a_run_out_of_the_bounds_says_which(models: dict[str, Any]) -> None:
     document = shown(models["counting"])
 
-    assert (document.verdict, document.bound, document.cycle) == ("OPEN", "counts <= 2", None)
+    assert (document.verdict, document.bound, document.cycle) == (
+        "INCONCLUSIVE",
+        "counts <= 2",
+        None,
+    )
     assert document.property is not None
     assert document.property.name == "somebody goes"
     assert [each.value for each in document.evidence] == [3]

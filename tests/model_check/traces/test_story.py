@@ -140,14 +140,14 @@ def test_a_document_lists_the_quorums_that_a_step_found(p03: TraceDocument) -> N
 
 def test_only_the_document_of_a_mutant_names_a_bug(p03: TraceDocument) -> None:
     correct = paxos(nodes=2, ballots=1)
-    assert p03.made_by is not None
-    bug = p03.made_by.bug
+    assert p03.origin is not None
+    bug = p03.origin.bug
 
     assert bug is not None
     assert (bug.number, bug.rule) == ("P03", "may_vote")
     assert bug.rule_doc.startswith("Vote unless a higher ballot was promised (PMS")
     assert re.fullmatch(r"impl/paxos\.py:\d+", bug.place)
-    assert behaviour_document(correct, Trace(initial_state(correct), ())).made_by is None
+    assert behaviour_document(correct, Trace(initial_state(correct), ())).origin is None
 
 
 def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDocument) -> None:
@@ -203,7 +203,7 @@ def test_a_run_that_violates_nothing_is_a_document_too() -> None:
     document = behaviour_document(model, Trace(initial_state(model), ()))
 
     assert parse("run.json", dumps(document).encode()) == document
-    assert (document.verdict, document.property, document.evidence) == ("RUN", None, [])
+    assert (document.verdict, document.property, document.evidence) == ("EXAMPLE", None, [])
     assert story(document).nodes == ("n1", "n2")
 
 

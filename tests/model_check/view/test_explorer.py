@@ -57,7 +57,7 @@ def test_a_path_leads_to_its_run() -> None:
 
     (trace,) = told["traces"]
     read(trace["document"])
-    assert trace["document"]["verdict"] == "RUN"
+    assert trace["document"]["verdict"] == "EXAMPLE"
     taken = [session.choices(path)[place] for path, place in (((), 0), ((0,), 1))]
     assert [step["action"] for step in trace["document"]["steps"]] == [
         each["action"] for each in taken

@@ -108,7 +108,11 @@ def test_a_diagram_that_is_too_long_leaves_out_what_does_not_matter() -> None:
 
 
 def test_a_diagram_that_is_still_too_long_is_refused() -> None:
-    document: dict[str, Any] = long_run(2000) | {"property": None, "verdict": "RUN", "evidence": []}
+    document: dict[str, Any] = long_run(2000) | {
+        "property": None,
+        "verdict": "EXAMPLE",
+        "evidence": [],
+    }
 
     with pytest.raises(UserError, match=r"a trace of 2,000 steps is more than mermaid draws"):
         to_mermaid(read(document))

@@ -173,7 +173,7 @@ def test_violated_properties_are_listed_at_their_step() -> None:
 
 
 def test_a_run_that_violates_nothing_is_shown_whole() -> None:
-    told: dict[str, Any] = document() | {"verdict": "RUN", "property": None, "evidence": []}
+    told: dict[str, Any] = document() | {"verdict": "EXAMPLE", "property": None, "evidence": []}
 
     lines = drawn(told).splitlines()
     assert lines[0] == "Trace: 7 steps of drawn"

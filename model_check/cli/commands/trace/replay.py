@@ -28,7 +28,7 @@ def replay(file: TraceFile, /, *model: ModelWords, run: TraceOptions = TraceOpti
     or the run can no longer go on for ever as it did, 3 what should happen is still to come.
     """
     document = read_trace(file)
-    with model_of(document.made_by, model) as made:
+    with model_of(document.origin, model) as made:
         free = unbounded(as_recorded(made, document), len(document.steps))
         again = replayed(free, document)
         second = compared(free, document, again)
@@ -49,9 +49,9 @@ def replay(file: TraceFile, /, *model: ModelWords, run: TraceOptions = TraceOpti
         show(difference)
         name = document.property.name if document.property else "every property"
         steps = count(len(document.steps), "step")
-        verdict = "is still to come" if again.is_open else "holds"
+        verdict = "is still to come" if again.is_pending else "holds"
         show(lambda _: [Text(plain(f"{name} {verdict}: {steps} of {made.name}"))])
-        return INCOMPLETE if again.is_open else SUCCESS
+        return INCOMPLETE if again.is_pending else SUCCESS
     trace = trace_document(free, again.violation, shortest=False)
     save_run(run, trace, page_of)
     show(lambda width: [*difference(width), *trace_lines(trace, width, view_of(run.detail))])

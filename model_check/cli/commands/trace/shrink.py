@@ -49,8 +49,8 @@ def shrink(
             raise KeyboardInterrupt  # ends the searches that would follow, too
         return result
 
-    with model_of(document.made_by, model) as made:
-        named = family_of(document.made_by, model)
+    with model_of(document.origin, model) as made:
+        named = family_of(document.origin, model)
         family = replace(named, make=lambda values: as_recorded(named.make(values), document))
         require_axes(family, only)
         free = unbounded(as_recorded(made, document), len(document.steps))

@@ -100,7 +100,7 @@ def test_two_traces_are_shown_side_by_side(reader: Reader) -> None:
     other = json.loads(json.dumps(broken))
     other["steps"][12]["effects"] = []
     other["steps"] = other["steps"][:13]
-    tab = reader.show(broken, other | {"verdict": "RUN", "property": None, "evidence": []})
+    tab = reader.show(broken, other | {"verdict": "EXAMPLE", "property": None, "evidence": []})
 
     assert "differ from step 13" in tab.inner_text("#why")
     tab.locator("#why").get_by_role("button", name="step 13").last.click()

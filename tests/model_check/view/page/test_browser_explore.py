@@ -163,7 +163,7 @@ def test_the_run_is_saved_as_a_trace(tab: "Page", tmp_path: Path) -> None:
 
     download.value.save_as(tmp_path / "run.json")
     document = parse("run.json", (tmp_path / "run.json").read_bytes())
-    assert (document.verdict, len(document.steps)) == ("RUN", 1)
+    assert (document.verdict, len(document.steps)) == ("EXAMPLE", 1)
     assert json.dumps(document.steps[0].event).count("ELECTION") == 1
 
 

@@ -49,7 +49,7 @@ def hostile() -> dict[str, Any]:
         step["history"] = {"constructor": ATTACK}
     found["property"] |= {"name": ATTACK, "description": ATTACK, "explanation": ATTACK}
     found["properties"] = [found["property"]]
-    found["made_by"]["bug"] = dict.fromkeys(found["made_by"]["bug"], ATTACK)
+    found["origin"]["bug"] = dict.fromkeys(found["origin"]["bug"], ATTACK)
     found["model"]["name"] = ATTACK
     return found
 

@@ -83,7 +83,7 @@ def test_the_policy_of_a_page_allows_its_own_scripts_and_styles_alone() -> None:
 
 def test_embedded_data_is_read_back_unchanged() -> None:
     document = zoo_run("R01")
-    document["made_by"]["bug"]["title"] = "</script><!--<script>\u2028\u2029 & {{js}} \\1 \x00"
+    document["origin"]["bug"]["title"] = "</script><!--<script>\u2028\u2029 & {{js}} \\1 \x00"
     data = page_data(
         [Shown(title="{{css}}", document=read(document))], late=PointOfNoReturn(3, 3, 9)
     )
@@ -150,7 +150,7 @@ def test_a_search_writes_its_counterexample_as_a_page(
         "traces"
     ]
     assert trace["document"]["property"]["name"] == "election safety"
-    assert trace["document"]["made_by"]["bug"]["number"] == "Q6"
+    assert trace["document"]["origin"]["bug"]["number"] == "Q6"
 
 
 def test_a_bug_is_written_beside_the_same_schedule_with_the_rule(
@@ -164,7 +164,7 @@ def test_a_bug_is_written_beside_the_same_schedule_with_the_rule(
     assert one["document"]["steps"] == zoo_run("Q6")["steps"]
     assert (one["title"], other["title"]) == ("Q6", "with wins")
     assert other["document"]["model"]["protocol"] == "Raft"
-    assert other["document"]["verdict"] == "RUN"
+    assert other["document"]["verdict"] == "EXAMPLE"
     assert data["parts_at"] == 1
     assert data["parts_why"].startswith("wins: ")
     assert len(other["taken"]) == len(other["document"]["steps"])
