@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from paxiom.proofs.cross_check import unsat_core
 from paxiom.proofs.finite import possible
 from paxiom.proofs.obligations import Obligation, guards, obligations
-from paxiom.proofs.solving import LIMITS, Answer, Limits, in_parallel
+from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, in_parallel
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import text
 
@@ -27,18 +27,18 @@ class Omission:
     formula: str
     source: str  # its name in obligations
     unneeded: bool = False  # according to the spec
-    answer: Answer = Answer.UNKNOWN  # sat: a proof breaks
+    answer: SatResult = SatResult.UNKNOWN  # sat: a proof breaks
     breaks: str = ""  # the first obligation with a counterexample
 
     @property
     def as_declared(self) -> bool:
         """Whether the spec is right about a guard; it declares nothing about other formulas."""
-        expected = Answer.UNSAT if self.unneeded else Answer.SAT
+        expected = SatResult.UNSAT if self.unneeded else SatResult.SAT
         return self.kind != "guard" or self.answer is expected
 
 
 def audit(
-    system: System, limits: Limits = LIMITS, workers: int | None = None
+    system: System, limits: SolverLimits = LIMITS, workers: int | None = None
 ) -> Iterator[Omission]:
     """Omit one formula after the other."""
 
@@ -49,14 +49,14 @@ def audit(
     proofs = tuple(in_parallel(with_core, obligations(system), workers))
 
     def tried(omission: Omission) -> Omission:
-        answer = Answer.UNSAT
+        answer = SatResult.UNSAT
         for each, used in proofs:
             itself = omission.source == f"invariant {each.formula}"
             if omission.source in used and not itself:
                 found = _without(system, each, omission.source, limits)
-                if found is Answer.SAT:
+                if found is SatResult.SAT:
                     return replace(omission, answer=found, breaks=each.name)
-                answer = Answer.UNKNOWN if found is Answer.UNKNOWN else answer
+                answer = SatResult.UNKNOWN if found is SatResult.UNKNOWN else answer
         return replace(omission, answer=answer)
 
     yield from in_parallel(tried, _omissions(system), workers)
@@ -76,7 +76,9 @@ def _omissions(system: System) -> Iterator[Omission]:
             yield Omission(kind, name, text(formula), f"{source_kind} {name}")
 
 
-def _without(system: System, obligation: Obligation, source: str, limits: Limits) -> Answer:
+def _without(
+    system: System, obligation: Obligation, source: str, limits: SolverLimits
+) -> SatResult:
     """Check whether an obligation has a counterexample without one of its assumptions."""
     sources = zip(obligation.sources, obligation.given, strict=True)
     given = (formula for name, formula in sources if name != source)

@@ -18,14 +18,14 @@ from paxiom.proofs.quorum.counting import (
     Combined,
     Comparison,
     Measure,
-    Named,
+    NamedSet,
     Nodes,
     Statement,
     names_in,
     shown,
 )
 from paxiom.proofs.quorum.solving import answer_of, total
-from paxiom.proofs.solving import Answer, satisfiable
+from paxiom.proofs.solving import SatResult, satisfiable
 from paxiom.spec.logic.formulas import (
     LE,
     And,
@@ -50,7 +50,7 @@ from paxiom.spec.logic.system import total_order
 
 def order_mismatch(axiom: Formula, scope: Scope) -> str | None:
     """Return why ``axiom`` does not follow from how ``scope`` orders its sorts, or None."""
-    if satisfiable(scope.system, (*_order_facts(scope), ~axiom)).answer is Answer.UNSAT:
+    if satisfiable(scope.system, (*_order_facts(scope), ~axiom)).answer is SatResult.UNSAT:
         return None
     return "it does not follow from total orders and their least elements"
 
@@ -162,9 +162,9 @@ def _matches(
 def _factors(nodes: Nodes) -> dict[str, bool]:
     """For a set like A ∩ B - F, map intersected names to True and subtracted ones to False."""
     match nodes:
-        case Named(name):
+        case NamedSet(name):
             return {name: True}
-        case Combined("∩" | "-" as operation, one, Named(name)) if rest := _factors(one):
+        case Combined("∩" | "-" as operation, one, NamedSet(name)) if rest := _factors(one):
             return rest | {name: operation == "∩"}
         case _:
             return {}
@@ -237,15 +237,15 @@ def _satisfied(
         ]
         distinct = {tuple(map(case.get, names)): case for case in cases}
         formulas += [excess.value(partial(value, case)) >= 0 for case in distinct.values()]
-    return answer_of(formulas, context) is Answer.SAT
+    return answer_of(formulas, context) is SatResult.SAT
 
 
 def _contains(nodes: Nodes, node: int, case: Case, context: z3.Context) -> Any:
     """Return membership as a Z3 formula; the solver chooses the sets that ``case`` omits."""
     match nodes:
-        case Named(name) if name in case:
+        case NamedSet(name) if name in case:
             return z3.BoolVal(node in case[name], context)
-        case Named(name):
+        case NamedSet(name):
             return z3.Bool(f"{node} in {name}", context)
         case Combined(operation, one, other):
             a, b = (_contains(each, node, case, context) for each in (one, other))

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from paxiom.proofs.finite import Structure, smallest
 from paxiom.proofs.obligations import Obligation
-from paxiom.proofs.solving import LIMITS, Limits
+from paxiom.proofs.solving import LIMITS, SolverLimits
 from paxiom.spec.logic.formulas import ForAll, Formula, Ordered, Sort, Terms
 from paxiom.spec.logic.structure import Row, Rows, Scope, State
 from paxiom.spec.logic.system import System
@@ -52,7 +52,7 @@ class Counterexample:
 
 
 def counterexample(
-    system: System, obligation: Obligation, limits: Limits = LIMITS
+    system: System, obligation: Obligation, limits: SolverLimits = LIMITS
 ) -> Counterexample | None:
     """Find a smallest counterexample and confirm it by evaluation; None if Z3 finds none."""
     formulas = (*obligation.given, ~obligation.goal)

@@ -10,7 +10,7 @@ import z3
 
 from paxiom.proofs.lowering import Lowering
 from paxiom.proofs.obligations import Obligation
-from paxiom.proofs.solving import LIMITS, Answer, Limits, check_sat, new_solver
+from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, check_sat, new_solver
 from paxiom.spec.logic.formulas import And, Formula
 from paxiom.spec.logic.system import System
 
@@ -25,7 +25,7 @@ STRATEGIES = (
 )
 
 
-class SecondSolverError(Exception):
+class Cvc5MissingError(Exception):
     """cvc5 is not available; the message says what to do."""
 
 
@@ -34,21 +34,23 @@ def require_cvc5() -> None:
     try:
         import cvc5  # noqa: F401, PLC0415 - an extra
     except ImportError as error:
-        raise SecondSolverError(
+        raise Cvc5MissingError(
             "cvc5, the second solver, is not installed: pip install 'paxiom[cvc5]'"
         ) from error
 
 
-def second_opinion(system: System, obligation: Obligation, limits: Limits = LIMITS) -> Answer:
+def prove_with_cvc5(
+    system: System, obligation: Obligation, limits: SolverLimits = LIMITS
+) -> SatResult:
     """Prove an obligation with cvc5 from the assumptions that Z3 uses."""
     core = unsat_core(system, obligation, limits)
     if core is None:
-        return Answer.UNKNOWN
+        return SatResult.UNKNOWN
     return by_cvc5(smtlib(system, obligation, [formula for _, formula in core]))
 
 
 def unsat_core(
-    system: System, obligation: Obligation, limits: Limits = LIMITS
+    system: System, obligation: Obligation, limits: SolverLimits = LIMITS
 ) -> list[tuple[str, Formula]] | None:
     """Return the conjuncts that Z3 uses in a proof, with their sources; None without a proof."""
     lowering = Lowering(system)
@@ -66,7 +68,7 @@ def unsat_core(
     for name, (_, part) in parts.items():
         solver.assert_and_track(lowering.lower(part, known), name)
     solver.add(z3.Not(lowering.lower(obligation.goal, known)))
-    if check_sat(solver).answer is not Answer.UNSAT:
+    if check_sat(solver).answer is not SatResult.UNSAT:
         return None
     used = set(map(str, solver.unsat_core()))
     return [part for name, part in parts.items() if name in used]
@@ -86,16 +88,16 @@ def smtlib(system: System, obligation: Obligation, given: Sequence[Formula] | No
     return "\n".join([heading, "(set-logic UF)", *body, ""])
 
 
-def by_cvc5(text: str) -> Answer:
+def by_cvc5(text: str) -> SatResult:
     """Solve SMT-LIB text with cvc5."""
     for strategy, resources in STRATEGIES:
         answer = _ask_cvc5(text, {strategy: "true", "rlimit": str(resources)})
-        if answer is not Answer.UNKNOWN:
+        if answer is not SatResult.UNKNOWN:
             return answer
-    return Answer.UNKNOWN
+    return SatResult.UNKNOWN
 
 
-def _ask_cvc5(text: str, options: dict[str, str]) -> Answer:
+def _ask_cvc5(text: str, options: dict[str, str]) -> SatResult:
     import cvc5  # noqa: PLC0415 - an extra
 
     manager = cvc5.TermManager()
@@ -108,4 +110,4 @@ def _ask_cvc5(text: str, options: dict[str, str]) -> Answer:
     answer = ""
     while not (command := parser.nextCommand()).isNull():
         answer = command.invoke(solver, symbols).strip() or answer
-    return Answer(answer) if answer in ("sat", "unsat") else Answer.UNKNOWN
+    return SatResult(answer) if answer in ("sat", "unsat") else SatResult.UNKNOWN

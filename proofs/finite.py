@@ -12,7 +12,14 @@ from typing import Any
 import z3
 
 from paxiom.proofs.lowering import Lowering
-from paxiom.proofs.solving import LIMITS, Answer, Limits, check_sat, new_solver, satisfiable
+from paxiom.proofs.solving import (
+    LIMITS,
+    SatResult,
+    SolverLimits,
+    check_sat,
+    new_solver,
+    satisfiable,
+)
 from paxiom.spec.logic.formulas import LE, Formula, Ordered, Sort, Terms
 from paxiom.spec.logic.structure import Row, Rows
 from paxiom.spec.logic.system import System
@@ -36,7 +43,7 @@ def smallest(
     formulas: Iterable[Formula],
     parameters: Terms = (),
     *,
-    limits: Limits = LIMITS,
+    limits: SolverLimits = LIMITS,
     elements: int = ELEMENTS,
     fewest: bool = True,
 ) -> Structure | None:
@@ -44,7 +51,7 @@ def smallest(
 
     ``fewest`` also minimises the number of tuples.
     """
-    search = _Search(system, formulas, parameters, limits, elements)
+    search = _ModelFinder(system, formulas, parameters, limits, elements)
     sizes = search.smallest_sizes()
     if sizes is None:
         return None
@@ -56,15 +63,18 @@ def smallest(
 
 
 def possible(
-    system: System, formulas: Iterable[Formula], parameters: Terms = (), limits: Limits = LIMITS
-) -> Answer:
+    system: System,
+    formulas: Iterable[Formula],
+    parameters: Terms = (),
+    limits: SolverLimits = LIMITS,
+) -> SatResult:
     """Check whether formulas are satisfiable; if Z3 does not know, try small structures."""
     formulas = tuple(formulas)
     answer = satisfiable(system, formulas, parameters, limits).answer
-    if answer is Answer.UNKNOWN and smallest(
+    if answer is SatResult.UNKNOWN and smallest(
         system, formulas, parameters, limits=limits, fewest=False
     ):
-        return Answer.SAT
+        return SatResult.SAT
     return answer
 
 
@@ -72,13 +82,13 @@ Sizes = dict[type[Sort], int]
 Atoms = dict[str, dict[Row, Any]]
 
 
-class _Search:
+class _ModelFinder:
     def __init__(
         self,
         system: System,
         formulas: Iterable[Formula],
         parameters: Terms,
-        limits: Limits,
+        limits: SolverLimits,
         elements: int,
     ) -> None:
         self.system = system
@@ -116,7 +126,7 @@ class _Search:
         self.at_most(sizes)
         answer = check_sat(self.solver).answer
         self.solver.pop()
-        return answer is Answer.SAT
+        return answer is SatResult.SAT
 
     def at_most(self, sizes: Sizes) -> None:
         for sort, size in sizes.items():
@@ -159,7 +169,7 @@ class _Search:
 
     def thin_out(self, atoms: list[Any]) -> None:
         """Reduce the number of true atoms as long as Z3 finds a model."""
-        while atoms and check_sat(self.solver).answer is Answer.SAT:
+        while atoms and check_sat(self.solver).answer is SatResult.SAT:
             model = self.solver.model()
             count = sum(z3.is_true(model.eval(each, model_completion=True)) for each in atoms)
             self.solver.push()
@@ -171,7 +181,7 @@ class _Search:
     # --- the result ----------------------------------------------------------------------------
 
     def structure(self, sizes: Sizes, atoms: Atoms) -> Structure | None:
-        if check_sat(self.solver).answer is not Answer.SAT:
+        if check_sat(self.solver).answer is not SatResult.SAT:
             return None
         model = self.solver.model()
 

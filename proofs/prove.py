@@ -9,14 +9,14 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from paxiom.proofs.counterexample import Counterexample, counterexample
-from paxiom.proofs.cross_check import second_opinion
+from paxiom.proofs.cross_check import prove_with_cvc5
 from paxiom.proofs.epr import Edge, cycle
 from paxiom.proofs.obligations import Obligation, obligations
-from paxiom.proofs.solving import LIMITS, Answer, Limits, in_parallel, satisfiable
+from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, in_parallel, satisfiable
 from paxiom.spec.logic.system import System
 
 
-class Outcome(StrEnum):
+class ProofOutcome(StrEnum):
     """The result for an obligation."""
 
     PROVED = "proved"
@@ -29,19 +29,19 @@ class Proof:
     """The attempt to prove an obligation."""
 
     obligation: Obligation
-    outcome: Outcome
+    outcome: ProofOutcome
     seconds: float
     resources: int  # units of Z3's rlimit
     reason: str = ""  # why the outcome is unknown
     cycle: tuple[Edge, ...] = ()  # of the quantifier alternation graph: none if in EPR
     counterexample: Counterexample | None = None
-    second: Answer | None = None  # of cvc5, if it was used
+    cross_check: SatResult | None = None  # of cvc5, if it was used
     seeds: int = 0  # further seeds with which it was proved as well
 
     @property
     def holds(self) -> bool:
         """Whether every solver that was used proved it."""
-        return self.outcome is Outcome.PROVED and self.second in (None, Answer.UNSAT)
+        return self.outcome is ProofOutcome.PROVED and self.cross_check in (None, SatResult.UNSAT)
 
     def __bool__(self) -> bool:
         return self.holds
@@ -51,8 +51,8 @@ class Proof:
 class Options:
     """Options of the proofs."""
 
-    limits: Limits = LIMITS
-    second: bool = False  # check each proof with cvc5
+    limits: SolverLimits = LIMITS
+    cross_check: bool = False  # check each proof with cvc5
     seeds: int = 0  # number of further seeds to prove each with
     workers: int | None = None
 
@@ -71,31 +71,31 @@ def prove(system: System, obligation: Obligation, options: Options | None = None
     made = _by_z3(system, obligation, how.limits)
     made = replace(made, cycle=cycle(system, obligation))
     for seed in range(how.limits.seed + 1, how.limits.seed + how.seeds + 1):
-        if made.outcome is not Outcome.PROVED:
+        if made.outcome is not ProofOutcome.PROVED:
             return made
         again = _by_z3(system, obligation, replace(how.limits, seed=seed))
-        if again.outcome is Outcome.PROVED:
+        if again.outcome is ProofOutcome.PROVED:
             made = replace(made, seeds=made.seeds + 1)
         else:
             reason = f"with seed {seed}: {again.reason or again.outcome}"
             return replace(made, outcome=again.outcome, reason=reason)
-    if how.second and made.outcome is Outcome.PROVED:
-        return replace(made, second=second_opinion(system, obligation, how.limits))
+    if how.cross_check and made.outcome is ProofOutcome.PROVED:
+        return replace(made, cross_check=prove_with_cvc5(system, obligation, how.limits))
     return made
 
 
-def _by_z3(system: System, obligation: Obligation, limits: Limits) -> Proof:
+def _by_z3(system: System, obligation: Obligation, limits: SolverLimits) -> Proof:
     formulas = (*obligation.given, ~obligation.goal)
     checked = satisfiable(system, formulas, obligation.parameters, limits)
     outcome = {
-        Answer.UNSAT: Outcome.PROVED,
-        Answer.SAT: Outcome.REFUTED,
-        Answer.UNKNOWN: Outcome.UNKNOWN,
+        SatResult.UNSAT: ProofOutcome.PROVED,
+        SatResult.SAT: ProofOutcome.REFUTED,
+        SatResult.UNKNOWN: ProofOutcome.UNKNOWN,
     }[checked.answer]
     made = Proof(obligation, outcome, checked.seconds, checked.resources, checked.reason)
-    if outcome is Outcome.PROVED:
+    if outcome is ProofOutcome.PROVED:
         return made
     found = counterexample(system, obligation, limits)
     if found is None:
         return made
-    return replace(made, outcome=Outcome.REFUTED, reason="", counterexample=found)
+    return replace(made, outcome=ProofOutcome.REFUTED, reason="", counterexample=found)

@@ -22,7 +22,7 @@ Task = TypeVar("Task")
 Found = TypeVar("Found")
 
 
-class Answer(StrEnum):
+class SatResult(StrEnum):
     """Whether formulas are satisfiable."""
 
     SAT = "sat"
@@ -31,7 +31,7 @@ class Answer(StrEnum):
 
 
 @dataclass(frozen=True)
-class Limits:
+class SolverLimits:
     """The resource limit of one call to Z3, and the random seed.
 
     The unit is Z3's ``rlimit``; a million took about a second when this was written.
@@ -42,20 +42,20 @@ class Limits:
 
 
 @dataclass(frozen=True)
-class Checked:
+class SolverResult:
     """A result with its cost."""
 
-    answer: Answer
+    answer: SatResult
     seconds: float
     resources: int
     reason: str = ""  # why the answer is unknown
 
 
-LIMITS = Limits()
+LIMITS = SolverLimits()
 _asking: set[Any] = set()  # active contexts, for Ctrl-C
 
 
-def new_solver(lowering: Lowering, limits: Limits) -> Any:
+def new_solver(lowering: Lowering, limits: SolverLimits) -> Any:
     """Return a solver that is deterministic and ignores Ctrl-C."""
     solver = z3.Solver(ctx=lowering.context)
     solver.set("rlimit", limits.resources)
@@ -64,23 +64,26 @@ def new_solver(lowering: Lowering, limits: Limits) -> Any:
     return solver
 
 
-def check_sat(solver: Any, *assumptions: Any) -> Checked:
+def check_sat(solver: Any, *assumptions: Any) -> SolverResult:
     """Check whether the assertions of the solver are satisfiable."""
     began, context = time.perf_counter(), solver.ctx
     _asking.add(context)
     try:
-        answer = Answer(str(solver.check(*assumptions)))
+        answer = SatResult(str(solver.check(*assumptions)))
     finally:
         _asking.discard(context)
     counts = {key: value for key, value in solver.statistics() if key == "rlimit count"}
-    reason = solver.reason_unknown() if answer is Answer.UNKNOWN else ""
+    reason = solver.reason_unknown() if answer is SatResult.UNKNOWN else ""
     seconds = time.perf_counter() - began
-    return Checked(answer, seconds, int(counts.get("rlimit count", 0)), reason)
+    return SolverResult(answer, seconds, int(counts.get("rlimit count", 0)), reason)
 
 
 def satisfiable(
-    system: System, formulas: Iterable[Formula], parameters: Terms = (), limits: Limits = LIMITS
-) -> Checked:
+    system: System,
+    formulas: Iterable[Formula],
+    parameters: Terms = (),
+    limits: SolverLimits = LIMITS,
+) -> SolverResult:
     """Check whether formulas are satisfiable, for any number of elements."""
     lowering = Lowering(system)
     known = lowering.constants(parameters)

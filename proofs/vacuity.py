@@ -14,7 +14,7 @@ from typing import Any
 from paxiom.proofs.counterexample import assignment, changes, scope_of, setting
 from paxiom.proofs.finite import possible, smallest
 from paxiom.proofs.obligations import guards
-from paxiom.proofs.solving import LIMITS, Answer, Limits, in_parallel, satisfiable
+from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, in_parallel, satisfiable
 from paxiom.spec.logic.formulas import Formula, Holds, Relation, Sort, Terms, conjunction, iff
 from paxiom.spec.logic.rewriting import rewritten
 from paxiom.spec.logic.structure import Row, Scope
@@ -22,7 +22,7 @@ from paxiom.spec.logic.system import Action, Scenario, System, closed
 
 
 @dataclass(frozen=True, eq=False)
-class Trace:
+class ScenarioTrace:
     """Steps from the initial state of ``scope``: actions with their parameters."""
 
     scope: Scope
@@ -46,11 +46,13 @@ class Check:
     """Something that must be possible, and whether it is."""
 
     name: str
-    answer: Answer
-    trace: Trace | None = None  # of a scenario
+    answer: SatResult
+    trace: ScenarioTrace | None = None  # of a scenario
 
 
-def checks(system: System, limits: Limits = LIMITS, workers: int | None = None) -> Iterator[Check]:
+def checks(
+    system: System, limits: SolverLimits = LIMITS, workers: int | None = None
+) -> Iterator[Check]:
     """Check that a spec is satisfiable, takes each action, reaches its goals, and can be unsafe."""
     axioms = tuple(system.axioms.values())
     inductive = (*axioms, *system.inductive.values())
@@ -87,7 +89,7 @@ def _changes(system: System, action: Action) -> Formula:
 # --- scenarios ---------------------------------------------------------------------------------
 
 
-def reach(system: System, name: str, scenario: Scenario, limits: Limits = LIMITS) -> Check:
+def reach(system: System, name: str, scenario: Scenario, limits: SolverLimits = LIMITS) -> Check:
     """Find parameters with which the actions of a scenario lead to its goal."""
     unrolled = _Unrolled(system)
     for step in scenario.steps:
@@ -103,12 +105,12 @@ def reach(system: System, name: str, scenario: Scenario, limits: Limits = LIMITS
     values, rows = iter(found.values), []
     for step, own in zip(scenario.steps, unrolled.parameters, strict=True):
         rows.append((step, tuple(next(values) for _ in own)))
-    trace = Trace(scope_of(system, found), tuple(rows))
+    trace = ScenarioTrace(scope_of(system, found), tuple(rows))
     _confirm(trace, scenario)
-    return Check(title, Answer.SAT, trace)
+    return Check(title, SatResult.SAT, trace)
 
 
-def _confirm(trace: Trace, scenario: Scenario) -> None:
+def _confirm(trace: ScenarioTrace, scenario: Scenario) -> None:
     """Execute the trace."""
     state = trace.scope.initial
     for name, row in trace.steps:

@@ -32,7 +32,7 @@ from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document
-from paxiom.spec.properties.histories import Recorded, judge
+from paxiom.spec.properties.histories import Recorded, check_linearizability
 from paxiom.spec.property import Explanation, Subject, always
 
 MAX_STEPS = 300  # steps in a trace
@@ -111,7 +111,7 @@ class Clients(Monitor):
 
 def trace_of(cluster: Cluster, recorder: Recorder, moments: Sequence[Moment]) -> TraceDocument:
     """Return the last steps before the first response that is not linearizable."""
-    found = recorder.judge().unexplained
+    found = recorder.check().violation
     assert found, "nothing has gone wrong"
     calls = [call for call in recorder.calls.values() if call.key == found.impossible.key]
 
@@ -120,7 +120,7 @@ def trace_of(cluster: Cluster, recorder: Recorder, moments: Sequence[Moment]) ->
     )
     def linearizability(history: tuple[Recorded, ...]) -> bool:
         """Every call takes effect at one moment between its invocation and its response."""
-        return judge(history, recorder.service).unexplained is None
+        return check_linearizability(history, recorder.service).violation is None
 
     model = Model(
         name=cluster.name,
@@ -131,7 +131,7 @@ def trace_of(cluster: Cluster, recorder: Recorder, moments: Sequence[Moment]) ->
 
     def goes_wrong(end: int) -> bool:
         seen = (known(call, end) for call in calls if call.called < end)
-        return judge(seen, recorder.service).unexplained is not None
+        return check_linearizability(seen, recorder.service).violation is not None
 
     ends = sorted(int(call.returned) + 1 for call in calls if call.returned < inf)
     end = ends[bisect_left(ends, 1, key=goes_wrong)]

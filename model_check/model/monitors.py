@@ -14,14 +14,14 @@ from paxiom.impl.service import Response, SessionExpired, read_only
 from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent, OutOfOrder, Requested
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties import replicated_log as replication
-from paxiom.spec.properties.consensus import History
+from paxiom.spec.properties.consensus import ConsensusHistory
 
 
 class ConsensusMonitor(Monitor):
     """Records proposals and decisions."""
 
-    def initial(self) -> History:
-        return History()
+    def initial(self) -> ConsensusHistory:
+        return ConsensusHistory()
 
     def watches(self, event: MonitorEvent) -> bool:
         match event:
@@ -30,8 +30,8 @@ class ConsensusMonitor(Monitor):
             case _:
                 return False
 
-    def record(self, history: Hashable, event: MonitorEvent) -> History:
-        assert isinstance(history, History)
+    def record(self, history: Hashable, event: MonitorEvent) -> ConsensusHistory:
+        assert isinstance(history, ConsensusHistory)
         match event:
             case Requested(_, command):
                 return history.propose(command)
@@ -52,8 +52,8 @@ class LogMonitor(Monitor):
         """``asked`` are commands that clients have sent before the first step."""
         self.shown, self.asked = shown, frozenset(asked)
 
-    def initial(self) -> replication.History:
-        return replication.History(proposed=self.asked)
+    def initial(self) -> replication.LogHistory:
+        return replication.LogHistory(proposed=self.asked)
 
     def watches(self, event: MonitorEvent) -> bool:
         match event:
@@ -62,8 +62,8 @@ class LogMonitor(Monitor):
             case _:
                 return False
 
-    def record(self, history: Hashable, event: MonitorEvent) -> replication.History:
-        assert isinstance(history, replication.History)
+    def record(self, history: Hashable, event: MonitorEvent) -> replication.LogHistory:
+        assert isinstance(history, replication.LogHistory)
         match event:
             case Requested(_, command):
                 return history.propose(command)

@@ -19,7 +19,7 @@ from paxiom.spec.logic.structure import Row, Rows, Scope
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import element
 
-MOST_SETS = 5_000  # each pair is tried: the axiom that quorums meet says so
+MOST_SETS = 5_000  # each pair is tried: the axiom that quorums intersect says so
 
 Elements = Mapping[type[Sort], tuple[Hashable, ...]]
 

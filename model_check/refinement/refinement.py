@@ -68,7 +68,7 @@ class SpecStep:
 
 
 class NoInstanceError(ModelError):
-    """The model is not an instance of the spec: it violates an axiom, such as that quorums meet."""
+    """The model is not an instance of the spec: it violates an axiom, such as that quorums intersect."""
 
     def __init__(self, message: str, scope: Scope) -> None:
         super().__init__(message)

@@ -2,7 +2,7 @@
 
 A property explains its violation and names the parts of the history that contradict each other.
 Each part was put there by a step. If the handler of that step found a quorum, the explanation lists
-its members and what each had sent, and where two such quorums meet, or that they do not.
+its members and what each had sent, and where two such quorums intersect, or that they do not.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -72,7 +72,7 @@ def why(
 
 
 def _meeting(one: _Count, other: _Count) -> Iterator[str]:
-    """Describe where two quorums meet, and what their common members did."""
+    """Describe where two quorums intersect, and what their common members did."""
     shared = [member for member in one.members if member in other.members]
     if not shared:
         yield f"The quorums {_set(one.members)} and {_set(other.members)} share no node."

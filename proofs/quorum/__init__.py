@@ -4,7 +4,7 @@
 :mod:`~paxiom.proofs.quorum.theorems` are the statements, those that hold and some that do not,
 :mod:`~paxiom.proofs.quorum.solving` proves them, and refutes them with looser hypotheses.
 
-An axiom of a spec names the theorem that it follows from: ``@axiom(because="majorities meet")``.
+An axiom of a spec names the theorem that it follows from: ``@axiom(because="majorities intersect")``.
 """
 
 from paxiom.proofs.quorum.solving import prove

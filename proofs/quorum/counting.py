@@ -44,7 +44,7 @@ class Nodes:
 
 
 @dataclass(frozen=True)
-class Named(Nodes):
+class NamedSet(Nodes):
     """A named set."""
 
     name: str
@@ -54,7 +54,7 @@ class Named(Nodes):
 
 
 @dataclass(frozen=True)
-class Everybody(Nodes):
+class AllNodes(Nodes):
     """All n nodes."""
 
     def __str__(self) -> str:
@@ -80,7 +80,7 @@ def members(
 ) -> frozenset[Element]:
     """Evaluate a set, given the named sets."""
     match nodes:
-        case Named(name):
+        case NamedSet(name):
             return sets[name]
         case Combined(operation, one, other):
             left, right = (members(each, sets, everybody) for each in (one, other))
@@ -93,7 +93,7 @@ def members(
 def names_in(nodes: Nodes) -> Iterator[str]:
     """Yield the named sets, possibly more than once."""
     match nodes:
-        case Named(name):
+        case NamedSet(name):
             yield name
         case Combined(_, one, other):
             yield from names_in(one)
@@ -112,7 +112,7 @@ class Measure:
     def __str__(self) -> str:
         if self.kind == "weight":
             return f"w({self.nodes})"
-        return "n" if self.nodes == Everybody() else f"|{self.nodes}|"
+        return "n" if self.nodes == AllNodes() else f"|{self.nodes}|"
 
 
 Atom = Measure | str  # a string names a natural number
@@ -162,7 +162,7 @@ class Amount:
         return shown
 
 
-N: Final = Everybody().size
+N: Final = AllNodes().size
 
 
 def number(name: str) -> Amount:
@@ -207,7 +207,7 @@ class Statement:
     hypotheses: tuple[Hypothesis, ...]
     goals: tuple[Comparison, ...]
     source: str
-    telling: tuple[
+    nontrivial: tuple[
         Comparison, ...
     ] = ()  # further conditions on counterexamples, to make them instructive
 
@@ -219,7 +219,7 @@ class Statement:
     @property
     def atoms(self) -> tuple[Atom, ...]:
         """The distinct measures and numbers."""
-        comparisons = (*self.given, *self.goals, *self.telling)
+        comparisons = (*self.given, *self.goals, *self.nontrivial)
         amounts = (amount for each in comparisons for amount in (each.left, each.right))
         return tuple(dict.fromkeys(atom for amount in amounts for atom, _ in amount.terms))
 
@@ -277,7 +277,7 @@ class Instance:
 
     def refutes(self, statement: Statement) -> bool:
         """Whether this is an instructive counterexample."""
-        given = (*statement.given, *statement.telling)
+        given = (*statement.given, *statement.nontrivial)
         return self.satisfies(given) and not self.satisfies(statement.goals)
 
     def __str__(self) -> str:

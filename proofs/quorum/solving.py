@@ -16,18 +16,18 @@ from typing import Any, Final
 import z3
 
 from paxiom.proofs.cross_check import by_cvc5
-from paxiom.proofs.prove import Outcome
+from paxiom.proofs.prove import ProofOutcome
 from paxiom.proofs.quorum.counting import (
+    AllNodes,
     Atom,
     Comparison,
-    Everybody,
     Instance,
     Measure,
-    Named,
+    NamedSet,
     Statement,
     members,
 )
-from paxiom.proofs.solving import LIMITS, Answer, check_sat
+from paxiom.proofs.solving import LIMITS, SatResult, check_sat
 
 Region = tuple[bool, ...]  # for each named set, whether the region lies in it
 
@@ -77,7 +77,7 @@ class Regions:
         weightless = [
             z3.Implies(self.sizes[each] == 0, weight == 0) for each, weight in self.weights.items()
         ]
-        least = self.measure(Measure("size", Everybody())) >= 1
+        least = self.measure(Measure("size", AllNodes())) >= 1
         return [least, *(each >= 0 for each in numbers), *weightless]
 
     def counterexample(self) -> list[Any]:
@@ -122,39 +122,39 @@ class Attempt:
     """An attempt to prove a statement."""
 
     statement: Statement
-    outcome: Outcome
+    outcome: ProofOutcome
     seconds: float
     counterexample: Instance | None = None  # with the fewest nodes
-    second: Answer | None = None  # of cvc5, if it was used
+    cross_check: SatResult | None = None  # of cvc5, if it was used
 
     @property
     def holds(self) -> bool:
         """Whether every solver that was used proves it."""
-        return self.outcome is Outcome.PROVED and self.second in {None, Answer.UNSAT}
+        return self.outcome is ProofOutcome.PROVED and self.cross_check in {None, SatResult.UNSAT}
 
 
-def prove(statement: Statement, *, second: bool = False) -> Attempt:
+def prove(statement: Statement, *, cross_check: bool = False) -> Attempt:
     """Search for a counterexample, and verify the one found on its finite sets."""
     began = time.perf_counter()
     regions = Regions(statement, z3.Context())
     formulas = regions.counterexample()
     answer = answer_of(formulas, regions.context)
-    instance = smallest(regions) if answer is Answer.SAT else None
+    instance = smallest(regions) if answer is SatResult.SAT else None
     if instance and not instance.refutes(statement):
         raise AssertionError(f"Z3 and finite sets disagree on {instance}: {statement}")
-    by_both = second and answer is Answer.UNSAT
+    by_both = cross_check and answer is SatResult.UNSAT
     other = by_cvc5(smt_lib(formulas, regions.context)) if by_both else None
     return Attempt(statement, OUTCOMES[answer], time.perf_counter() - began, instance, other)
 
 
 OUTCOMES: Final = {
-    Answer.UNSAT: Outcome.PROVED,
-    Answer.SAT: Outcome.REFUTED,
-    Answer.UNKNOWN: Outcome.UNKNOWN,
+    SatResult.UNSAT: ProofOutcome.PROVED,
+    SatResult.SAT: ProofOutcome.REFUTED,
+    SatResult.UNKNOWN: ProofOutcome.UNKNOWN,
 }
 
 
-def answer_of(formulas: Sequence[Any], context: z3.Context) -> Answer:
+def answer_of(formulas: Sequence[Any], context: z3.Context) -> SatResult:
     """Ask Z3 whether formulas are satisfiable."""
     return check_sat(_solver(formulas, context)).answer
 
@@ -176,11 +176,11 @@ def smallest(regions: Regions) -> Instance | None:
     """Find a counterexample with the fewest nodes, then with small numbers, weights and sets."""
     optimize = z3.Optimize(ctx=regions.context)
     optimize.set("rlimit", LIMITS.resources)
-    optimize.add(*regions.counterexample(), *map(regions.holds, regions.statement.telling))
-    optimize.minimize(regions.measure(Measure("size", Everybody())))
+    optimize.add(*regions.counterexample(), *map(regions.holds, regions.statement.nontrivial))
+    optimize.minimize(regions.measure(Measure("size", AllNodes())))
     for each in (regions.numbers, regions.weights):
         if each:
             optimize.minimize(total(each.values()))
-    sets = (Measure("size", Named(each)) for each in regions.statement.sets)
+    sets = (Measure("size", NamedSet(each)) for each in regions.statement.sets)
     optimize.minimize(total(map(regions.measure, sets)))
     return regions.instance(optimize.model()) if optimize.check() == z3.sat else None

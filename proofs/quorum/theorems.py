@@ -9,20 +9,20 @@ from collections.abc import Mapping
 from typing import Final
 
 from paxiom.proofs.quorum.counting import (
+    AllNodes,
     Amount,
     Comparison,
-    Everybody,
     Hypothesis,
     N,
-    Named,
+    NamedSet,
     Nodes,
     Statement,
     number,
 )
 
-A, B, C, F = (Named(name) for name in "ABCF")
-OLD, NEW, ROW, COLUMN = (Named(name) for name in ("Old", "New", "Row", "Column"))
-WITNESSES, LOST, HERE, THERE = (Named(name) for name in ("Witnesses", "Lost", "Here", "There"))
+A, B, C, F = (NamedSet(name) for name in "ABCF")
+OLD, NEW, ROW, COLUMN = (NamedSet(name) for name in ("Old", "New", "Row", "Column"))
+WITNESSES, LOST, HERE, THERE = (NamedSet(name) for name in ("Witnesses", "Lost", "Here", "There"))
 f, m, q, qf, q1, q2, R, W = (number(name) for name in ("f", "m", "q", "qf", "q1", "q2", "R", "W"))
 
 MAJORITY = "Thomas, A majority consensus approach to concurrency control, TODS 1979"
@@ -48,7 +48,7 @@ def majorities(of: Nodes, *sets: Nodes) -> Hypothesis:
 
 
 def _within(one: Nodes, other: Nodes) -> Nodes:
-    return one if other == Everybody() else one & other
+    return one if other == AllNodes() else one & other
 
 
 def nonempty(*sets: Nodes) -> tuple[Comparison, ...]:
@@ -56,7 +56,7 @@ def nonempty(*sets: Nodes) -> tuple[Comparison, ...]:
     return tuple(each.size >= 1 for each in sets)
 
 
-ALL: Final = Everybody()
+ALL: Final = AllNodes()
 THREE: Final = Amount((), 3)
 FAULTS: Final = (f >= 1,)  # so that counterexamples have faults
 DATA: Final = nonempty(WITNESSES, ALL - WITNESSES)
@@ -65,21 +65,21 @@ CRASH: Final = (N >= 2 * f + 1,)
 BYZANTINE: Final = (N >= 3 * f + 1,)
 BYZANTINE_AT_MOST: Final = (N <= 3 * f + 1,)
 HONEST: Final = nonempty((A & B) - F)
-MEET: Final = nonempty(A & B)
+INTERSECT: Final = nonempty(A & B)
 
 _CRASH = (
     Statement(
-        "majorities meet",
+        "majorities intersect",
         "Any two majorities share a node.",
         (majorities(ALL, A, B),),
-        MEET,
+        INTERSECT,
         MAJORITY,
     ),
     Statement(
-        "crash quorums meet",
+        "crash quorums intersect",
         "Of n ≥ 2f+1 nodes, any two sets of all but f share a node.",
         (CRASH, at_least(N - f, A, B)),
-        MEET,
+        INTERSECT,
         MAJORITY,
         FAULTS,
     ),
@@ -107,18 +107,18 @@ _CRASH = (
         (R >= 1, W >= 1, R <= N, W <= N),
     ),
     Statement(
-        "read and write quorums meet",
+        "read and write quorums intersect",
         "If R + W > n, each read quorum shares a node with each write quorum.",
         (at_least(R, A), at_least(W, B), (R + W > N,)),
-        MEET,
+        INTERSECT,
         GIFFORD,
         (R >= 1, W >= 1),
     ),
     Statement(
-        "flexible quorums meet",
+        "flexible quorums intersect",
         "If q1 + q2 > n, each quorum of phase 1 shares a node with each quorum of phase 2.",
         (at_least(q1, A), at_least(q2, B), (q1 + q2 > N,)),
-        MEET,
+        INTERSECT,
         HOWARD,
         (q1 >= 1, q2 >= 1),
     ),
@@ -185,7 +185,7 @@ _BYZANTINE = (
 
 _FAST = (
     Statement(
-        "fast quorums meet",
+        "fast quorums intersect",
         "If q + 2qf > 2n, any two fast quorums and any classic one have a node in common.",
         (at_least(q, C), at_least(qf, A, B), (q + 2 * qf > 2 * N,)),
         nonempty(A & B & C),
@@ -218,7 +218,7 @@ _CHANGE = (
             ((OLD ^ NEW).size <= 1,),
             (*majorities(OLD, A), *majorities(NEW, B)),
         ),
-        MEET,
+        INTERSECT,
         f"{RAFT}.1",
         nonempty(OLD, NEW),
     ),
@@ -226,26 +226,26 @@ _CHANGE = (
 
 _SHAPES = (
     Statement(
-        "weighted majorities meet",
+        "weighted majorities intersect",
         "Any two sets of more than half of all weight share a node.",
         ((2 * A.weight > ALL.weight, 2 * B.weight > ALL.weight),),
-        MEET,
+        INTERSECT,
         GIFFORD,
         (ALL.weight >= 1,),
     ),
     Statement(
-        "grid: a cover meets a column",
+        "grid: a cover intersects a column",
         "A has a node in each column, and so in the one that lies in B.",
         (nonempty(A & COLUMN), ((COLUMN - B).size <= 0,)),
-        MEET,
+        INTERSECT,
         GRID,
         nonempty(A, B, COLUMN),
     ),
     Statement(
-        "grid: a row meets a column",
+        "grid: a row intersects a column",
         "A has a whole row and B a whole column, which cross.",
         (nonempty(ROW & COLUMN), ((ROW - A).size <= 0,), ((COLUMN - B).size <= 0,)),
-        MEET,
+        INTERSECT,
         GRID,
         nonempty(A, B, ROW, COLUMN),
     ),

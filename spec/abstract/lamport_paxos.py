@@ -49,8 +49,8 @@ class LamportPaxos(Spec):
     joined: Relation[Node, Round]  # maxBal is this round or a higher one
     left: Relation[Node, Round]  # maxBal is higher
 
-    @axiom(because="majorities meet")
-    def quorums_meet(self, p: Quorum, q: Quorum) -> Formula:
+    @axiom(because="majorities intersect")
+    def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
         """Any two share an acceptor."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 

@@ -11,12 +11,12 @@ Spiegelman, "Flexible Paxos", 2016.
 """
 
 from paxiom.spec.abstract.consensus import Index, Value
-from paxiom.spec.abstract.paxos import Node, Phase1, Phase2, Round, Rounds
+from paxiom.spec.abstract.paxos import Node, PaxosBase, Phase1, Phase2, Round
 from paxiom.spec.logic.formulas import Formula, Relation, exists, forall, implies
 from paxiom.spec.logic.system import Action, action, invariant, reachable, safety, when
 
 
-class FlexibleMultiPaxos(Rounds):
+class FlexibleMultiPaxos(PaxosBase):
     """Multi-Paxos with its own quorums for each phase; classically they are the same."""
 
     proposal: Relation[Index, Round, Value]  # 2a

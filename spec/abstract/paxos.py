@@ -53,7 +53,7 @@ class Phase2(Sort):
     """A quorum that votes."""
 
 
-class Rounds(Spec):
+class PaxosBase(Spec):
     """Quorums and phase 1, shared by the specs of one value and of a log."""
 
     # Guards that follow the paper, but that no proof of agreement needs.
@@ -67,8 +67,8 @@ class Rounds(Spec):
     promised: Relation[Node, Round]  # 1b
     left: Relation[Node, Round]
 
-    @axiom(because="flexible quorums meet")
-    def quorums_meet(self, p: Phase1, q: Phase2) -> Formula:
+    @axiom(because="flexible quorums intersect")
+    def quorums_intersect(self, p: Phase1, q: Phase2) -> Formula:
         """Each quorum of one phase shares a node with each of the other."""
         return exists(Node, lambda n: self.promises(n, p) & self.votes(n, q))
 
@@ -98,7 +98,7 @@ class Rounds(Spec):
         return first & second
 
 
-class FlexiblePaxos(Rounds):
+class FlexiblePaxos(PaxosBase):
     """Paxos with its own quorums for each phase; in classic Paxos they are the same."""
 
     proposal: Relation[Round, Value]  # 2a

@@ -7,7 +7,7 @@ A log is *passed* before a term if, in an earlier one, something beyond its end 
 members may be old, and their quorums need not meet those of today. But
 
 1. members by any two logs that were not passed are the same or follow one another, so that their
-   quorums meet (``members of two logs are close``): a leader that changes the members has committed
+   quorums intersect (``members of two logs are close``): a leader that changes the members has committed
    an entry of its own term before, and so passed all logs that a rival could still change;
 2. in each quorum of the members by a passed log, there is a server that helped to pass it (``no
    quorum is free to elect from a passed log``). It has a longer log, so it votes for no such one.
@@ -247,21 +247,21 @@ class RaftMembership(RaftMembershipLogs):
         )
 
     @invariant
-    def deposers_meet_quorums_of_the_leader(
+    def deposers_intersect_leader_quorums(
         self, t: Term, q: Quorum, end: Entry, a: Entry, m: Members, p: Quorum
     ) -> Formula:
         members = self.term_end(t, end) & self.by(end, a, m)
-        return implies(self.deposed(t, q) & members & self.quorum_of(p, m), self.meet(p, q))
+        return implies(self.deposed(t, q) & members & self.quorum_of(p, m), self.intersect(p, q))
 
     @invariant
-    def electors_meet_quorums_of_candidates(
+    def electors_intersect_candidate_quorums(
         self, t: Term, q: Quorum, end: Entry, a: Entry, m: Members, p: Quorum
     ) -> Formula:
         """Unless their logs were passed."""
         candidate = (self.term(end) < t) & self.by(end, a, m)
         return implies(
             self.elected(t, q) & candidate & self.quorum_of(p, m),
-            self.meet(p, q) | self.passed(end, t),
+            self.intersect(p, q) | self.passed(end, t),
         )
 
     def may_change(self, t: Term, end: Entry, a: Entry, m: Members, e: Entry) -> Formula:

@@ -196,7 +196,7 @@ class RaftMembershipLogs(RaftMembershipProtocol):
         return implies(self.passed(e, t) & (d <= e), self.passed(d, t))
 
     @invariant
-    def passed_for_good(self, e: Entry, t: Term, u: Term) -> Formula:
+    def passed_is_permanent(self, e: Entry, t: Term, u: Term) -> Formula:
         return implies(self.passed(e, t) & (t <= u), self.passed(e, u))
 
     @invariant

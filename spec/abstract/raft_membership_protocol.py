@@ -88,22 +88,28 @@ class RaftMembershipProtocol(Spec):
     elected: Relation[Term, Quorum]  # this leader or a later one, from a log of before the term
     deposed: Relation[Term, Quorum]  # by electing a later leader, whose log was not of a later term
 
-    @axiom(because="majorities meet")
-    def quorums_meet(self, m: Members, p: Quorum, q: Quorum) -> Formula:
+    @axiom(because="majorities intersect")
+    def quorums_intersect(self, m: Members, p: Quorum, q: Quorum) -> Formula:
         """Any two of the same members share a server."""
-        return implies(self.quorum_of(p, m) & self.quorum_of(q, m), self.meet(p, q))
+        return implies(self.quorum_of(p, m) & self.quorum_of(q, m), self.intersect(p, q))
 
     @axiom(because="single-server change")
-    def quorums_one_apart_meet(self, m: Members, then: Members, p: Quorum, q: Quorum) -> Formula:
+    def quorums_one_apart_intersect(
+        self, m: Members, then: Members, p: Quorum, q: Quorum
+    ) -> Formula:
         """So do those of members that differ by one server."""
         one_apart = self.one_apart(m, then)
-        return implies(one_apart & self.quorum_of(p, m) & self.quorum_of(q, then), self.meet(p, q))
+        return implies(
+            one_apart & self.quorum_of(p, m) & self.quorum_of(q, then), self.intersect(p, q)
+        )
 
     @axiom(because="joint consensus")
-    def joint_quorums_meet_both(self, m: Members, part: Members, p: Quorum, q: Quorum) -> Formula:
+    def joint_quorums_intersect_both(
+        self, m: Members, part: Members, p: Quorum, q: Quorum
+    ) -> Formula:
         """Those of joint consensus meet the quorums before and after it."""
         joint = self.joint_of(m, part)
-        return implies(joint & self.quorum_of(p, m) & self.quorum_of(q, part), self.meet(p, q))
+        return implies(joint & self.quorum_of(p, m) & self.quorum_of(q, part), self.intersect(p, q))
 
     @axiom(because=ORDER)
     def no_term_before_the_first(self, t: Term) -> Formula:
@@ -129,7 +135,7 @@ class RaftMembershipProtocol(Spec):
 
     # --- what actions are made of
 
-    def meet(self, p: Quorum, q: Quorum) -> Formula:
+    def intersect(self, p: Quorum, q: Quorum) -> Formula:
         """The two share a server."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 

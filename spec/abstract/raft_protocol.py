@@ -77,8 +77,8 @@ class RaftProtocol(Spec):
     commit_index: Relation[Term, Index]  # the leader's
     applied: Relation[Node, Term, Index, Term, Value]  # by what was committed in the first term
 
-    @axiom(because="majorities meet")
-    def quorums_meet(self, p: Quorum, q: Quorum) -> Formula:
+    @axiom(because="majorities intersect")
+    def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
         """Any two share a server."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 

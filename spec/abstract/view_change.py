@@ -94,8 +94,8 @@ class ViewChange(Spec):
     acked: Relation[Node, View, Index]
     committed: Relation[View, Index]
 
-    @axiom(because="majorities meet")
-    def quorums_meet(self, p: Quorum, q: Quorum) -> Formula:
+    @axiom(because="majorities intersect")
+    def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
         """Any two share a replica."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 

@@ -21,17 +21,17 @@ class Decision:
 
 
 @dataclass(frozen=True, slots=True)
-class History:
+class ConsensusHistory:
     """All values ever proposed and all decisions ever made."""
 
     proposed: frozenset[Hashable] = frozenset()
     decisions: frozenset[Decision] = frozenset()
 
-    def propose(self, value: Hashable) -> "History":
+    def propose(self, value: Hashable) -> "ConsensusHistory":
         """Record a proposal."""
         return replace(self, proposed=self.proposed | {value})
 
-    def decide(self, node: Hashable, value: Hashable) -> "History":
+    def decide(self, node: Hashable, value: Hashable) -> "ConsensusHistory":
         """Record a decision."""
         return replace(self, decisions=self.decisions | {Decision(node, value)})
 
@@ -42,72 +42,72 @@ def _decided(decisions: Iterable[Decision]) -> Explanation:
     return Explanation(f"{'; '.join(sentences)}.", (*found,))
 
 
-def _disagreement(history: History) -> Explanation:
+def _disagreement(history: ConsensusHistory) -> Explanation:
     finding = _decided(history.decisions)
     one_of_each = {each.value: each for each in sorted(history.decisions, key=str)}
     return Explanation(finding.description, (*one_of_each.values(),))
 
 
 @always(Subject.HISTORY, explain=_disagreement)
-def agreement(history: History) -> bool:
+def agreement(history: ConsensusHistory) -> bool:
     """No two nodes decide different values."""
     return len({decision.value for decision in history.decisions}) <= 1
 
 
-def _not_proposed(history: History) -> Explanation:
+def _not_proposed(history: ConsensusHistory) -> Explanation:
     finding = _decided(each for each in history.decisions if each.value not in history.proposed)
     proposed = ", ".join(sorted(map(str, history.proposed))) or "nothing"
     return Explanation(f"{finding.description} Proposed: {proposed}.", finding.parts)
 
 
 @always(Subject.HISTORY, explain=_not_proposed)
-def validity(history: History) -> bool:
+def validity(history: ConsensusHistory) -> bool:
     """Every value decided was proposed."""
     return all(decision.value in history.proposed for decision in history.decisions)
 
 
-def _decided_twice(history: History) -> Explanation:
+def _decided_twice(history: ConsensusHistory) -> Explanation:
     deciders = Counter(decision.node for decision in history.decisions)
     return _decided(each for each in history.decisions if deciders[each.node] > 1)
 
 
 @always(Subject.HISTORY, explain=_decided_twice)
-def integrity(history: History) -> bool:
+def integrity(history: ConsensusHistory) -> bool:
     """No node decides two different values, not even before and after a crash."""
     deciders = [decision.node for decision in history.decisions]
     return len(deciders) == len(set(deciders))
 
 
-def _unmade(before: History, after: History) -> Explanation:
+def _unmade(before: ConsensusHistory, after: ConsensusHistory) -> Explanation:
     finding = _decided(before.decisions - after.decisions)
     return Explanation(f"No longer recorded: {finding.description}", finding.parts)
 
 
 @step(Subject.HISTORY, explain=_unmade)
-def irrevocability(before: History, after: History) -> bool:
+def irrevocability(before: ConsensusHistory, after: ConsensusHistory) -> bool:
     """A decision, once made, is never unmade."""
     return before.decisions <= after.decisions
 
 
 @reachable(Subject.HISTORY)
-def some_decision(history: History) -> bool:
+def some_decision(history: ConsensusHistory) -> bool:
     """Some node decides."""
     return bool(history.decisions)
 
 
 @dataclass(frozen=True, slots=True)
-class Progress:
+class ProposalStatus:
     """What a node shows of its own attempt to reach a decision."""
 
     proposes: bool
     decides: bool
 
 
-def _proposed(nodes: tuple[Progress | None, ...]) -> bool:
+def _proposed(nodes: tuple[ProposalStatus | None, ...]) -> bool:
     return any(node and node.proposes for node in nodes)
 
 
 @leads_to(Subject.NODES, after=_proposed)
-def termination(nodes: tuple[Progress | None, ...]) -> bool:
+def termination(nodes: tuple[ProposalStatus | None, ...]) -> bool:
     """Once a node has proposed a value, some node decides."""
     return any(node and node.decides for node in nodes)

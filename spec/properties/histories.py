@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 from paxiom.spec.properties.linearizability import Returned, SequentialObject
 
-FIRST_TURN = 1_000
+INITIAL_BUDGET = 1_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +40,7 @@ class Recorded:
 
 
 @dataclass(frozen=True, slots=True)
-class Unexplained:
+class NonLinearizable:
     """Calls with one key whose results no order explains, whichever of ``states`` they start in.
 
     All that had returned before ``impossible`` did has an explanation.
@@ -55,26 +55,26 @@ class Unexplained:
 class LinearizabilityResult:
     """Whether a history is linearizable; on the keys in ``undecided`` the search gave up."""
 
-    unexplained: Unexplained | None = None
+    violation: NonLinearizable | None = None
     undecided: tuple[Hashable, ...] = ()
 
     def __bool__(self) -> bool:
-        return self.unexplained is None and not self.undecided
+        return self.violation is None and not self.undecided
 
 
-def judge(
-    calls: Iterable[Recorded], specification: SequentialObject, effort: int = 1_000_000
+def check_linearizability(
+    calls: Iterable[Recorded], specification: SequentialObject, max_configurations: int = 1_000_000
 ) -> LinearizabilityResult:
-    """Decide whether ``calls`` are linearizable, trying about ``effort`` configurations a key."""
+    """Decide whether ``calls`` are linearizable, trying about ``max_configurations`` configurations a key."""
     by_key = defaultdict[Hashable, list[Recorded]](list)
     for call in calls:
         by_key[call.key].append(call)
     shortest_first = sorted(by_key.items(), key=lambda each: len(each[1]))
     searches = {
-        key: _Search(own, specification, specification.initial) for key, own in shortest_first
+        key: _KeySearch(own, specification, specification.initial) for key, own in shortest_first
     }
-    turn = FIRST_TURN
-    while searches and turn <= effort:
+    turn = INITIAL_BUDGET
+    while searches and turn <= max_configurations:
         for key, search in list(searches.items()):
             found = search.run(turn)
             if found is False:
@@ -120,7 +120,7 @@ def _returns(calls: Sequence[Recorded]) -> Iterator[_Return]:
             del pending[0]
 
 
-class _Search:
+class _KeySearch:
     """A search for an order of calls with one key, which can be interrupted and continued.
 
     A configuration is the number of calls that have returned, the set of pending calls that have
@@ -208,7 +208,7 @@ class _Search:
         tried.append(spent)
         return True
 
-    def explain(self) -> Unexplained:
+    def explain(self) -> NonLinearizable:
         """Return as few of the last calls as have no explanation by themselves."""
         entered = self.entered()
         last = max(entered)
@@ -220,10 +220,10 @@ class _Search:
                 continue  # in some orders a call that returns later has taken effect, in some not
             states = tuple({state for _, state in entered[first]})
             calls = self.between(first, last, over=in_all)
-            searches = (_Search(calls, self.specification, state) for state in states)
-            if all(search.run(FIRST_TURN) is False for search in searches):
-                return Unexplained(states, calls, impossible)
-        return Unexplained((self.initial,), self.between(0, last), impossible)
+            searches = (_KeySearch(calls, self.specification, state) for state in states)
+            if all(search.run(INITIAL_BUDGET) is False for search in searches):
+                return NonLinearizable(states, calls, impossible)
+        return NonLinearizable((self.initial,), self.between(0, last), impossible)
 
     def entered(self) -> dict[int, set[tuple[int, Hashable]]]:
         """For each number of returns: the sets of calls and states that are possible then."""

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from paxiom.spec.properties.replicated_log import (
-    History,
+    LogHistory,
     Names,
     applied_in_order,
     applied_was_requested,
@@ -22,7 +22,7 @@ Commands = frozenset[tuple[int, Hashable]]  # slot, command; a no-op is None
 
 
 @dataclass(frozen=True, slots=True)
-class Leading:
+class Leadership:
     """A leader's round, its next slot, and its open proposals."""
 
     round: int
@@ -31,13 +31,13 @@ class Leading:
 
 
 @dataclass(frozen=True, slots=True)
-class Replica:
+class MultiPaxosReplica:
     """The observation of a node. ``promised`` is a value ordered like ballots, or None."""
 
     promised: Any
     decided: Commands
     applied: int
-    leading: Leading | None = None
+    leading: Leadership | None = None
 
 
 def in_slot(slot: int, command: Hashable) -> str:
@@ -45,7 +45,7 @@ def in_slot(slot: int, command: Hashable) -> str:
     return f"{'a no-op' if command is None else command} in slot {slot}"
 
 
-def _apart(names: Names, one: Replica, other: Replica) -> Explanation:
+def _apart(names: Names, one: MultiPaxosReplica, other: MultiPaxosReplica) -> Explanation:
     theirs = dict(other.decided)
     slot, command = min(
         ((s, c) for s, c in one.decided if theirs.get(s, c) != c), key=lambda each: each[0]
@@ -57,13 +57,13 @@ def _apart(names: Names, one: Replica, other: Replica) -> Explanation:
 
 
 @always(Subject.PAIR, explain=_apart)
-def agreement_in_a_slot(one: Replica, other: Replica) -> bool:
+def agreement_in_a_slot(one: MultiPaxosReplica, other: MultiPaxosReplica) -> bool:
     """No two nodes know different commands to be decided in a slot, applied or not."""
     theirs = dict(other.decided)
     return all(theirs.get(slot, command) == command for slot, command in one.decided)
 
 
-def _skipped(names: Names, replica: Replica) -> Explanation:
+def _skipped(names: Names, replica: MultiPaxosReplica) -> Explanation:
     missing = sorted(set(range(1, replica.applied + 1)) - {slot for slot, _ in replica.decided})
     return Explanation(
         f"{names[0]} has applied up to slot {replica.applied} and knows of no decision in slot "
@@ -72,12 +72,12 @@ def _skipped(names: Names, replica: Replica) -> Explanation:
 
 
 @always(Subject.NODE, explain=_skipped)
-def applied_without_gaps(replica: Replica) -> bool:
+def applied_without_gaps(replica: MultiPaxosReplica) -> bool:
     """A node applies slots in order, each once the one before it is decided."""
     return set(range(1, replica.applied + 1)) <= {slot for slot, _ in replica.decided}
 
 
-def _left_open(names: Names, replica: Replica) -> Explanation:
+def _left_open(names: Names, replica: MultiPaxosReplica) -> Explanation:
     assert replica.leading is not None
     return Explanation(
         f"{names[0]} leads in round {replica.leading.round} and is to propose for slot "
@@ -85,7 +85,7 @@ def _left_open(names: Names, replica: Replica) -> Explanation:
     )
 
 
-def _gaps(replica: Replica) -> list[int]:
+def _gaps(replica: MultiPaxosReplica) -> list[int]:
     if replica.leading is None:
         return []
     settled = {slot for slot, _ in (*replica.decided, *replica.leading.open)}
@@ -93,12 +93,12 @@ def _gaps(replica: Replica) -> list[int]:
 
 
 @always(Subject.NODE, explain=_left_open)
-def leader_leaves_no_gap(replica: Replica) -> bool:
+def leader_leaves_no_gap(replica: MultiPaxosReplica) -> bool:
     """A leader has proposed, or knows decided, something for every slot before its next."""
     return not _gaps(replica)
 
 
-def _lost(names: Names, replica: Replica, history: History) -> Explanation:
+def _lost(names: Names, replica: MultiPaxosReplica, history: LogHistory) -> Explanation:
     assert replica.leading is not None
     lost = next(each for each in history.committed if _is_lost(replica, each.index, each.entry))
     return Explanation(
@@ -108,13 +108,13 @@ def _lost(names: Names, replica: Replica, history: History) -> Explanation:
     )
 
 
-def _is_lost(replica: Replica, slot: int, command: Hashable) -> bool:
+def _is_lost(replica: MultiPaxosReplica, slot: int, command: Hashable) -> bool:
     leading = replica.leading
     return leading is not None and (slot, command) not in replica.decided | leading.open
 
 
 @always(Subject.NODE_AND_HISTORY, explain=_lost)
-def leader_has_what_is_applied(replica: Replica, history: History) -> bool:
+def leader_has_what_is_applied(replica: MultiPaxosReplica, history: LogHistory) -> bool:
     """Every leader knows or proposes again whatever was applied in an earlier round."""
     leading = replica.leading
     return leading is None or not any(
@@ -127,19 +127,19 @@ def leader_has_what_is_applied(replica: Replica, history: History) -> bool:
 # --- nothing goes back ------------------------------------------------------------------------
 
 
-def _unpromised(names: Names, before: Replica, after: Replica) -> Explanation:
+def _unpromised(names: Names, before: MultiPaxosReplica, after: MultiPaxosReplica) -> Explanation:
     return Explanation(f"{names[0]} had promised {before.promised}, and now {after.promised}.")
 
 
 @step(Subject.NODE, explain=_unpromised)
-def monotone_promise(before: Replica | None, after: Replica | None) -> bool:
+def monotone_promise(before: MultiPaxosReplica | None, after: MultiPaxosReplica | None) -> bool:
     """A node's promise never decreases while it runs."""
     if before is None or after is None or before.promised is None:
         return True
     return after.promised is not None and bool(before.promised <= after.promised)
 
 
-def _forgotten(names: Names, before: Replica, after: Replica) -> Explanation:
+def _forgotten(names: Names, before: MultiPaxosReplica, after: MultiPaxosReplica) -> Explanation:
     if before.decided <= after.decided:
         return Explanation(
             f"{names[0]} had applied up to slot {before.applied}, and now up to {after.applied}."
@@ -151,7 +151,7 @@ def _forgotten(names: Names, before: Replica, after: Replica) -> Explanation:
 
 
 @step(Subject.NODE, explain=_forgotten)
-def decided_is_kept(before: Replica | None, after: Replica | None) -> bool:
+def decided_is_kept(before: MultiPaxosReplica | None, after: MultiPaxosReplica | None) -> bool:
     """A node never changes what it knows to be decided, nor applies less, while it runs."""
     if before is None or after is None:
         return True
@@ -159,30 +159,30 @@ def decided_is_kept(before: Replica | None, after: Replica | None) -> bool:
 
 
 @always_eventually(Subject.NODES)
-def a_leader_applies_its_proposals(replicas: tuple[Replica | None, ...]) -> bool:
+def a_leader_applies_its_proposals(replicas: tuple[MultiPaxosReplica | None, ...]) -> bool:
     """Some node leads, and has applied all that it proposed."""
     leading = ((each, each.leading) for each in replicas if each)
     return any(leader and leader.next == each.applied + 1 for each, leader in leading)
 
 
 @dataclass(frozen=True, slots=True)
-class Copy(Replica):
+class MultiPaxosMachine(MultiPaxosReplica):
     """The observation of a node whose state machine keeps all commands that it has applied."""
 
     machine: tuple[Hashable, ...] = ()
 
 
-def _machine_differs(names: Names, copy: Copy) -> Explanation:
+def _machine_differs(names: Names, replica: MultiPaxosMachine) -> Explanation:
     return Explanation(
-        f"{names[0]} has applied {copy.applied} slots, and its state machine has {copy.machine}."
+        f"{names[0]} has applied {replica.applied} slots, and its state machine has {replica.machine}."
     )
 
 
 @always(Subject.NODE, explain=_machine_differs)
-def machine_has_applied(copy: Copy) -> bool:
+def machine_has_applied(replica: MultiPaxosMachine) -> bool:
     """A state machine has applied exactly the commands decided, up to the slot its node says."""
-    decided = dict(copy.decided)
-    return copy.machine == tuple(decided.get(slot) for slot in range(1, copy.applied + 1))
+    decided = dict(replica.decided)
+    return replica.machine == tuple(decided.get(slot) for slot in range(1, replica.applied + 1))
 
 
 SAFETY = (

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
     Committed,
-    History,
+    LogHistory,
     Names,
     applied_in_order,
     commit_is_committed,
@@ -43,7 +43,7 @@ class Entry:
 
 
 @dataclass(frozen=True, slots=True)
-class Progress:
+class PeerProgress:
     """A leader's view of a peer: the next index to send, and the last that it is known to store."""
 
     node: Hashable
@@ -52,11 +52,11 @@ class Progress:
 
 
 @dataclass(frozen=True, slots=True)
-class Replica(replication.Replica):
+class RaftReplica(replication.LogReplica):
     """The observation of a node. ``progress`` is None unless it leads."""
 
     log: tuple[Entry, ...]
-    progress: frozenset[Progress] | None = None
+    progress: frozenset[PeerProgress] | None = None
 
     @property
     def leads(self) -> bool:
@@ -67,7 +67,7 @@ class Replica(replication.Replica):
 # --- logs -----------------------------------------------------------------------------------------
 
 
-def _logs_differ(names: Names, one: Replica, other: Replica) -> Explanation:
+def _logs_differ(names: Names, one: RaftReplica, other: RaftReplica) -> Explanation:
     common = range(min(len(one.log), len(other.log)), 0, -1)
     last = next(n for n in common if one.log[n - 1].term == other.log[n - 1].term)
     at = first_difference(one.log, other.log)
@@ -79,7 +79,7 @@ def _logs_differ(names: Names, one: Replica, other: Replica) -> Explanation:
 
 
 @always(Subject.PAIR, explain=_logs_differ)
-def log_matching(one: Replica, other: Replica) -> bool:
+def log_matching(one: RaftReplica, other: RaftReplica) -> bool:
     """Two logs that have the same term at an index are the same up to that index."""
     common = range(min(len(one.log), len(other.log)), 0, -1)
     last = next((n for n in common if one.log[n - 1].term == other.log[n - 1].term), 0)
@@ -91,7 +91,7 @@ def _command(committed: Committed) -> Hashable:
     return committed.entry.command
 
 
-def _not_asked_for(history: History) -> Explanation:
+def _not_asked_for(history: LogHistory) -> Explanation:
     known = history.proposed | {None}
     strange = sorted((each for each in history.committed if _command(each) not in known), key=str)
     names = ", ".join(f"{each.entry} at index {each.index}" for each in strange)
@@ -100,7 +100,7 @@ def _not_asked_for(history: History) -> Explanation:
 
 
 @always(Subject.HISTORY, explain=_not_asked_for)
-def log_validity(history: History) -> bool:
+def log_validity(history: LogHistory) -> bool:
     """Every command applied was requested by a client."""
     return {_command(each) for each in history.committed} <= history.proposed | {None}
 
@@ -108,7 +108,7 @@ def log_validity(history: History) -> bool:
 # --- nothing goes back ------------------------------------------------------------------------
 
 
-def _match_shrank(names: Names, before: Replica, after: Replica) -> Explanation:
+def _match_shrank(names: Names, before: RaftReplica, after: RaftReplica) -> Explanation:
     now = {each.node: each.match for each in after.progress or ()}
     shrunk = (each for each in before.progress or () if now.get(each.node, each.match) < each.match)
     found = (f"{each.node} up to index {each.match}, now {now[each.node]}" for each in shrunk)
@@ -119,7 +119,7 @@ def _match_shrank(names: Names, before: Replica, after: Replica) -> Explanation:
 
 
 @step(Subject.NODE, explain=_match_shrank)
-def monotone_match(before: Replica | None, after: Replica | None) -> bool:
+def monotone_match(before: RaftReplica | None, after: RaftReplica | None) -> bool:
     """What a leader believes a peer to store never shrinks in its term."""
     if before is None or after is None or before.term != after.term:
         return True
@@ -130,14 +130,14 @@ def monotone_match(before: Replica | None, after: Replica | None) -> bool:
 # --- indices ----------------------------------------------------------------------------------
 
 
-def _sends_again(names: Names, replica: Replica) -> Explanation:
+def _sends_again(names: Names, replica: RaftReplica) -> Explanation:
     wrong = (each for each in replica.progress or () if each.next <= each.match)
     found = (f"{p.node} from index {p.next} on, which stores up to {p.match}" for p in wrong)
     return Explanation(f"{names[0]} would send to {'; to '.join(sorted(found))}.")
 
 
 @always(Subject.NODE, explain=_sends_again)
-def next_above_match(replica: Replica) -> bool:
+def next_above_match(replica: RaftReplica) -> bool:
     """A leader never goes back to sending what a peer surely stores."""
     return all(each.next > each.match for each in replica.progress or ())
 
@@ -162,7 +162,7 @@ SAFETY = (
 
 
 @always_eventually(Subject.NODES)
-def a_leader_sees_all_catch_up(replicas: tuple[Replica | None, ...]) -> bool:
+def a_leader_sees_all_catch_up(replicas: tuple[RaftReplica | None, ...]) -> bool:
     """Some node leads, and knows that all others store its whole log."""
     return any(
         each and each.progress and {peer.match for peer in each.progress} == {len(each.log)}
@@ -174,12 +174,12 @@ def a_leader_sees_all_catch_up(replicas: tuple[Replica | None, ...]) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class Transferring(Replica):
-    """The observation of a node that can hand over the lead, and has told its ``successor``."""
+class Transferring(RaftReplica):
+    """The observation of a node that can hand over the lead, and has told its ``transferee``."""
 
     name: Hashable = None
     leaving: bool = False
-    successor: Hashable = None
+    transferee: Hashable = None
 
 
 def _lags(names: Names, one: Transferring, other: Transferring) -> Explanation:
@@ -191,14 +191,14 @@ def _lags(names: Names, one: Transferring, other: Transferring) -> Explanation:
 
 
 @always(Subject.PAIR, explain=_lags)
-def successor_has_the_log(one: Transferring, other: Transferring) -> bool:
+def transferee_has_the_log(one: Transferring, other: Transferring) -> bool:
     """A node that is told to take over has the leader's whole log, as long as it is in its term."""
-    told = one.successor == other.name and one.term == other.term
+    told = one.transferee == other.name and one.term == other.term
     return not told or other.log[: len(one.log)] == one.log
 
 
 @step(Subject.NODE)
-def leaves_for_a_successor(before: Transferring | None, after: Transferring | None) -> bool:
+def transfer_completes(before: Transferring | None, after: Transferring | None) -> bool:
     """A leader that is to leave does so when a new term begins, and not because time is up."""
     return (
         not before or not after or after.leaving or not before.leaving or after.term > before.term
@@ -209,21 +209,21 @@ def leaves_for_a_successor(before: Transferring | None, after: Transferring | No
 
 
 @dataclass(frozen=True, slots=True)
-class Copy(Replica):
+class RaftMachine(RaftReplica):
     """The observation of a node whose state machine keeps all entries that it has applied."""
 
     machine: tuple[Entry, ...] = ()
 
 
-def _machine_differs(names: Names, copy: Copy) -> Explanation:
-    at = first_difference(copy.machine, copy.log[: copy.applied])
+def _machine_differs(names: Names, replica: RaftMachine) -> Explanation:
+    at = first_difference(replica.machine, replica.log[: replica.applied])
     return Explanation(
-        f"{names[0]} has applied up to index {copy.applied}; at index {at} its log has "
-        f"{entry_at(copy.log, at)}, and its state machine {entry_at(copy.machine, at)}."
+        f"{names[0]} has applied up to index {replica.applied}; at index {at} its log has "
+        f"{entry_at(replica.log, at)}, and its state machine {entry_at(replica.machine, at)}."
     )
 
 
 @always(Subject.NODE, explain=_machine_differs)
-def machine_has_applied(copy: Copy) -> bool:
+def machine_has_applied(replica: RaftMachine) -> bool:
     """A state machine has applied exactly the log up to the index that its node says."""
-    return copy.machine == copy.log[: copy.applied]
+    return replica.machine == replica.log[: replica.applied]

@@ -9,14 +9,14 @@ from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field
 
 from paxiom.spec.properties import raft
-from paxiom.spec.properties.replicated_log import Committed, History, Names, durability, has
+from paxiom.spec.properties.replicated_log import Committed, LogHistory, Names, durability, has
 from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
 
 Voters = tuple[frozenset[Hashable], ...]  # a majority of each set is needed
 
 
 @dataclass(frozen=True, slots=True)
-class Members(raft.Entry):
+class ConfigEntry(raft.Entry):
     """An entry that changes the members. To clients it is a no-op."""
 
     voters: Voters = ()
@@ -27,7 +27,7 @@ class Members(raft.Entry):
 
 
 @dataclass(frozen=True, slots=True)
-class Replica(raft.Replica):
+class MemberReplica(raft.RaftReplica):
     """The observation of a node called ``node``; ``first`` are the voters at the beginning."""
 
     node: Hashable = None
@@ -36,11 +36,13 @@ class Replica(raft.Replica):
     @property
     def voters(self) -> Voters:
         """The voters by this node's log."""
-        changes = (each.voters for each in reversed(self.log) if isinstance(each, Members))
+        changes = (each.voters for each in reversed(self.log) if isinstance(each, ConfigEntry))
         return next(changes, (self.first,))
 
 
-def _could_lead(replicas: tuple[Replica | None, ...], lost: Committed) -> Iterator[Replica]:
+def _could_lead(
+    replicas: tuple[MemberReplica | None, ...], lost: Committed
+) -> Iterator[MemberReplica]:
     """Return the nodes without a committed entry that enough others would vote for."""
     up = [each for each in replicas if each]
     for candidate in up:
@@ -50,25 +52,27 @@ def _could_lead(replicas: tuple[Replica | None, ...], lost: Committed) -> Iterat
 
 
 @dataclass(frozen=True, slots=True)
-class Copy(Replica):
+class MemberMachine(MemberReplica):
     """The observation of a node whose state machine keeps all entries that it has applied.
 
-    It ``asks`` for these majorities.
+    It ``voters_in_use`` for these majorities.
     """
 
     machine: tuple[raft.Entry, ...] = ()
-    asks: Voters = ()
+    voters_in_use: Voters = ()
 
 
 def _majorities(nodes: set[Hashable], voters: Voters) -> bool:
     return all(2 * len(nodes & each) > len(each) for each in voters)
 
 
-def _end(replica: Replica) -> tuple[int, int]:
+def _end(replica: MemberReplica) -> tuple[int, int]:
     return (replica.log[-1].term if replica.log else 0), len(replica.log)
 
 
-def _may_get_lost(_: Names, replicas: tuple[Replica | None, ...], history: History) -> Explanation:
+def _may_get_lost(
+    _: Names, replicas: tuple[MemberReplica | None, ...], history: LogHistory
+) -> Explanation:
     lost = (each for each in history.committed if any(_could_lead(replicas, each)))
     first = min(lost, key=lambda each: (each.index, each.term))
     candidate = next(_could_lead(replicas, first))
@@ -80,19 +84,19 @@ def _may_get_lost(_: Names, replicas: tuple[Replica | None, ...], history: Histo
 
 
 @always(Subject.ALL, explain=_may_get_lost)
-def committed_entries_stay(replicas: tuple[Replica | None, ...], history: History) -> bool:
+def committed_entries_stay(replicas: tuple[MemberReplica | None, ...], history: LogHistory) -> bool:
     """A committed entry is never lost: nobody who lacks it could win an election."""
     return not any(any(_could_lead(replicas, each)) for each in history.committed)
 
 
 @always(Subject.NODE)
-def goes_by_its_log(copy: Copy) -> bool:
+def uses_latest_configuration(replica: MemberMachine) -> bool:
     """A node goes by the last members in its log, those in its snapshot included."""
-    return copy.asks == copy.voters
+    return replica.voters_in_use == replica.voters
 
 
 @always_eventually(Subject.NODES)
-def a_change_ends(replicas: tuple[Replica | None, ...]) -> bool:
+def a_change_ends(replicas: tuple[MemberReplica | None, ...]) -> bool:
     """Some voter leads, has committed its whole log, and needs one majority."""
     return any(
         each and each.leads and each.commit == len(each.log) and each.node in each.voters[0]
@@ -102,8 +106,8 @@ def a_change_ends(replicas: tuple[Replica | None, ...]) -> bool:
 
 
 @step(Subject.NODES)
-def nobody_disturbs_a_leader(
-    before: tuple[Replica | None, ...], after: tuple[Replica | None, ...]
+def no_disruptive_server(
+    before: tuple[MemberReplica | None, ...], after: tuple[MemberReplica | None, ...]
 ) -> bool:
     """Nobody starts a new term while a majority of its voters are in that of a leader."""
     latest = max((each.term for each in before if each), default=0)
@@ -115,5 +119,5 @@ def nobody_disturbs_a_leader(
     return not led or all(each.term <= latest for each in after if each)
 
 
-CALM = a_change_ends, nobody_disturbs_a_leader
+AFTER_GST = a_change_ends, no_disruptive_server
 SAFETY = tuple(committed_entries_stay if each is durability else each for each in raft.SAFETY)

@@ -1,9 +1,9 @@
 """What happens in a partition that cuts the leader of a replicated log off from most nodes."""
 
-from paxiom.spec.properties.raft import Replica
+from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Property, Subject, always, reachable
 
-Replicas = tuple[Replica | None, ...]  # None are witnesses, which have no data
+Replicas = tuple[RaftReplica | None, ...]  # None are witnesses, which have no data
 
 
 def cut_off_write(reached: int) -> Property:
@@ -31,7 +31,7 @@ def two_leaders(replicas: Replicas) -> bool:
 
 
 @reachable(Subject.NODES)
-def one_side_goes_on(replicas: Replicas) -> bool:
+def majority_side_commits(replicas: Replicas) -> bool:
     """Two nodes lead, with different writes, and the later one has committed its own."""
     match sorted((each for each in replicas if each and each.leads), key=lambda r: r.term):
         case [old, new]:
@@ -49,7 +49,7 @@ def one_history(replicas: Replicas) -> bool:
 
 
 @always(Subject.PAIR)
-def commits_agree(one: Replica, other: Replica) -> bool:
+def commits_agree(one: RaftReplica, other: RaftReplica) -> bool:
     """Two nodes have committed the same, as far as both have."""
     both = min(one.commit, other.commit)
     return one.log[:both] == other.log[:both]

@@ -49,7 +49,7 @@ class LoggedCalls(Calls):
 
 
 @dataclass(frozen=True, slots=True)
-class History:
+class LogHistory:
     """All leaders, commands requested and entries applied so far, by nodes that crashed too."""
 
     leaders: frozenset[tuple[int, Hashable]] = frozenset()  # term, node
@@ -57,22 +57,22 @@ class History:
     committed: frozenset[Committed] = frozenset()
     misapplied: Misapplied | None = None  # the first entry applied out of order
 
-    def lead(self, term: int, node: Hashable) -> "History":
+    def lead(self, term: int, node: Hashable) -> "LogHistory":
         """Record that ``node`` became leader in ``term``."""
         return replace(self, leaders=self.leaders | {(term, node)})
 
-    def propose(self, command: Hashable) -> "History":
+    def propose(self, command: Hashable) -> "LogHistory":
         """Record a command that a leader took up."""
         return replace(self, proposed=self.proposed | {command})
 
-    def apply(self, index: int, entry: Hashable, term: int) -> "History":
+    def apply(self, index: int, entry: Hashable, term: int) -> "LogHistory":
         """Record an entry applied; of one applied before keep the lowest term."""
         same = {each for each in self.committed if (each.index, each.entry) == (index, entry)}
         lowest = min([term, *(each.term for each in same)])
         return replace(self, committed=self.committed - same | {Committed(index, entry, lowest)})
 
 
-def _applied_apart(history: History) -> Explanation:
+def _applied_apart(history: LogHistory) -> Explanation:
     count = Counter(each.index for each in history.committed)
     index = min(at for at, entries in count.items() if entries > 1)
     both = sorted((each for each in history.committed if each.index == index), key=str)
@@ -81,13 +81,13 @@ def _applied_apart(history: History) -> Explanation:
 
 
 @always(Subject.HISTORY, explain=_applied_apart)
-def state_machine_safety(history: History) -> bool:
+def state_machine_safety(history: LogHistory) -> bool:
     """No two nodes ever apply different entries at the same index."""
     applied = {(each.index, each.entry) for each in history.committed}
     return len({index for index, _ in applied}) == len(applied)
 
 
-def _out_of_order(history: History | LoggedCalls) -> Explanation:
+def _out_of_order(history: LogHistory | LoggedCalls) -> Explanation:
     first = history.misapplied
     assert first is not None
     return Explanation(
@@ -96,7 +96,7 @@ def _out_of_order(history: History | LoggedCalls) -> Explanation:
 
 
 @always(Subject.HISTORY, explain=_out_of_order)
-def applied_in_order(history: History | LoggedCalls) -> bool:
+def applied_in_order(history: LogHistory | LoggedCalls) -> bool:
     """Each node applies entries in index order, without gaps or repetitions.
 
     It starts at index 1, again after a restart, and continues after any snapshot that it restores.
@@ -104,7 +104,7 @@ def applied_in_order(history: History | LoggedCalls) -> bool:
     return history.misapplied is None
 
 
-def _not_asked_for(history: History) -> Explanation:
+def _not_asked_for(history: LogHistory) -> Explanation:
     known = history.proposed | {None}
     strange = sorted((each for each in history.committed if each.entry not in known), key=str)
     names = (f"{'a no-op' if c.entry is None else c.entry} at index {c.index}" for c in strange)
@@ -112,19 +112,19 @@ def _not_asked_for(history: History) -> Explanation:
 
 
 @always(Subject.HISTORY, explain=_not_asked_for)
-def applied_was_requested(history: History) -> bool:
+def applied_was_requested(history: LogHistory) -> bool:
     """Every command applied was requested by a client, or is a no-op."""
     return {each.entry for each in history.committed} <= history.proposed | {None}
 
 
 @reachable(Subject.HISTORY)
-def some_leader(history: History) -> bool:
+def some_leader(history: LogHistory) -> bool:
     """Some node leads."""
     return bool(history.leaders)
 
 
 @reachable(Subject.HISTORY)
-def some_commit(history: History) -> bool:
+def some_commit(history: LogHistory) -> bool:
     """Some entry is applied."""
     return bool(history.committed)
 
@@ -136,7 +136,7 @@ Log = tuple[Hashable, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Replica(ABC):
+class LogReplica(ABC):
     """The observation of a node that keeps a log; ``era`` is its name for terms."""
 
     era: ClassVar[str] = "term"
@@ -152,7 +152,7 @@ class Replica(ABC):
         """Whether it leads its term."""
 
 
-def has(replica: Replica, committed: Committed) -> bool:
+def has(replica: LogReplica, committed: Committed) -> bool:
     """Whether a log holds the entry where it is committed."""
     return replica.log[committed.index - 1 : committed.index] == (committed.entry,)
 
@@ -175,14 +175,14 @@ def first_difference(one: Log, other: Log) -> int:
 
 
 @always_eventually(Subject.NODES)
-def a_leader_commits_its_log(replicas: tuple[Replica | None, ...]) -> bool:
+def a_leader_commits_its_log(replicas: tuple[LogReplica | None, ...]) -> bool:
     """Some node leads, and has committed its whole log."""
     return any(each and each.leads and each.commit == len(each.log) for each in replicas)
 
 
 @step(Subject.NODES)
-def nobody_deposes_a_leader(
-    before: tuple[Replica | None, ...], after: tuple[Replica | None, ...]
+def no_leader_is_disrupted(
+    before: tuple[LogReplica | None, ...], after: tuple[LogReplica | None, ...]
 ) -> bool:
     """Nobody starts a new term while most nodes are in that of a leader."""
     terms = [replica.term for replica in before if replica]
@@ -195,7 +195,7 @@ def nobody_deposes_a_leader(
 
 @step(Subject.NODES)
 def a_leader_keeps_its_term(
-    before: tuple[Replica | None, ...], after: tuple[Replica | None, ...]
+    before: tuple[LogReplica | None, ...], after: tuple[LogReplica | None, ...]
 ) -> bool:
     """A leader hears of no higher term while most nodes are in its own."""
     terms = [replica.term for replica in before if replica]
@@ -207,21 +207,21 @@ def a_leader_keeps_its_term(
 
 
 @eventually_always(Subject.NODES)
-def one_leader_stays(replicas: tuple[Replica | None, ...]) -> bool:
+def one_leader_stays(replicas: tuple[LogReplica | None, ...]) -> bool:
     """From some time on, a node leads in the latest term, for good."""
     latest = max((each.term for each in replicas if each), default=0)
     return any(each and each.leads and each.term == latest for each in replicas)
 
 
 @always(Subject.NODES)
-def terms_stay_together(replicas: tuple[Replica | None, ...]) -> bool:
+def terms_stay_together(replicas: tuple[LogReplica | None, ...]) -> bool:
     """Most nodes are at most one term behind the latest."""
     latest = max((each.term for each in replicas if each), default=0)
     return 2 * sum(each is None or each.term >= latest - 1 for each in replicas) > len(replicas)
 
 
 @always_eventually(Subject.NODES)
-def somebody_leads(replicas: tuple[Replica | None, ...]) -> bool:
+def somebody_leads(replicas: tuple[LogReplica | None, ...]) -> bool:
     """Some node leads."""
     return any(replica is not None and replica.leads for replica in replicas)
 
@@ -229,7 +229,7 @@ def somebody_leads(replicas: tuple[Replica | None, ...]) -> bool:
 # --- leaders ------------------------------------------------------------------------------------
 
 
-def _leaders_of_one_term(history: History) -> Explanation:
+def _leaders_of_one_term(history: LogHistory) -> Explanation:
     terms = Counter(term for term, _ in history.leaders)
     term = min(term for term, count in terms.items() if count > 1)
     leaders = sorted((each for each in history.leaders if each[0] == term), key=str)
@@ -238,13 +238,13 @@ def _leaders_of_one_term(history: History) -> Explanation:
 
 
 @always(Subject.HISTORY, explain=_leaders_of_one_term)
-def election_safety(history: History) -> bool:
+def election_safety(history: LogHistory) -> bool:
     """No term ever has two leaders."""
     terms = [term for term, _ in history.leaders]
     return len(terms) == len(set(terms))
 
 
-def _leader_overwrote(names: Names, before: Replica, after: Replica) -> Explanation:
+def _leader_overwrote(names: Names, before: LogReplica, after: LogReplica) -> Explanation:
     at = first_difference(before.log, after.log)
     return Explanation(
         f"{names[0]}, leader of {after.era} {after.term}, had {entry_at(before.log, at)} at index "
@@ -253,14 +253,14 @@ def _leader_overwrote(names: Names, before: Replica, after: Replica) -> Explanat
 
 
 @step(Subject.NODE, explain=_leader_overwrote)
-def leader_append_only(before: Replica | None, after: Replica | None) -> bool:
+def leader_append_only(before: LogReplica | None, after: LogReplica | None) -> bool:
     """A leader never overwrites or deletes entries in its log."""
     if before is None or after is None or not (before.leads and after.leads):
         return True
     return after.term != before.term or after.log[: len(before.log)] == before.log
 
 
-def _leader_lacks(names: Names, replica: Replica, history: History) -> Explanation:
+def _leader_lacks(names: Names, replica: LogReplica, history: LogHistory) -> Explanation:
     lacking = (c for c in history.committed if c.term < replica.term and not has(replica, c))
     first = min(lacking, key=lambda each: (each.index, each.term))
     return Explanation(
@@ -272,7 +272,7 @@ def _leader_lacks(names: Names, replica: Replica, history: History) -> Explanati
 
 
 @always(Subject.NODE_AND_HISTORY, explain=_leader_lacks)
-def leader_completeness(replica: Replica, history: History) -> bool:
+def leader_completeness(replica: LogReplica, history: LogHistory) -> bool:
     """An entry committed in one term is in the logs of the leaders of all later terms."""
     return not replica.leads or all(
         has(replica, each) for each in history.committed if each.term < replica.term
@@ -280,7 +280,7 @@ def leader_completeness(replica: Replica, history: History) -> bool:
 
 
 def _not_stored(
-    names: Names, replicas: tuple[Replica | None, ...], history: History
+    names: Names, replicas: tuple[LogReplica | None, ...], history: LogHistory
 ) -> Explanation:
     def holders(each: Committed) -> list[str]:
         return [str(n) for n, r in zip(names, replicas, strict=True) if r and has(r, each)]
@@ -300,7 +300,7 @@ def _not_stored(
 
 
 @always(Subject.ALL, explain=_not_stored)
-def durability(replicas: tuple[Replica | None, ...], history: History) -> bool:
+def durability(replicas: tuple[LogReplica | None, ...], history: LogHistory) -> bool:
     """A committed entry is never lost: a majority of nodes has it, or is down meanwhile."""
     return all(
         2 * sum(r is None or has(r, each) for r in replicas) > len(replicas)
@@ -311,10 +311,10 @@ def durability(replicas: tuple[Replica | None, ...], history: History) -> bool:
 # --- nothing goes back --------------------------------------------------------------------------
 
 
-def _back(what: str, called: str) -> Callable[[Names, Replica, Replica], Explanation]:
+def _back(what: str, called: str) -> Callable[[Names, LogReplica, LogReplica], Explanation]:
     """Explain a number that went back."""
 
-    def explain(names: Names, before: Replica, after: Replica) -> Explanation:
+    def explain(names: Names, before: LogReplica, after: LogReplica) -> Explanation:
         values = getattr(before, what), getattr(after, what)
         return Explanation(f"The {called} of {names[0]} went from {values[0]} back to {values[1]}.")
 
@@ -322,18 +322,18 @@ def _back(what: str, called: str) -> Callable[[Names, Replica, Replica], Explana
 
 
 @step(Subject.NODE, explain=_back("term", "term"))
-def monotone_term(before: Replica | None, after: Replica | None) -> bool:
+def monotone_term(before: LogReplica | None, after: LogReplica | None) -> bool:
     """A node's term never goes back while it runs."""
     return before is None or after is None or before.term <= after.term
 
 
 @step(Subject.NODE, explain=_back("commit", "commit index"))
-def monotone_commit(before: Replica | None, after: Replica | None) -> bool:
+def monotone_commit(before: LogReplica | None, after: LogReplica | None) -> bool:
     """A node's commit index never goes back while it runs."""
     return before is None or after is None or before.commit <= after.commit
 
 
-def _committed_changed(names: Names, before: Replica, after: Replica) -> Explanation:
+def _committed_changed(names: Names, before: LogReplica, after: LogReplica) -> Explanation:
     at = first_difference(before.log, after.log)
     return Explanation(
         f"{names[0]} had committed up to index {before.commit}; at index {at} it had "
@@ -342,7 +342,7 @@ def _committed_changed(names: Names, before: Replica, after: Replica) -> Explana
 
 
 @step(Subject.NODE, explain=_committed_changed)
-def committed_is_kept(before: Replica | None, after: Replica | None) -> bool:
+def committed_is_kept(before: LogReplica | None, after: LogReplica | None) -> bool:
     """A node never changes its log up to its commit index."""
     if before is None or after is None:
         return True
@@ -352,7 +352,7 @@ def committed_is_kept(before: Replica | None, after: Replica | None) -> bool:
 # --- indexes ------------------------------------------------------------------------------------
 
 
-def _indices(names: Names, replica: Replica) -> Explanation:
+def _indices(names: Names, replica: LogReplica) -> Explanation:
     return Explanation(
         f"{names[0]} has applied up to index {replica.applied} and committed up to "
         f"{replica.commit}; its log ends at {len(replica.log)}."
@@ -360,12 +360,12 @@ def _indices(names: Names, replica: Replica) -> Explanation:
 
 
 @always(Subject.NODE, explain=_indices)
-def commit_within_log(replica: Replica) -> bool:
+def commit_within_log(replica: LogReplica) -> bool:
     """A node applies only what is committed, and commits only what is in its log."""
     return replica.applied <= replica.commit <= len(replica.log)
 
 
-def _commits_another(names: Names, replica: Replica, history: History) -> Explanation:
+def _commits_another(names: Names, replica: LogReplica, history: LogHistory) -> Explanation:
     own = replica.log[: replica.commit]
     wrong = (c for c in history.committed if c.index <= len(own) and own[c.index - 1] != c.entry)
     first = min(wrong, key=lambda each: (each.index, each.term))
@@ -377,7 +377,7 @@ def _commits_another(names: Names, replica: Replica, history: History) -> Explan
 
 
 @always(Subject.NODE_AND_HISTORY, explain=_commits_another)
-def commit_is_committed(replica: Replica, history: History) -> bool:
+def commit_is_committed(replica: LogReplica, history: LogHistory) -> bool:
     """Up to its commit index, a node's log has exactly the committed entries."""
     own = replica.log[: replica.commit]
     return all(own[c.index - 1] == c.entry for c in history.committed if c.index <= len(own))

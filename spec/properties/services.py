@@ -1,4 +1,4 @@
-"""Replicated services: copies agree, and requests take effect once, however often they are sent.
+"""Replicated services: replicas agree, and requests take effect once, however often they are sent.
 
 After Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, chapter
 6. The service is a :class:`Queue`, whose state and answers show all that has been applied.
@@ -35,7 +35,7 @@ class Sent:
 
 
 @dataclass(frozen=True, slots=True)
-class Copy:
+class ServiceReplica:
     """The observation of a node: the ``state`` of its service after ``index`` log entries.
 
     ``requests`` are those among the entries; ``queue`` has the operations that took effect.
@@ -47,35 +47,35 @@ class Copy:
     requests: tuple[Sent, ...]
 
 
-def _twice(names: Names, copy: Copy) -> Explanation:
-    again = next(each for at, each in enumerate(copy.queue) if each in copy.queue[:at])
-    return Explanation(f"{again} took effect {copy.queue.count(again)} times at {names[0]}.")
+def _twice(names: Names, replica: ServiceReplica) -> Explanation:
+    again = next(each for at, each in enumerate(replica.queue) if each in replica.queue[:at])
+    return Explanation(f"{again} took effect {replica.queue.count(again)} times at {names[0]}.")
 
 
 @always(Subject.NODE, explain=_twice)
-def at_most_once(copy: Copy) -> bool:
+def at_most_once(replica: ServiceReplica) -> bool:
     """No request takes effect twice."""
-    return len(set(copy.queue)) == len(copy.queue)
+    return len(set(replica.queue)) == len(replica.queue)
 
 
-def latest(copy: Copy) -> set[Sent]:
+def latest(replica: ServiceReplica) -> set[Sent]:
     """Return the request of each client with the highest number."""
-    found = {each.client: each for each in sorted(copy.requests, key=lambda each: each.number)}
+    found = {each.client: each for each in sorted(replica.requests, key=lambda each: each.number)}
     return set(found.values())
 
 
-def _without_effect(names: Names, copy: Copy) -> Explanation:
-    lost = min((each for each in latest(copy) if each.operation not in copy.queue), key=str)
+def _without_effect(names: Names, replica: ServiceReplica) -> Explanation:
+    lost = min((each for each in latest(replica) if each.operation not in replica.queue), key=str)
     return Explanation(f"{names[0]} has applied {lost.operation}, without effect.")
 
 
 @always(Subject.NODE, explain=_without_effect)
-def latest_takes_effect(copy: Copy) -> bool:
+def latest_takes_effect(replica: ServiceReplica) -> bool:
     """The latest request of each client takes effect, whatever became of earlier ones."""
-    return {each.operation for each in latest(copy)} <= set(copy.queue)
+    return {each.operation for each in latest(replica)} <= set(replica.queue)
 
 
-def _copies_differ(names: Names, one: Copy, other: Copy) -> Explanation:
+def _copies_differ(names: Names, one: ServiceReplica, other: ServiceReplica) -> Explanation:
     return Explanation(
         f"After {one.index} log entries the service is {one.state} at {names[0]} and {other.state} "
         f"at {names[1]}."
@@ -83,7 +83,7 @@ def _copies_differ(names: Names, one: Copy, other: Copy) -> Explanation:
 
 
 @always(Subject.PAIR, explain=_copies_differ)
-def copies_agree(one: Copy, other: Copy) -> bool:
+def replicas_agree(one: ServiceReplica, other: ServiceReplica) -> bool:
     """Two copies that have applied the log up to the same index are equal."""
     return one.index != other.index or one.state == other.state
 
@@ -95,7 +95,7 @@ def _answered_otherwise(calls: Calls) -> Explanation:
 
 
 @always(Subject.HISTORY, explain=_answered_otherwise)
-def same_answer_again(calls: Calls) -> bool:
+def retry_gets_same_response(calls: Calls) -> bool:
     """A request that is sent again gets the answer of the first time.
 
     The history has another call of a request for each further answer.
@@ -104,12 +104,12 @@ def same_answer_again(calls: Calls) -> bool:
 
 
 @reachable(Subject.NODE)
-def some_request_again(copy: Copy) -> bool:
+def some_duplicate_request(replica: ServiceReplica) -> bool:
     """A request is in the log twice."""
-    return len(set(copy.requests)) < len(copy.requests)
+    return len(set(replica.requests)) < len(replica.requests)
 
 
 @reachable(Subject.NODE)
-def some_request_too_late(copy: Copy) -> bool:
+def some_session_expires(replica: ServiceReplica) -> bool:
     """The session of a client has expired when its latest request is applied."""
-    return not latest_takes_effect(copy)
+    return not latest_takes_effect(replica)

@@ -10,7 +10,7 @@ from typing import ClassVar
 
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
-    History,
+    LogHistory,
     Names,
     applied_in_order,
     applied_was_requested,
@@ -33,7 +33,7 @@ from paxiom.spec.property import Explanation, Subject, always, reachable
 
 
 @dataclass(frozen=True, slots=True)
-class Replica(replication.Replica):
+class VrReplica(replication.LogReplica):
     """The observation of a node; its log is that of the view ``normal``."""
 
     era: ClassVar[str] = "view"
@@ -47,7 +47,7 @@ class Replica(replication.Replica):
         return self.primary
 
 
-def _logs_part(names: Names, one: Replica, other: Replica) -> Explanation:
+def _logs_part(names: Names, one: VrReplica, other: VrReplica) -> Explanation:
     at = first_difference(one.log, other.log)
     return Explanation(
         f"In view {one.normal}, {names[0]} has {entry_at(one.log, at)} at index {at}, and "
@@ -56,13 +56,13 @@ def _logs_part(names: Names, one: Replica, other: Replica) -> Explanation:
 
 
 @always(Subject.PAIR, explain=_logs_part)
-def one_log_in_a_view(one: Replica, other: Replica) -> bool:
+def one_log_in_a_view(one: VrReplica, other: VrReplica) -> bool:
     """Of two logs of the same view, one continues the other."""
     common = min(len(one.log), len(other.log))
     return one.normal != other.normal or one.log[:common] == other.log[:common]
 
 
-def _executed_again(history: History) -> Explanation:
+def _executed_again(history: LogHistory) -> Explanation:
     entries = [each.entry for each in history.committed]
     again = sorted((each for each in history.committed if entries.count(each.entry) > 1), key=str)
     indexes = " and ".join(str(each.index) for each in again if each.entry == again[0].entry)
@@ -70,20 +70,20 @@ def _executed_again(history: History) -> Explanation:
 
 
 @always(Subject.HISTORY, explain=_executed_again)
-def executed_once(history: History) -> bool:
+def executed_once(history: LogHistory) -> bool:
     """No request is executed at two indexes, however often its client sends it."""
     entries = [each.entry for each in history.committed]
     return len(entries) == len(set(entries))
 
 
 @reachable(Subject.HISTORY)
-def a_commit_in_a_later_view(history: History) -> bool:
+def a_commit_in_a_later_view(history: LogHistory) -> bool:
     """A request is first known to be committed in a view after the first."""
     return any(each.term > 0 for each in history.committed)
 
 
 @reachable(Subject.NODE_AND_HISTORY)
-def a_log_is_carried(replica: Replica, history: History) -> bool:
+def a_log_is_carried(replica: VrReplica, history: LogHistory) -> bool:
     """A primary has what was committed in an earlier view."""
     earlier = (each for each in history.committed if each.term < replica.term)
     return replica.leads and any(has(replica, each) for each in earlier)
@@ -105,4 +105,4 @@ SAFETY = (
     commit_is_committed,
     applied_in_order,
 )
-WITNESSES = (some_commit, a_log_is_carried, a_commit_in_a_later_view)
+REACHABILITY = (some_commit, a_log_is_carried, a_commit_in_a_later_view)

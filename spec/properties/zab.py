@@ -30,7 +30,7 @@ from paxiom.spec.properties.replicated_log import (
     monotone_term,
     state_machine_safety,
 )
-from paxiom.spec.properties.replicated_log import History as Past
+from paxiom.spec.properties.replicated_log import LogHistory as Past
 from paxiom.spec.property import Explanation, Subject, always, always_eventually, reachable, step
 
 
@@ -55,7 +55,7 @@ History = tuple[Transaction, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Replica(replication.Replica):
+class ZabReplica(replication.LogReplica):
     """The observation of a node; its term is the epoch that it joined, its log that history.
 
     What is committed it delivers at once. It is ``primary`` of the epoch joined, or is about to be,
@@ -105,7 +105,7 @@ def integrity(past: Past) -> bool:
     return all(_was_broadcast(past, each) for each in past.committed)
 
 
-def _counters(replica: Replica) -> dict[int, list[int]]:
+def _counters(replica: ZabReplica) -> dict[int, list[int]]:
     """Read which transactions of each epoch were delivered, in order."""
     found: dict[int, list[int]] = {}
     for each in replica.delivery:
@@ -117,7 +117,7 @@ def _in_order(counters: list[int]) -> bool:
     return counters == list(range(1, len(counters) + 1))
 
 
-def _out_of_order(names: Names, replica: Replica) -> Explanation:
+def _out_of_order(names: Names, replica: ZabReplica) -> Explanation:
     found = _counters(replica)
     epoch = min(each for each, counters in found.items() if not _in_order(counters))
     listed = ", ".join(f"{epoch}.{counter}" for counter in found[epoch])
@@ -125,35 +125,35 @@ def _out_of_order(names: Names, replica: Replica) -> Explanation:
 
 
 @always(Subject.NODE, explain=_out_of_order)
-def local_primary_order(replica: Replica) -> bool:
+def local_primary_order(replica: ZabReplica) -> bool:
     """Of a primary's transactions a node delivers none before all those broadcast before it."""
     return all(map(_in_order, _counters(replica).values()))
 
 
-def _epochs_back(names: Names, replica: Replica) -> Explanation:
+def _epochs_back(names: Names, replica: ZabReplica) -> Explanation:
     pairs = zip(replica.delivery, replica.delivery[1:], strict=False)
     first, second = next(pair for pair in pairs if pair[0].epoch > pair[1].epoch)
     return Explanation(f"{names[0]} has delivered {first} before {second}.")
 
 
 @always(Subject.NODE, explain=_epochs_back)
-def global_primary_order(replica: Replica) -> bool:
+def global_primary_order(replica: ZabReplica) -> bool:
     """A node delivers the transactions of a primary after those of primaries before it."""
     epochs = [each.epoch for each in replica.delivery]
     return epochs == sorted(epochs)
 
 
-def _inherited(replica: Replica) -> int:
+def _inherited(replica: ZabReplica) -> int:
     """Count what precedes the first transaction of its own epoch; of all, if there is none."""
     own = (at for at, each in enumerate(replica.log) if each.epoch == replica.term)
     return next(own, len(replica.log))
 
 
-def _has_broadcast(replica: Replica) -> bool:
+def _has_broadcast(replica: ZabReplica) -> bool:
     return replica.leads and _inherited(replica) < len(replica.log)
 
 
-def _missed(replica: Replica, past: Past) -> list[Committed]:
+def _missed(replica: ZabReplica, past: Past) -> list[Committed]:
     """List what of lower epochs was delivered, and not by this primary before it broadcast."""
     begun = replica.log[: min(_inherited(replica), replica.applied)]
     return [
@@ -164,7 +164,7 @@ def _missed(replica: Replica, past: Past) -> list[Committed]:
     ]
 
 
-def _broadcast_too_early(names: Names, replica: Replica, past: Past) -> Explanation:
+def _broadcast_too_early(names: Names, replica: ZabReplica, past: Past) -> Explanation:
     if missed := _missed(replica, past):
         first = min(missed, key=lambda each: each.index)
         what = f"{first.entry} was delivered at index {first.index}"
@@ -180,7 +180,7 @@ def _broadcast_too_early(names: Names, replica: Replica, past: Past) -> Explanat
 
 
 @always(Subject.NODE_AND_HISTORY, explain=_broadcast_too_early)
-def primary_integrity(replica: Replica, past: Past) -> bool:
+def primary_integrity(replica: ZabReplica, past: Past) -> bool:
     """A primary delivers all that is delivered of lower epochs, before it broadcasts."""
     return not _has_broadcast(replica) or (
         replica.applied >= _inherited(replica) and not _missed(replica, past)
@@ -190,13 +190,13 @@ def primary_integrity(replica: Replica, past: Past) -> bool:
 # --- what it rests on -----------------------------------------------------------------------------
 
 
-def _last_common(one: Replica, other: Replica) -> int:
+def _last_common(one: ZabReplica, other: ZabReplica) -> int:
     """Find the last index at which both histories have the same zxid."""
     common = range(min(len(one.log), len(other.log)), 0, -1)
     return next((n for n in common if one.log[n - 1].zxid == other.log[n - 1].zxid), 0)
 
 
-def _histories_differ(names: Names, one: Replica, other: Replica) -> Explanation:
+def _histories_differ(names: Names, one: ZabReplica, other: ZabReplica) -> Explanation:
     last = _last_common(one, other)
     at = first_difference(one.log, other.log)
     epoch, counter = one.log[last - 1].zxid
@@ -207,32 +207,32 @@ def _histories_differ(names: Names, one: Replica, other: Replica) -> Explanation
 
 
 @always(Subject.PAIR, explain=_histories_differ)
-def one_history_for_a_zxid(one: Replica, other: Replica) -> bool:
+def one_history_for_a_zxid(one: ZabReplica, other: ZabReplica) -> bool:
     """Two histories that have the same zxid at an index are the same up to that index."""
     last = _last_common(one, other)
     return one.log[:last] == other.log[:last]
 
 
-def _joined_more(names: Names, replica: Replica) -> Explanation:
+def _joined_more(names: Names, replica: ZabReplica) -> Explanation:
     return Explanation(
         f"{names[0]} has joined epoch {replica.term}, and promised {replica.promised}."
     )
 
 
 @always(Subject.NODE, explain=_joined_more)
-def joined_was_promised(replica: Replica) -> bool:
+def joined_was_promised(replica: ZabReplica) -> bool:
     """A node joins no epoch that it has not promised."""
     return replica.term <= replica.promised
 
 
-def _unpromised(names: Names, before: Replica, after: Replica) -> Explanation:
+def _unpromised(names: Names, before: ZabReplica, after: ZabReplica) -> Explanation:
     return Explanation(
         f"{names[0]} had promised epoch {before.promised}, and now {after.promised}."
     )
 
 
 @step(Subject.NODE, explain=_unpromised)
-def monotone_promise(before: Replica | None, after: Replica | None) -> bool:
+def monotone_promise(before: ZabReplica | None, after: ZabReplica | None) -> bool:
     """The epoch that a node has promised never goes back while it runs."""
     return before is None or after is None or before.promised <= after.promised
 
@@ -269,13 +269,13 @@ def delivered_in_a_later_epoch(past: Past) -> bool:
 
 
 @reachable(Subject.NODE)
-def history_carried_over(replica: Replica) -> bool:
+def history_carried_over(replica: ZabReplica) -> bool:
     """A leader begins an epoch with a history that is not empty."""
     return replica.leads and _inherited(replica) > 0
 
 
 @always_eventually(Subject.NODES)
-def an_epoch_begins(replicas: tuple[Replica | None, ...]) -> bool:
+def an_epoch_begins(replicas: tuple[ZabReplica | None, ...]) -> bool:
     """A majority has joined an epoch, whose primary has delivered all that precedes it."""
     joined = Counter(each.term for each in replicas if each)
     return any(

@@ -17,7 +17,7 @@ OUTPUT = {
     command: output
     for topic in topics()
     for claim in topic.claims
-    for command, output in ((claim.run, claim.shows), (claim.unlike, claim.instead))
+    for command, output in ((claim.run, claim.shows), (claim.control, claim.control_output))
 }
 
 

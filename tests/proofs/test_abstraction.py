@@ -8,8 +8,8 @@ import pytest
 from paxiom.model_check.refinement.instance import instance
 from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.counterexample import rows_of
-from paxiom.proofs.prove import Options, Outcome, Proof, prove
-from paxiom.proofs.solving import Answer
+from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove
+from paxiom.proofs.solving import SatResult
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.abstract.abstractions import ABSTRACTIONS, consensus
 from paxiom.spec.abstract.consensus import Consensus, Value
@@ -22,8 +22,8 @@ from paxiom.spec.logic.system import System
 from support.broken_specs import without_guard
 
 
-def proofs(system: System, seen: Abstraction, *, second: bool = False) -> list[Proof]:
-    how = Options(second=second)
+def proofs(system: System, seen: Abstraction, *, cross_check: bool = False) -> list[Proof]:
+    how = Options(cross_check=cross_check)
     return [prove(system, each, how) for each in abstraction_obligations(system, seen)]
 
 
@@ -32,27 +32,27 @@ SLOW_TO_CVC5 = {"lamport-paxos", "pbft"}
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("name", "second"),
+    ("name", "cross_check"),
     [
         *((each, each not in SLOW_TO_CVC5) for each in ABSTRACTIONS),
         *(pytest.param(each, True, marks=pytest.mark.slow) for each in sorted(SLOW_TO_CVC5)),
     ],
 )
-def test_it_is_proved_in_epr(name: str, second: bool) -> None:  # noqa: FBT001 - a parameter
+def test_it_is_proved_in_epr(name: str, cross_check: bool) -> None:  # noqa: FBT001 - a parameter
     system = SPECS[name]().system
-    made = proofs(system, ABSTRACTIONS[name](), second=second)
+    made = proofs(system, ABSTRACTIONS[name](), cross_check=cross_check)
 
     assert len(made) == 1 + len(system.actions)
-    assert {each.outcome for each in made} == {Outcome.PROVED}
-    assert {each.second for each in made} == {Answer.UNSAT if second else None}
+    assert {each.outcome for each in made} == {ProofOutcome.PROVED}
+    assert {each.cross_check for each in made} == {SatResult.UNSAT if cross_check else None}
     assert not any(each.cycle for each in made)
 
 
 def refuted(system: System, seen: Abstraction) -> list[str]:
     """Which actions are no steps; of nothing is it unknown."""
     made = proofs(system, seen)
-    assert {each.outcome for each in made} <= {Outcome.PROVED, Outcome.REFUTED}
-    return [each.obligation.action for each in made if each.outcome is Outcome.REFUTED]
+    assert {each.outcome for each in made} <= {ProofOutcome.PROVED, ProofOutcome.REFUTED}
+    return [each.obligation.action for each in made if each.outcome is ProofOutcome.REFUTED]
 
 
 def chosen_where(said: Callable[[FlexiblePaxos, Value], Formula]) -> Abstraction:
@@ -93,7 +93,7 @@ def test_a_decision_without_a_quorum_is_not_a_choice() -> None:
     (failed,) = (
         each
         for each in proofs(careless, consensus(FlexiblePaxos()))
-        if each.outcome is Outcome.REFUTED
+        if each.outcome is ProofOutcome.REFUTED
     )
 
     assert failed.obligation.name == "decide: a step of Consensus, or nothing"

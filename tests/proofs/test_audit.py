@@ -5,7 +5,7 @@ from typing import ClassVar
 import pytest
 
 from paxiom.proofs.audit import Omission, audit
-from paxiom.proofs.solving import Answer, Limits
+from paxiom.proofs.solving import SatResult, SolverLimits
 from paxiom.spec.abstract.hotstuff import HotStuff
 from paxiom.spec.abstract.lamport_paxos import LamportPaxos
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
@@ -18,7 +18,7 @@ from paxiom.spec.logic.system import Action, Spec, action, axiom, invariant, whe
 from support.broken_specs import Lock, Member
 
 
-def answers(spec: Spec, kind: str) -> dict[str, Answer]:
+def answers(spec: Spec, kind: str) -> dict[str, SatResult]:
     return {each.name: each.answer for each in audit(spec.system) if each.kind == kind}
 
 
@@ -27,10 +27,12 @@ Named = set[tuple[str, str]]
 
 def require_exactly(omissions: list[Omission], *, needed: Named, unneeded: Named) -> None:
     """Without what is needed there is a counterexample to induction; without the rest, none."""
-    assert {each.answer for each in omissions} == {Answer.SAT, Answer.UNSAT}
+    assert {each.answer for each in omissions} == {SatResult.SAT, SatResult.UNSAT}
     assert [each for each in omissions if not each.as_declared] == []
-    assert {(each.kind, each.name) for each in omissions if each.answer is Answer.SAT} == needed
-    assert {(each.kind, each.name) for each in omissions if each.answer is Answer.UNSAT} == unneeded
+    assert {(each.kind, each.name) for each in omissions if each.answer is SatResult.SAT} == needed
+    assert {
+        (each.kind, each.name) for each in omissions if each.answer is SatResult.UNSAT
+    } == unneeded
 
 
 def require_paxos_is_tight(omissions: list[Omission]) -> None:
@@ -43,7 +45,7 @@ def require_paxos_is_tight(omissions: list[Omission]) -> None:
         ("guard", "cast[2]"),  # votes are for what was proposed
         ("guard", "decide[1]"),  # a quorum has voted
         ("axiom", "Round is ordered"),
-        ("axiom", "quorums meet"),
+        ("axiom", "quorums intersect"),
         ("invariant", "one proposal"),
         ("invariant", "vote is proposed"),
         ("invariant", "decision has quorum"),
@@ -81,7 +83,7 @@ def test_promises_that_carry_votes_need_all_guards_but_those_declared_unneeded()
         ("guard", "cast[0]"),  # votes are for what was proposed
         ("guard", "cast[1]"),  # no vote in a round left
         ("axiom", "Round is ordered"),
-        ("axiom", "quorums meet"),
+        ("axiom", "quorums intersect"),
         ("invariant", "joined has left lower rounds"),
         ("invariant", "promise joins"),
         ("invariant", "report is a vote"),
@@ -116,7 +118,7 @@ def test_view_change_needs_all_guards_but_those_declared_unneeded() -> None:
         ("guard", "commit[0]"),  # a quorum has acknowledged
         ("axiom", "View is ordered"),
         ("axiom", "Index is ordered"),
-        ("axiom", "quorums meet"),
+        ("axiom", "quorums intersect"),
         ("axiom", "no view before the first"),
         ("invariant", "seen leaves lower views"),
         ("invariant", "normal view has started"),
@@ -219,7 +221,7 @@ def test_the_proof_that_breaks_is_named() -> None:
     assert omissions["take[0]"].breaks == "take: exclusion"
     assert omissions["take[0]"].formula == "∀ other: Member. ¬holds(other)"
     assert omissions["take[1]"].breaks == ""
-    assert omissions["exclusion"].answer is Answer.UNSAT  # there is no other proof
+    assert omissions["exclusion"].answer is SatResult.UNSAT  # there is no other proof
 
 
 class Undeclared(Lock):
@@ -242,9 +244,9 @@ def test_a_wrong_declaration_is_found(spec: type[Spec], wrong: str) -> None:
 
 
 def test_a_solver_that_gives_up_breaks_nothing() -> None:
-    omissions = {each.name: each for each in audit(Lock().system, Limits(resources=1))}
+    omissions = {each.name: each for each in audit(Lock().system, SolverLimits(resources=1))}
 
-    assert omissions["take[0]"].answer is Answer.UNKNOWN
+    assert omissions["take[0]"].answer is SatResult.UNKNOWN
     assert omissions["take[0]"].breaks == ""
     assert not omissions["take[0]"].as_declared
 
@@ -266,10 +268,10 @@ class Idle(Lock):
 
 
 def test_an_axiom_or_invariant_that_no_proof_needs_is_reported() -> None:
-    assert answers(Idle(), "axiom") == {"somebody may": Answer.UNSAT}
-    assert answers(Idle(), "invariant") == {"holders are allowed": Answer.UNSAT}
+    assert answers(Idle(), "axiom") == {"somebody may": SatResult.UNSAT}
+    assert answers(Idle(), "invariant") == {"holders are allowed": SatResult.UNSAT}
     assert answers(Idle(), "guard") == {
-        "take[0]": Answer.SAT,
-        "take[1]": Answer.SAT,  # now for the invariant
-        "give_back[0]": Answer.UNSAT,
+        "take[0]": SatResult.SAT,
+        "take[1]": SatResult.SAT,  # now for the invariant
+        "give_back[0]": SatResult.UNSAT,
     }

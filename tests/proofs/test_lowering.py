@@ -11,7 +11,7 @@ from paxiom.proofs.cross_check import by_cvc5, smtlib
 from paxiom.proofs.finite import smallest
 from paxiom.proofs.lowering import Lowering
 from paxiom.proofs.obligations import Obligation, obligations
-from paxiom.proofs.solving import Answer, Limits, new_solver
+from paxiom.proofs.solving import SatResult, SolverLimits, new_solver
 from paxiom.spec.logic.formulas import (
     And,
     Equal,
@@ -30,7 +30,7 @@ from paxiom.spec.logic.structure import Row, Scope
 from paxiom.spec.logic.system import Action, Spec, action, invariant, safety, when
 from support.random.logic import Case, cases, falls, holding, namesakes, rows
 
-SOON = Limits(resources=1_000_000)  # the formulas that Z3 can answer take a hundredth of it
+SOON = SolverLimits(resources=1_000_000)  # the formulas that Z3 can answer take a hundredth of it
 
 
 def by_z3(case: Case, lowers: type[Lowering] = Lowering) -> bool:
@@ -118,7 +118,7 @@ def test_cvc5_reads_the_smtlib_of_z3(case: Case) -> None:
     elements, known = diagram(case)
     obligation = Obligation("random", known, said, (*elements, *case.parameters))
 
-    assert by_cvc5(smtlib(case.scope.system, obligation)) is Answer.UNSAT
+    assert by_cvc5(smtlib(case.scope.system, obligation)) is SatResult.UNSAT
 
 
 class Bool(Sort):
@@ -147,7 +147,7 @@ class Worded(Spec):
 def test_symbols_may_have_names_of_smt_lib_keywords() -> None:
     system = Worded().system
 
-    assert {by_cvc5(smtlib(system, each)) for each in obligations(system)} == {Answer.UNSAT}
+    assert {by_cvc5(smtlib(system, each)) for each in obligations(system)} == {SatResult.UNSAT}
 
 
 @pytest.mark.thorough

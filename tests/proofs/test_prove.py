@@ -4,8 +4,8 @@ import pytest
 
 from paxiom.proofs.counterexample import rows_of
 from paxiom.proofs.obligations import obligations
-from paxiom.proofs.prove import Options, Outcome, Proof, prove, prove_all
-from paxiom.proofs.solving import Answer, Limits
+from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove, prove_all
+from paxiom.proofs.solving import SatResult, SolverLimits
 from paxiom.spec.abstract.hotstuff import HotStuff
 from paxiom.spec.abstract.lamport_paxos import LamportPaxos
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
@@ -22,11 +22,11 @@ def failing(spec: Spec, options: Options | None = None) -> list[Proof]:
 @pytest.mark.thorough
 @pytest.mark.parametrize("spec", [FlexiblePaxos, FlexibleMultiPaxos])
 def test_paxos_is_proved_in_epr_by_both_solvers(spec: type[Spec]) -> None:
-    proofs = list(prove_all(spec().system, Options(second=True)))
+    proofs = list(prove_all(spec().system, Options(cross_check=True)))
 
     assert len(proofs) == 7 + 5 * 7
-    assert {each.outcome for each in proofs} == {Outcome.PROVED}
-    assert {each.second for each in proofs} == {Answer.UNSAT}
+    assert {each.outcome for each in proofs} == {ProofOutcome.PROVED}
+    assert {each.cross_check for each in proofs} == {SatResult.UNSAT}
     assert not any(each.cycle for each in proofs)
 
 
@@ -35,7 +35,7 @@ def test_raft_is_proved_in_epr() -> None:
     proofs = list(prove_all(Raft().system))
 
     assert len(proofs) == 26 + 9 * 26
-    assert {each.outcome for each in proofs} == {Outcome.PROVED}
+    assert {each.outcome for each in proofs} == {ProofOutcome.PROVED}
     assert not any(each.cycle for each in proofs)
 
 
@@ -44,22 +44,22 @@ def test_hotstuff_is_proved_in_epr() -> None:
     proofs = list(prove_all(HotStuff().system))
 
     assert len(proofs) == 8 + 5 * 8
-    assert {each.outcome for each in proofs} == {Outcome.PROVED}
+    assert {each.outcome for each in proofs} == {ProofOutcome.PROVED}
     assert not any(each.cycle for each in proofs)
 
 
 @pytest.mark.slow
 def test_raft_is_proved_by_both_solvers_with_other_seeds() -> None:
-    assert failing(Raft(), Options(second=True, seeds=5)) == []
+    assert failing(Raft(), Options(cross_check=True, seeds=5)) == []
 
 
 @pytest.mark.thorough
 def test_the_votes_in_promises_suffice_for_paxos() -> None:
-    proofs = list(prove_all(LamportPaxos().system, Options(second=True)))
+    proofs = list(prove_all(LamportPaxos().system, Options(cross_check=True)))
 
     assert len(proofs) == 8 + 6 * 8
-    assert {each.outcome for each in proofs} == {Outcome.PROVED}
-    assert {each.second for each in proofs} == {Answer.UNSAT}
+    assert {each.outcome for each in proofs} == {ProofOutcome.PROVED}
+    assert {each.cross_check for each in proofs} == {SatResult.UNSAT}
     assert not any(each.cycle for each in proofs)
 
 
@@ -84,7 +84,7 @@ def test_a_missing_guard_gives_a_smallest_counterexample_to_induction() -> None:
     """One may already hold the lock when the other takes it: two members, one of them allowed."""
     (proof,) = failing(CarelessLock())
 
-    assert proof.outcome is Outcome.REFUTED
+    assert proof.outcome is ProofOutcome.REFUTED
     assert proof.counterexample is not None
     assert sorted(rows_of(proof.counterexample)) == sorted(
         [
@@ -131,18 +131,19 @@ def test_a_wrong_initial_state_is_shown_as_such() -> None:
 
 def test_exceeding_the_limit_gives_unknown() -> None:
     obligation = next(o for o in obligations(EagerPaxos().system) if o.name.endswith("is safe"))
-    made = prove(FlexiblePaxos().system, obligation, Options(Limits(resources=10)))
+    made = prove(FlexiblePaxos().system, obligation, Options(SolverLimits(resources=10)))
 
-    assert made.outcome is Outcome.UNKNOWN
+    assert made.outcome is ProofOutcome.UNKNOWN
     assert not made.holds
     assert made.reason
 
 
 def test_the_lack_of_a_finite_counterexample_is_not_a_proof() -> None:
     made = {
-        each.obligation.name: each for each in prove_all(Endless().system, Options(Limits(100_000)))
+        each.obligation.name: each
+        for each in prove_all(Endless().system, Options(SolverLimits(100_000)))
     }
 
-    assert made["initially: nothing is marked"].outcome is Outcome.PROVED
-    assert made["mark: nothing is marked"].outcome is not Outcome.PROVED
+    assert made["initially: nothing is marked"].outcome is ProofOutcome.PROVED
+    assert made["mark: nothing is marked"].outcome is not ProofOutcome.PROVED
     assert made["mark: nothing is marked"].counterexample is None

@@ -5,13 +5,13 @@ from itertools import product
 
 import pytest
 
-from paxiom.proofs.prove import Outcome
+from paxiom.proofs.prove import ProofOutcome
 from paxiom.proofs.quorum import THEOREMS, prove
-from paxiom.proofs.quorum.counting import Everybody, Instance, N, Named, Statement, number
-from paxiom.proofs.solving import Answer
+from paxiom.proofs.quorum.counting import AllNodes, Instance, N, NamedSet, Statement, number
+from paxiom.proofs.solving import SatResult
 from support import quorums_by_hand as by_hand
 
-WEIGHTED = "weighted majorities meet"
+WEIGHTED = "weighted majorities intersect"
 SLOW_BY_HAND = ("fast Byzantine quorums", 0)
 LOOSER = [
     # The least counterexample has 7 nodes: by hand, all choices of 3 sets of 6 are gone through.
@@ -33,7 +33,7 @@ def counterexamples(
     for each in instances(statement, n):
         hypotheses, goal = rule(n, each.sets, each.numbers)
         near = all(excess + by >= 0 for excess, by in zip(hypotheses, slack, strict=True))
-        if near and goal < 0 and each.satisfies(statement.telling):
+        if near and goal < 0 and each.satisfies(statement.nontrivial):
             yield each
 
 
@@ -49,10 +49,10 @@ def confirm_the_least(
 
 @pytest.mark.parametrize("name", THEOREMS)
 def test_both_solvers_prove_it(name: str) -> None:
-    attempt = prove(THEOREMS[name], second=True)
+    attempt = prove(THEOREMS[name], cross_check=True)
 
-    assert attempt.outcome is Outcome.PROVED
-    assert attempt.second is Answer.UNSAT
+    assert attempt.outcome is ProofOutcome.PROVED
+    assert attempt.cross_check is SatResult.UNSAT
     assert attempt.holds
 
 
@@ -94,7 +94,7 @@ def test_every_rule_is_tight(name: str, place: int) -> None:
     statement = THEOREMS[name]
     attempt = prove(statement.loosened(place))
 
-    assert attempt.outcome is Outcome.REFUTED
+    assert attempt.outcome is ProofOutcome.REFUTED
     assert attempt.counterexample is not None
     if name != WEIGHTED:
         slack = tuple(int(each == place) for each in range(len(statement.hypotheses)))
@@ -127,7 +127,10 @@ def test_weights_on_small_sets() -> None:
 
 def test_a_real_grid() -> None:
     """What the theorems about grids assume of A and B is true of covers, rows and columns."""
-    cover, cross = THEOREMS["grid: a cover meets a column"], THEOREMS["grid: a row meets a column"]
+    cover, cross = (
+        THEOREMS["grid: a cover intersects a column"],
+        THEOREMS["grid: a row intersects a column"],
+    )
     rows, columns = 2, 3
     at = {(r, c): r * columns + c + 1 for r in range(rows) for c in range(columns)}
     for chosen in product(range(rows), repeat=columns):
@@ -144,12 +147,12 @@ def test_a_real_grid() -> None:
 
 
 def test_statements_are_readable() -> None:
-    f, a, b = number("f"), Named("A"), Named("B")
+    f, a, b = number("f"), NamedSet("A"), NamedSet("B")
     made = Instance(4, {"A": frozenset({2, 1}), "B": frozenset({3, 4})}, {"f": 1})
 
     assert str(2 * f + 1) == "2f + 1"
     assert str(N - f - 1) == "n - f - 1"
-    assert str((Everybody() - (a & b)).size >= N - f) == "|all - (A ∩ B)| ≥ n - f"
+    assert str((AllNodes() - (a & b)).size >= N - f) == "|all - (A ∩ B)| ≥ n - f"
     assert str(made) == "n=4, f=1, A={1,2}, B={3,4}"
     assert str((2 * a.size > N).loosened()) == "2|A| ≥ n"
     assert str((a.size >= 2 * f + 1).loosened()) == "|A| ≥ 2f"

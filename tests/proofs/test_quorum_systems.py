@@ -47,7 +47,7 @@ def test_each_axiom_is_an_order_or_follows_from_a_theorem(name: str) -> None:
         if reason == ORDER:
             assert axiom.endswith(("is ordered", "before the first", "are ordered by term"))
         else:
-            assert prove(THEOREMS[reason], second=True).holds
+            assert prove(THEOREMS[reason], cross_check=True).holds
 
 
 def subsets(n: int) -> Sets:
@@ -72,13 +72,13 @@ def axioms_hold(system: System, n: int, quorums: tuple[Sets, Sets]) -> bool:
     try:
         Scope(system, sizes, rigid, {name: {(): 0} for name in system.functions})
     except LogicError as error:
-        assert "violates the axiom 'quorums meet'" in str(error)  # noqa: PT017 - or none is raised
+        assert "violates the axiom 'quorums intersect'" in str(error)  # noqa: PT017 - or none is raised
         return False
     return True
 
 
 def theorem_for(system: System) -> Statement:
-    return THEOREMS[system.theorems["quorums meet"]]
+    return THEOREMS[system.theorems["quorums intersect"]]
 
 
 def pairs(system: System, quorums: tuple[Sets, Sets]) -> Iterator[dict[str, frozenset[int]]]:
@@ -157,7 +157,7 @@ def test_majorities_are_those_of_the_theorem(n: int) -> None:
 
     assert quorums
     for a, b in product(quorums, repeat=2):
-        follows("majorities meet", Instance(n, {"A": a, "B": b}))
+        follows("majorities intersect", Instance(n, {"A": a, "B": b}))
 
 
 @pytest.mark.parametrize("weights", [(1,), (3, 1, 1), (2, 1, 1, 0), (3, 2, 2, 1, 1)])
@@ -166,7 +166,7 @@ def test_weighted_majorities_are_those_of_the_theorem(weights: tuple[int, ...]) 
     pair = weighted_majorities(tuple(zip(node_ids(n), weights, strict=True)))
     for sets in both_kinds(pair):
         numbered = dict(enumerate(weights, start=1))
-        follows("weighted majorities meet", Instance(n, sets, weights=numbered))
+        follows("weighted majorities intersect", Instance(n, sets, weights=numbered))
 
 
 def lines(system: QuorumSystem, members: tuple[NodeId, ...]) -> Sets:
@@ -186,7 +186,7 @@ def test_a_row_and_a_column_are_those_of_the_theorem(rows: int, wide: int) -> No
         row = next(line for line in lines(pair.first, members) if line <= sets["A"])
         column = next(line for line in lines(pair.second, members) if line <= sets["B"])
         made = Instance(len(members), {**sets, "Row": row, "Column": column})
-        follows("grid: a row meets a column", made)
+        follows("grid: a row intersects a column", made)
 
 
 @pytest.mark.parametrize(("rows", "wide"), GRIDS)
@@ -198,7 +198,9 @@ def test_a_cover_and_a_column_are_those_of_the_theorem(rows: int, wide: int) -> 
     for sets in both_kinds(pair):
         known = lines(pair.second.other, pair.members)
         column = next(line for line in known if line <= sets["B"])
-        follows("grid: a cover meets a column", Instance(len(members), {**sets, "Column": column}))
+        follows(
+            "grid: a cover intersects a column", Instance(len(members), {**sets, "Column": column})
+        )
 
 
 @pytest.mark.parametrize("n", range(1, 7))

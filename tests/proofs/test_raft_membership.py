@@ -4,8 +4,8 @@ import pytest
 
 from paxiom.proofs.audit import audit
 from paxiom.proofs.obligations import obligations
-from paxiom.proofs.prove import Options, Outcome, prove, prove_all
-from paxiom.proofs.solving import Answer
+from paxiom.proofs.prove import Options, ProofOutcome, prove, prove_all
+from paxiom.proofs.solving import SatResult
 from paxiom.spec.abstract.raft_membership import RaftMembership
 
 HEART = (  # of the proof
@@ -23,17 +23,17 @@ def test_the_heart_of_the_proof_is_in_epr() -> None:
     system = RaftMembership().system
     proofs = [prove(system, each) for each in obligations(system) if each.name in HEART]
 
-    assert [each.outcome for each in proofs] == [Outcome.PROVED] * len(HEART)
+    assert [each.outcome for each in proofs] == [ProofOutcome.PROVED] * len(HEART)
     assert not any(each.cycle for each in proofs)
 
 
 @pytest.mark.slow  # minutes
 def test_everything_is_proved_by_both_solvers() -> None:
-    proofs = list(prove_all(RaftMembership().system, Options(second=True)))
+    proofs = list(prove_all(RaftMembership().system, Options(cross_check=True)))
 
     assert len(proofs) == 11 * 66
-    assert {each.outcome for each in proofs} == {Outcome.PROVED}
-    assert {each.second for each in proofs} == {Answer.UNSAT}
+    assert {each.outcome for each in proofs} == {ProofOutcome.PROVED}
+    assert {each.cross_check for each in proofs} == {SatResult.UNSAT}
     assert not any(each.cycle for each in proofs)
 
 
@@ -41,7 +41,7 @@ def test_everything_is_proved_by_both_solvers() -> None:
 def test_all_guards_and_axioms_are_needed_but_those_declared_unneeded() -> None:
     """Each omission breaks a proof by a counterexample."""
     found = [each for each in audit(RaftMembership().system) if each.kind in ("guard", "axiom")]
-    unneeded = {each.name for each in found if each.answer is not Answer.SAT}
+    unneeded = {each.name for each in found if each.answer is not SatResult.SAT}
 
     assert all(each.as_declared for each in found)
     assert unneeded == {"grant[0]", "elect[0]", "apply[2]", "apply[3]"}

@@ -3,7 +3,7 @@
 import pytest
 
 from paxiom.proofs.prove import prove_all
-from paxiom.proofs.solving import Answer
+from paxiom.proofs.solving import SatResult
 from paxiom.proofs.vacuity import Check, checks, reach
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos, Round
@@ -19,7 +19,7 @@ def untaken(system: System) -> list[str]:
     return [name for name in system.actions if name not in taken]
 
 
-def answers(spec: Spec) -> dict[str, Answer]:
+def answers(spec: Spec) -> dict[str, SatResult]:
     return {each.name: each.answer for each in checks(spec.system)}
 
 
@@ -28,7 +28,7 @@ def answers(spec: Spec) -> dict[str, Answer]:
 def test_paxos_can_begin_take_each_action_and_decide_twice(spec: type[Spec]) -> None:
     found = answers(spec())
 
-    assert set(found.values()) == {Answer.SAT}
+    assert set(found.values()) == {SatResult.SAT}
     assert len(found) == 2 + 1 + 5 + 1
     assert untaken(spec().system) == []
 
@@ -51,7 +51,7 @@ def test_the_trace_to_two_decisions_needs_two_nodes_and_is_executed() -> None:
 def test_raft_can_begin_take_each_action_commit_in_two_terms_and_overwrite_an_entry() -> None:
     found = answers(Raft())
 
-    assert set(found.values()) == {Answer.SAT}
+    assert set(found.values()) == {SatResult.SAT}
     assert len(found) == 2 + 4 + 9 + 2
     assert untaken(Raft().system) == []
 
@@ -62,16 +62,16 @@ def test_contradictory_axioms_are_detected() -> None:
 
     found = answers(ContradictoryPaxos())
 
-    assert set(found.values()) == {Answer.UNSAT}
+    assert set(found.values()) == {SatResult.UNSAT}
 
 
 def test_an_action_that_the_invariants_never_allow_is_detected() -> None:
     assert answers(StuckLock()) == {
-        "axioms and first state": Answer.SAT,
-        "axioms and invariants": Answer.SAT,
-        "a state that violates 'exclusion'": Answer.SAT,
-        "take changes something": Answer.UNSAT,
-        "give_back changes something": Answer.UNSAT,
+        "axioms and first state": SatResult.SAT,
+        "axioms and invariants": SatResult.SAT,
+        "a state that violates 'exclusion'": SatResult.SAT,
+        "take changes something": SatResult.UNSAT,
+        "give_back changes something": SatResult.UNSAT,
     }
 
 
@@ -91,7 +91,7 @@ def test_trivial_safety_and_stuttering_actions_are_detected() -> None:
     found = answers(TrivialLock())
 
     assert all(proof.holds for proof in prove_all(TrivialLock().system))
-    assert [name for name, answer in found.items() if answer is Answer.UNSAT] == [
+    assert [name for name, answer in found.items() if answer is SatResult.UNSAT] == [
         "a state that violates 'exclusion'",
         "take changes something",
     ]
@@ -113,7 +113,7 @@ def test_impossible_scenarios_are_detected() -> None:
     found: dict[str, Check] = {each.name: each for each in checks(HandedOver().system)}
     trace = found["reachable: handed over"].trace
 
-    assert found["reachable: taken twice"].answer is Answer.UNSAT
+    assert found["reachable: taken twice"].answer is SatResult.UNSAT
     assert found["reachable: taken twice"].trace is None
     assert trace is not None
     assert [name for name, _ in trace.steps] == ["take", "give_back", "take"]

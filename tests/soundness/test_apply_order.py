@@ -23,7 +23,7 @@ from paxiom.model_check.model.model import (
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.protocols.raft.service import replicated
 from paxiom.model_check.targets.models import built_in
-from paxiom.spec.properties.replicated_log import History, applied_in_order
+from paxiom.spec.properties.replicated_log import LogHistory, applied_in_order
 
 A, B, C = (Apply(index, None, 1) for index in (1, 2, 3))
 Steps = tuple[tuple[Effect, ...], ...]
@@ -89,8 +89,8 @@ class WatchesOnlyApply(LogMonitor):
 class RecordsNothing(LogMonitor):
     """Sees the ghost effect, and drops it."""
 
-    def record(self, history: Hashable, event: MonitorEvent) -> History:
-        return History()
+    def record(self, history: Hashable, event: MonitorEvent) -> LogHistory:
+        return LogHistory()
 
 
 class NotShown(LogMonitor):

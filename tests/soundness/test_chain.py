@@ -12,7 +12,7 @@ from paxiom.model_check.targets.models import built_in
 from paxiom.model_check.testing.saved_run import check_saved_run
 from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
-from paxiom.proofs.prove import Outcome, prove
+from paxiom.proofs.prove import ProofOutcome, prove
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.spec.abstract.abstractions import consensus
 from paxiom.spec.abstract.consensus import Value
@@ -66,7 +66,7 @@ class Symbols(Spec):
 
 
 S = Symbols()
-MAJORITIES, BYZANTINE = "majorities meet", "Byzantine quorums share an honest node"
+MAJORITIES, BYZANTINE = "majorities intersect", "Byzantine quorums share an honest node"
 
 
 def scope(nodes: int, quorums: Iterable[tuple[int, ...]], faulty: tuple[int, ...] = ()) -> Scope:
@@ -118,9 +118,9 @@ HUB = [(0, 1), (0, 2), (0, 3), (1, 2, 3)]  # majorities if node 0 has two votes
         (intersect(), MAJORITIES, scope(3, combinations(range(3), 2)), True),
         (intersect(), MAJORITIES, scope(3, [(0,)]), False),
         (intersect(), MAJORITIES, scope(4, HUB), False),
-        (intersect(), "flexible quorums meet", scope(4, HUB), False),
+        (intersect(), "flexible quorums intersect", scope(4, HUB), False),
         (intersect(), "overlap", scope(4, HUB), False),
-        (intersect(), "weighted majorities meet", scope(4, HUB), True),
+        (intersect(), "weighted majorities intersect", scope(4, HUB), True),
         (HONEST, BYZANTINE, scope(4, combinations(range(4), 3), faulty=(0,)), True),
         (HONEST, BYZANTINE, scope(3, combinations(range(3), 2)), False),
     ],
@@ -191,7 +191,7 @@ def test_a_spec_that_decides_an_unproposed_value_is_not_consensus() -> None:
         o for o in abstraction_obligations(spec.system, consensus(spec)) if o.action == "decide"
     )
 
-    assert prove(spec.system, step).outcome is Outcome.REFUTED
+    assert prove(spec.system, step).outcome is ProofOutcome.REFUTED
 
 
 SWAPS = """

@@ -8,7 +8,7 @@ import pytest
 
 from paxiom import Step, Verdict
 from paxiom.model_check.explore import reference
-from paxiom.proofs.prove import Outcome, Proof
+from paxiom.proofs.prove import Proof, ProofOutcome
 from paxiom.spec.properties.histories import LinearizabilityResult
 from support.explorers import Explore
 from support.scripted import Scripted, default_explorers, model_of
@@ -58,7 +58,7 @@ def test_only_holds_is_truthy() -> None:
 def test_an_unknown_proof_or_history_is_falsy() -> None:
     anything: Any = object()
 
-    assert [each for each in Outcome if Proof(anything, each, 0, 0)] == [Outcome.PROVED]
+    assert [each for each in ProofOutcome if Proof(anything, each, 0, 0)] == [ProofOutcome.PROVED]
     assert LinearizabilityResult()
     assert not LinearizabilityResult(anything)
     assert not LinearizabilityResult(undecided=("key",))

@@ -24,7 +24,7 @@ def is_linearizable(file: Path, text: str) -> bool:
     calls, result = check_history(read_history(file))
     assert calls
     assert not result.undecided
-    return not result.unexplained
+    return not result.violation
 
 
 def log(*operations: str, process: str = "0") -> str:

@@ -8,7 +8,7 @@ from paxiom.impl.names import NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Send, Step, broadcast
 from paxiom.model_check.model.model import Bound, Emitted, Model, MonitorEvent
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.spec.properties.consensus import History
+from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.property import Property, Subject, always, reachable, step
 from support.rumours import Gossip, Rumour, Rumours, Tell, rumours
 
@@ -89,9 +89,9 @@ class Failing(Rumours):
 class FirstCome(ConsensusMonitor):
     """Records only decisions of the first node."""
 
-    def record(self, history: Hashable, event: MonitorEvent) -> History:
+    def record(self, history: Hashable, event: MonitorEvent) -> ConsensusHistory:
         """As the class says."""
-        assert isinstance(history, History)
+        assert isinstance(history, ConsensusHistory)
         if isinstance(event, Emitted) and event.node != N1:
             return history
         return ConsensusMonitor.record(self, history, event)
@@ -104,9 +104,9 @@ class Watchful(ConsensusMonitor):
         """As the class says."""
         return isinstance(event, Emitted) and isinstance(event.effect, Send)
 
-    def record(self, history: Hashable, event: MonitorEvent) -> History:
+    def record(self, history: Hashable, event: MonitorEvent) -> ConsensusHistory:
         """As the class says."""
-        assert isinstance(history, History)
+        assert isinstance(history, ConsensusHistory)
         return history
 
 
@@ -116,7 +116,7 @@ def only_first(state: Gossip) -> Value | None:
 
 
 @always(Subject.HISTORY)
-def first_node_decides_nothing(history: History) -> bool:
+def first_node_decides_nothing(history: ConsensusHistory) -> bool:
     """Nothing is decided by the first node."""
     return all(decision.node != N1 for decision in history.decisions)
 
@@ -128,7 +128,7 @@ def first_node_knows_nothing(nodes: tuple[Gossip, ...]) -> bool:
 
 
 @reachable(Subject.ALL)
-def first_value_proposed(nodes: tuple[Gossip, ...], history: History) -> bool:
+def first_value_proposed(nodes: tuple[Gossip, ...], history: ConsensusHistory) -> bool:
     """A node has a value, and a was proposed."""
     return any(node.value for node in nodes) and A in history.proposed
 
@@ -140,7 +140,7 @@ def no_two_nodes_know_a(one: Gossip, other: Gossip) -> bool:
 
 
 @always(Subject.NODE_AND_HISTORY)
-def no_node_knows_b(state: Gossip, history: History) -> bool:
+def no_node_knows_b(state: Gossip, history: ConsensusHistory) -> bool:
     """No node knows b, once that is proposed."""
     return B not in history.proposed or state.value != B
 
@@ -152,7 +152,7 @@ def first_node_is_quick(before: Gossip, after: Gossip) -> bool:
 
 
 @step(Subject.HISTORY)
-def a_is_proposed_first(before: History, after: History) -> bool:
+def a_is_proposed_first(before: ConsensusHistory, after: ConsensusHistory) -> bool:
     """Nobody proposes b before a."""
     return B not in after.proposed - before.proposed or A in before.proposed
 
@@ -175,12 +175,18 @@ CHEATS: list[tuple[Callable[[int], Model], str]] = [
         lambda nodes: replace(rumours(nodes), bounds=(Bound("no b", lambda s: s.value != B),)),
         "the bound on Gossip(id=n",
     ),
-    (lambda nodes: replace(rumours(nodes), monitor=FirstCome()), "FirstCome.record(History("),
-    (checked(first_node_decides_nothing), "the property 'first node decides nothing' of History("),
+    (
+        lambda nodes: replace(rumours(nodes), monitor=FirstCome()),
+        "FirstCome.record(ConsensusHistory(",
+    ),
+    (
+        checked(first_node_decides_nothing),
+        "the property 'first node decides nothing' of ConsensusHistory(",
+    ),
     (checked(first_node_knows_nothing), "the property 'first node knows nothing' of (Gossip("),
     (checked(first_value_proposed), "the property 'first value proposed' of (Gossip("),
     (checked(no_two_nodes_know_a), "the property 'no two nodes know a' of Gossip("),
     (checked(no_node_knows_b), "the property 'no node knows b' of Gossip("),
     (checked(first_node_is_quick), "the property 'first node is quick' of Gossip("),
-    (checked(a_is_proposed_first), "the property 'a is proposed first' of History("),
+    (checked(a_is_proposed_first), "the property 'a is proposed first' of ConsensusHistory("),
 ]

@@ -4,7 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator
 
-from paxiom.model_check.learn.claims import Claim, Verdict, topics
+from paxiom.model_check.learn.claims import Claim, ClaimVerdict, topics
 from support.checkout import SOURCE
 
 PAGE = SOURCE / "docs/explanation/claims.md"
@@ -16,7 +16,7 @@ HEAD = "| | claim | verdict | shown by | more |\n|---:|---|---|---|---|\n"
 def tables() -> Iterator[str]:
     """Write how many there are, and each topic."""
     verdicts = Counter(claim.verdict for topic in topics() for claim in topic.claims)
-    counts = ", ".join(f"{verdicts[each]} {each}" for each in Verdict)
+    counts = ", ".join(f"{verdicts[each]} {each}" for each in ClaimVerdict)
     yield f"\n{verdicts.total()} claims: {counts}.\n"
     for topic in topics():
         yield f"\n## {topic.title}\n\n{HEAD}"
@@ -30,7 +30,7 @@ def _row(claim: Claim) -> str:
     evidence = f"`paxiom {claim.run}`: {claim.scope}"
     more = "; ".join(filter(None, (claim.tutorial, claim.source)))
     more = re.sub(r"docs/([\w-]+)/([\w-]+\.md)", r"[\2](../\1/\2)", more)
-    return f"| {claim.number} | {claim.says} | {answer} | {evidence} | {more} |\n"
+    return f"| {claim.number} | {claim.statement} | {answer} | {evidence} | {more} |\n"
 
 
 def written() -> str:

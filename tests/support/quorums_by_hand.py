@@ -70,8 +70,8 @@ def two_sizes(one: str, other: str) -> Rule:
 
 
 THEOREMS: Mapping[str, Rule] = {
-    "majorities meet": lambda n, s, _: met(majorities(n, s), goal=common(s) - 1),
-    "crash quorums meet": lambda n, s, x: met(
+    "majorities intersect": lambda n, s, _: met(majorities(n, s), goal=common(s) - 1),
+    "crash quorums intersect": lambda n, s, x: met(
         n - (2 * x["f"] + 1), sized(n - x["f"], s), goal=common(s) - 1
     ),
     "crash availability": lambda n, s, x: met(
@@ -83,8 +83,8 @@ THEOREMS: Mapping[str, Rule] = {
     "overlap": lambda n, s, x: met(
         len(s["A"]) - x["R"], len(s["B"]) - x["W"], goal=common(s) - (x["R"] + x["W"] - n)
     ),
-    "read and write quorums meet": two_sizes("R", "W"),
-    "flexible quorums meet": two_sizes("q1", "q2"),
+    "read and write quorums intersect": two_sizes("R", "W"),
+    "flexible quorums intersect": two_sizes("q1", "q2"),
     "Byzantine overlap": lambda n, s, x: met(
         3 * x["f"] + 1 - n, sized(2 * x["f"] + 1, s), goal=common(s) - (x["f"] + 1)
     ),
@@ -109,7 +109,7 @@ THEOREMS: Mapping[str, Rule] = {
     "2f+1 have f+1 honest nodes": lambda _, s, x: met(
         faulty(s, x), len(s["A"]) - (2 * x["f"] + 1), goal=len(s["A"] - s["F"]) - (x["f"] + 1)
     ),
-    "fast quorums meet": lambda n, s, x: met(
+    "fast quorums intersect": lambda n, s, x: met(
         len(s["C"]) - x["q"],
         sized(x["qf"], s),
         x["q"] + 2 * x["qf"] - 2 * n - 1,
@@ -131,10 +131,10 @@ THEOREMS: Mapping[str, Rule] = {
         min(more_than_half(s["A"], s["Old"]), more_than_half(s["B"], s["New"])),
         goal=common(s) - 1,
     ),
-    "grid: a cover meets a column": lambda _, s, __: met(
+    "grid: a cover intersects a column": lambda _, s, __: met(
         len(s["A"] & s["Column"]) - 1, -len(s["Column"] - s["B"]), goal=common(s) - 1
     ),
-    "grid: a row meets a column": lambda _, s, __: met(
+    "grid: a row intersects a column": lambda _, s, __: met(
         len(s["Row"] & s["Column"]) - 1,
         -len(s["Row"] - s["A"]),
         -len(s["Column"] - s["B"]),

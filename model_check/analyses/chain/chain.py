@@ -163,7 +163,7 @@ def proved_links(scope: Scope, how: Options, watch: Counting) -> Iterator[ChainL
     )
     if not proofs.complete:
         return
-    link = _axioms_link(scope, watch, second=how.second)
+    link = _axioms_link(scope, watch, cross_check=how.cross_check)
     yield link
     abstraction = _abstraction_of(system)
     if abstraction and link.verdict is not ChainVerdict.INTERRUPTED:
@@ -174,7 +174,7 @@ def _any_number(system: System) -> str:
     return f"any number of each of {', '.join(sort.__name__ for sort in system.sorts)}"
 
 
-def _axioms_link(scope: Scope, watch: Counting, *, second: bool) -> ChainLink:
+def _axioms_link(scope: Scope, watch: Counting, *, cross_check: bool) -> ChainLink:
     """Check that each axiom is an instance of its theorem, and prove that theorem."""
     system = scope.system
     began, count = time.perf_counter(), watch("quorums", "axioms")
@@ -182,7 +182,7 @@ def _axioms_link(scope: Scope, watch: Counting, *, second: bool) -> ChainLink:
     rest = ChainVerdict.HOLDS
     try:
         for name in system.axioms:
-            axioms.append(_axiom(scope, name, second=second))
+            axioms.append(_axiom(scope, name, cross_check=cross_check))
             count(len(axioms))
     except KeyboardInterrupt:
         rest = ChainVerdict.INTERRUPTED
@@ -200,7 +200,7 @@ def _axioms_link(scope: Scope, watch: Counting, *, second: bool) -> ChainLink:
     )
 
 
-def _axiom(scope: Scope, name: str, *, second: bool) -> Axiom:
+def _axiom(scope: Scope, name: str, *, cross_check: bool) -> Axiom:
     formula, reason = scope.system.axioms[name], scope.system.theorems[name]
     if reason == ORDER:
         unproved = order_mismatch(formula, scope)
@@ -211,7 +211,7 @@ def _axiom(scope: Scope, name: str, *, second: bool) -> Axiom:
         unproved = f"{unknown}; paxiom prove quorum --show lists the names for @axiom(because=...)"
     theorem, verdict = None, ChainVerdict.ASSUMED if unproved else ChainVerdict.HOLDS
     if reason in THEOREMS and not unproved:
-        theorem = prove_one(THEOREMS[reason], second=second)
+        theorem = prove_one(THEOREMS[reason], cross_check=cross_check)
         verdict = LINKS.get(theorem.verdict, ChainVerdict.FAILED)
     return Axiom(
         name=name,

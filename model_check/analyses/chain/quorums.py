@@ -11,7 +11,7 @@ from paxiom.model_check.analyses.chain.records import (
     Theorem,
     worst,
 )
-from paxiom.model_check.analyses.chain.specs import SECOND
+from paxiom.model_check.analyses.chain.specs import CROSS_CHECK
 from paxiom.proofs.quorum import THEOREMS, prove
 from paxiom.proofs.quorum.counting import Statement, shown
 from paxiom.proofs.solving import in_parallel
@@ -20,14 +20,14 @@ QUORUM: Final = "quorum"  # what the theorems are called on the command line
 
 
 def prove_quorums(
-    count: Callable[[int], None], *, second: bool, workers: int | None = None
+    count: Callable[[int], None], *, cross_check: bool, workers: int | None = None
 ) -> QuorumProofs:
     """Prove all theorems; after Ctrl-C, return what is known."""
     began, complete = time.perf_counter(), True
     found: list[Theorem] = []
     try:
         for each in in_parallel(
-            lambda one: prove_one(one, second=second), THEOREMS.values(), workers
+            lambda one: prove_one(one, cross_check=cross_check), THEOREMS.values(), workers
         ):
             found.append(each)
             count(len(found))
@@ -39,18 +39,20 @@ def prove_quorums(
         verdict=worst([rest, *(each.verdict for each in found)]),
         expected=len(THEOREMS),
         seconds=round(time.perf_counter() - began, 3),
-        second=second,
+        cross_check=cross_check,
         complete=complete,
         theorems=found,
     )
 
 
-def prove_one(statement: Statement, *, second: bool) -> Theorem:
+def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
     """Prove a theorem, and refute it with each of its rules loosened by one."""
-    proof = prove(statement, second=second)
+    proof = prove(statement, cross_check=cross_check)
     looser = [_loosened(statement, place) for place in range(len(statement.hypotheses))]
     outcomes = {each.outcome for each in looser}
-    verdict = worst({ProofVerdict(proof.outcome), SECOND[proof.second] or ProofVerdict.PROVED})
+    verdict = worst(
+        {ProofVerdict(proof.outcome), CROSS_CHECK[proof.cross_check] or ProofVerdict.PROVED}
+    )
     if verdict is not ProofVerdict.REFUTED and ProofVerdict.PROVED in outcomes:
         verdict = ProofVerdict.NOT_TIGHT
     elif ProofVerdict.UNKNOWN in outcomes:
@@ -62,7 +64,7 @@ def prove_one(statement: Statement, *, second: bool) -> Theorem:
         source=statement.source,
         outcome=ProofVerdict(proof.outcome),
         verdict=verdict,
-        second=SECOND[proof.second],
+        cross_check=CROSS_CHECK[proof.cross_check],
         seconds=round(proof.seconds, 3),
         counterexample=str(proof.counterexample or ""),
         looser=looser,

@@ -51,7 +51,7 @@ class ProofRecord(Struct, frozen=True, kw_only=True):
 
     name: str
     verdict: ProofVerdict
-    second: ProofVerdict | None  # of cvc5, if it was used
+    cross_check: ProofVerdict | None  # of cvc5, if it was used
     seconds: float
     resources: int  # units of Z3's rlimit
     seeds: int  # further seeds with which it was proved
@@ -62,7 +62,10 @@ class ProofRecord(Struct, frozen=True, kw_only=True):
     @property
     def holds(self) -> bool:
         """Whether every solver that was used proves it."""
-        return self.verdict is ProofVerdict.PROVED and self.second in (None, ProofVerdict.PROVED)
+        return self.verdict is ProofVerdict.PROVED and self.cross_check in (
+            None,
+            ProofVerdict.PROVED,
+        )
 
 
 class VacuityRecord(Struct, frozen=True, kw_only=True):
@@ -93,7 +96,7 @@ class SpecProofs(Struct, frozen=True, kw_only=True):
     proved: int
     seconds: float
     seeds: int
-    second: bool  # whether cvc5 was used
+    cross_check: bool  # whether cvc5 was used
     complete: bool  # not interrupted
     proofs: list[ProofRecord]
     checks: list[VacuityRecord] = []
@@ -121,7 +124,7 @@ class Theorem(Struct, frozen=True, kw_only=True):
     source: str
     outcome: ProofVerdict  # of Z3
     verdict: ProofVerdict  # on it and its looser rules
-    second: ProofVerdict | None  # of cvc5, if it was used
+    cross_check: ProofVerdict | None  # of cvc5, if it was used
     seconds: float
     counterexample: str
     looser: list[LooserRule]
@@ -139,7 +142,7 @@ class QuorumProofs(Struct, frozen=True, kw_only=True):
     verdict: ProofVerdict
     expected: int
     seconds: float
-    second: bool
+    cross_check: bool
     complete: bool
     theorems: list[Theorem]
 

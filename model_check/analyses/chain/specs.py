@@ -19,19 +19,19 @@ from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.counterexample import rows_of
 from paxiom.proofs.obligations import obligations
 from paxiom.proofs.prove import Options, prove, prove_all
-from paxiom.proofs.solving import LIMITS, Answer, in_parallel
+from paxiom.proofs.solving import LIMITS, SatResult, in_parallel
 from paxiom.spec.logic.abstraction import Abstraction
 from paxiom.spec.logic.system import System
 
 Item = TypeVar("Item")
 
-SECOND: Mapping[Answer | None, ProofVerdict | None] = {
+CROSS_CHECK: Mapping[SatResult | None, ProofVerdict | None] = {
     None: None,
-    Answer.UNSAT: ProofVerdict.PROVED,
-    Answer.SAT: ProofVerdict.REFUTED,
-    Answer.UNKNOWN: ProofVerdict.UNKNOWN,
+    SatResult.UNSAT: ProofVerdict.PROVED,
+    SatResult.SAT: ProofVerdict.REFUTED,
+    SatResult.UNKNOWN: ProofVerdict.UNKNOWN,
 }
-POSSIBLE = {Answer.SAT: True, Answer.UNSAT: False, Answer.UNKNOWN: None}
+POSSIBLE = {SatResult.SAT: True, SatResult.UNSAT: False, SatResult.UNKNOWN: None}
 
 
 def prove_spec(
@@ -75,7 +75,7 @@ def prove_spec(
         proved=sum(each.verdict is ProofVerdict.PROVED for each in proofs),
         seconds=round(time.perf_counter() - began, 3),
         seeds=how.seeds,
-        second=how.second,
+        cross_check=how.cross_check,
         complete=complete,
         proofs=proofs,
         checks=checks,
@@ -97,7 +97,7 @@ def _verdict(
     *,
     complete: bool,
 ) -> ProofVerdict:
-    outcomes = {each.verdict for each in proofs} | {each.second for each in proofs}
+    outcomes = {each.verdict for each in proofs} | {each.cross_check for each in proofs}
     possible = {each.possible for each in checks}
     undeclared = {each.needed for each in omissions if not each.as_declared}
     if ProofVerdict.REFUTED in outcomes:
@@ -117,7 +117,7 @@ def _proof(proof: proving.Proof) -> ProofRecord:
     return ProofRecord(
         name=proof.obligation.name,
         verdict=ProofVerdict(proof.outcome),
-        second=SECOND[proof.second],
+        cross_check=CROSS_CHECK[proof.cross_check],
         seconds=round(proof.seconds, 3),
         resources=proof.resources,
         seeds=proof.seeds,

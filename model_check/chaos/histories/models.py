@@ -16,7 +16,7 @@ from msgspec import UNSET
 
 from paxiom.model_check.chaos.histories.edn import write_edn
 from paxiom.model_check.chaos.histories.history import RETURNED_FALSE, Event, History, HistoryError
-from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, judge
+from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, check_linearizability
 from paxiom.spec.properties.linearizability import Returned
 
 READS = {"read", "get"}
@@ -68,7 +68,10 @@ def check_history(history: History) -> tuple[list[Recorded], LinearizabilityResu
     """
     calls = calls_of(history)
     results = [
-        (judge(_with_traced_appends(ordered), Variable()), order_doubt or value_doubt)
+        (
+            check_linearizability(_with_traced_appends(ordered), Variable()),
+            order_doubt or value_doubt,
+        )
         for valued, value_doubt in _empty_values(history, calls)
         for ordered, order_doubt in _orders(history, valued)
     ]
@@ -76,7 +79,7 @@ def check_history(history: History) -> tuple[list[Recorded], LinearizabilityResu
     for result, doubt in results:
         if result.undecided:
             return calls, result
-        if doubt and bool(result.unexplained) != bool(first.unexplained):
+        if doubt and bool(result.violation) != bool(first.violation):
             raise doubt
     return calls, first
 

@@ -8,10 +8,15 @@ from paxiom.impl.runtime.cluster import Checked
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.service import Service, attempt
 from paxiom.model_check.chaos.histories.history import RETURNED_FALSE, SECOND, Event
-from paxiom.model_check.chaos.histories.text import unexplained_lines
+from paxiom.model_check.chaos.histories.text import non_linearizable_lines
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
-from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, Unexplained, judge
+from paxiom.spec.properties.histories import (
+    LinearizabilityResult,
+    NonLinearizable,
+    Recorded,
+    check_linearizability,
+)
 from paxiom.spec.properties.linearizability import Returned
 
 
@@ -86,18 +91,18 @@ class Recorder:
             )
         )
 
-    def judge(self) -> LinearizabilityResult:
+    def check(self) -> LinearizabilityResult:
         """Check the history for linearizability."""
-        return judge(self.calls.values(), self.service)
+        return check_linearizability(self.calls.values(), self.service)
 
     def require_linearizable(self) -> None:
         """Raise NotLinearizableError, with the offending calls, if the check fails."""
-        if found := self.judge().unexplained:
+        if found := self.check().violation:
             raise NotLinearizableError(self.explained(found))
 
-    def explained(self, found: Unexplained) -> str:
+    def explained(self, found: NonLinearizable) -> str:
         """Format the calls that are not linearizable."""
-        return as_text(unexplained_lines(found, self.when, WIDTH_PIPED))
+        return as_text(non_linearizable_lines(found, self.when, WIDTH_PIPED))
 
     def when(self, call: Recorded) -> str:
         """Format the times of a call's invocation and response."""

@@ -10,7 +10,7 @@ from paxiom.model_check.chaos.histories.history import History
 from paxiom.model_check.chaos.histories.models import is_nemesis
 from paxiom.model_check.model.json_values import plain, short, to_json
 from paxiom.model_check.view.text.layout import BAD, HEAD, count, hang, rows
-from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, Unexplained
+from paxiom.spec.properties.histories import LinearizabilityResult, NonLinearizable, Recorded
 
 LINEARIZABLE, VIOLATED, INCOMPLETE = "LINEARIZABLE", "VIOLATED", "INCOMPLETE"
 STYLES = {LINEARIZABLE: "bold green", VIOLATED: BAD, INCOMPLETE: "bold yellow"}
@@ -21,7 +21,7 @@ When = Callable[[Recorded], str]  # where in the recording a call is
 
 def verdict_on(calls: Sequence[Recorded], judgement: LinearizabilityResult) -> str:
     """Return the name of the verdict."""
-    if judgement.unexplained:
+    if judgement.violation:
         return VIOLATED
     decided = not judgement.undecided and any(call.returned < inf for call in calls)
     return LINEARIZABLE if decided else INCOMPLETE
@@ -58,17 +58,17 @@ def history_lines(
     elif verdict == INCOMPLETE:
         facts += "; no operation succeeded"
     yield from hang(Text(f"{verdict}  ", STYLES[verdict]), f"{plain(history.name)}: {facts}", width)
-    if judgement.unexplained:
+    if judgement.violation:
         yield Text()
-        yield from unexplained_lines(judgement.unexplained, when, width, write_edn)
+        yield from non_linearizable_lines(judgement.violation, when, width, write_edn)
 
 
 def _python(value: object) -> str:
     return "nothing" if value is None else short(to_json(value))
 
 
-def unexplained_lines(
-    found: Unexplained, when: When, width: int, write: Callable[[object], str] = _python
+def non_linearizable_lines(
+    found: NonLinearizable, when: When, width: int, write: Callable[[object], str] = _python
 ) -> Iterator[Text]:
     """Print calls that are not linearizable; ``write`` formats their values."""
 

@@ -52,7 +52,7 @@ class ChaosResult:
     @property
     def verdict(self) -> Verdict:
         """PASSED only if a leader was lost, and calls have overlapped."""
-        if self.judgement.unexplained or self.ended:
+        if self.judgement.violation or self.ended:
             return Verdict.VIOLATED
         tells = len(self.leaders) > 1 and overlap(self.recorder.calls.values())
         return Verdict.PASSED if tells and not self.judgement.undecided else Verdict.INCOMPLETE
@@ -101,7 +101,7 @@ class Chaos:
         finally:
             self.processes.stop()
             await self.proxies.close()
-        self.outcome.judgement = self.outcome.recorder.judge()
+        self.outcome.judgement = self.outcome.recorder.check()
         return self.outcome
 
     def trace(self) -> TraceDocument:

@@ -108,7 +108,7 @@ class SimulationResult:
     @property
     def is_wrong(self) -> bool:
         """Whether the history is not linearizable, a node has failed, or the cluster is stuck."""
-        return bool(self.judgement.unexplained or self.simulation.failures or self.is_stuck)
+        return bool(self.judgement.violation or self.simulation.failures or self.is_stuck)
 
     @property
     def is_meaningful(self) -> bool:
@@ -163,7 +163,7 @@ def run(
     simulation.heal()
     recorder = simulation.recorder
     return SimulationResult(
-        simulation, faults, recorder.judge(), [recorder.calls[each] for each in final]
+        simulation, faults, recorder.check(), [recorder.calls[each] for each in final]
     )
 
 

@@ -69,7 +69,7 @@ def shortened_trace(cluster: Cluster, seed: int, server: type[Server] = Server) 
 
     def goes_wrong(shorter: Schedule) -> bool:
         for each in seeds:
-            if run(cluster, each, shorter, server).judgement.unexplained:
+            if run(cluster, each, shorter, server).judgement.violation:
                 seeds[0] = each
                 return True
         return False

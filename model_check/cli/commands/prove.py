@@ -23,7 +23,7 @@ from paxiom.model_check.targets.specs import find
 from paxiom.model_check.view.reports.suites import suite_of_quorums, suite_of_spec
 from paxiom.model_check.view.text.progress import counting
 from paxiom.model_check.view.text.proofs import formula_lines, quorums_lines, specs_lines
-from paxiom.proofs.cross_check import SecondSolverError, require_cvc5
+from paxiom.proofs.cross_check import Cvc5MissingError, require_cvc5
 from paxiom.proofs.prove import Options
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.system import System
@@ -63,9 +63,9 @@ def prove(
     if cross_check:
         try:
             require_cvc5()
-        except SecondSolverError as error:
+        except Cvc5MissingError as error:
             raise UserError(str(error)) from None
-    how = Options(second=cross_check, seeds=seeds, workers=workers)
+    how = Options(cross_check=cross_check, seeds=seeds, workers=workers)
     specs: list[SpecProofs] = []
     quorums = None
     with counting(quiet=quiet) as watch:
@@ -74,7 +74,9 @@ def prove(
             if not specs[-1].complete:
                 break
         if QUORUM in wanted and all(each.complete for each in specs):
-            quorums = prove_quorums(watch(QUORUM, "theorems"), second=cross_check, workers=workers)
+            quorums = prove_quorums(
+                watch(QUORUM, "theorems"), cross_check=cross_check, workers=workers
+            )
     suites = [*map(suite_of_spec, specs), *([suite_of_quorums(quorums)] if quorums else [])]
     reports.publish(suites)
 

@@ -32,7 +32,7 @@ from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports.suites import suite_of_chain
 from paxiom.model_check.view.text.chain import chain_lines
 from paxiom.model_check.view.text.progress import counting
-from paxiom.proofs.cross_check import SecondSolverError, require_cvc5
+from paxiom.proofs.cross_check import Cvc5MissingError, require_cvc5
 from paxiom.proofs.prove import Options
 
 OPTION = "--refinement"  # of models that refine a spec on request
@@ -63,7 +63,7 @@ def verify(
     :param cross_check: Check each proof with cvc5 as well; default: if it is installed.
     """
     name, words = require_model(model)
-    proving = Options(second=_use_cvc5(wanted=cross_check), workers=how.workers)
+    proving = Options(cross_check=_use_cvc5(wanted=cross_check), workers=how.workers)
     chain = _chain(name, words, how, proving, quiet=quiet)
     traces = (link.search.trace for link in chain.links if link.search is not None)
     save_run(run, next(filter(None, traces), None), page_of)
@@ -81,7 +81,7 @@ def _use_cvc5(*, wanted: bool | None) -> bool:
         return False
     try:
         require_cvc5()
-    except SecondSolverError as error:
+    except Cvc5MissingError as error:
         if wanted:
             raise UserError(str(error)) from None
         return False

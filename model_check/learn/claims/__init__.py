@@ -18,7 +18,7 @@ EVERY = "every case within its bounds"
 SCOPES = {"prove": "any number of nodes", "quorums": EVERY, "compare": "measured"}
 
 
-class Verdict(StrEnum):
+class ClaimVerdict(StrEnum):
     """Whether a claim is right."""
 
     TRUE = "true"
@@ -31,8 +31,8 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     number: int
     """Never changes, and is never used again."""
-    says: str
-    verdict: Verdict
+    statement: str
+    verdict: ClaimVerdict
     why: str
     """The reason; of what is true if, first the condition; of what is false, what is right."""
     tutorial: str = ""
@@ -43,9 +43,9 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The evidence: a command, without ``paxiom``."""
     shows: str
     """What the evidence prints, among others."""
-    unlike: str = ""
+    control: str = ""
     """A command that differs from it in what matters; empty if the evidence has both."""
-    instead: str
+    control_output: str
     """What that shows."""
 
     @property
@@ -58,7 +58,7 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     @property
     def answer(self) -> str:
         """The verdict and the reason, as sentences."""
-        end = " " if self.verdict is Verdict.TRUE_IF else ". "
+        end = " " if self.verdict is ClaimVerdict.TRUE_IF else ". "
         return f"{self.verdict.capitalize()}{end}{self.why}"
 
 
@@ -93,7 +93,7 @@ def find(words: str) -> tuple[Topic, ...]:
     wanted = words.casefold()
     found = []
     for topic in topics():
-        texts = {each: f"{each.says} {each.why} {each.tutorial}" for each in topic.claims}
+        texts = {each: f"{each.statement} {each.why} {each.tutorial}" for each in topic.claims}
         claims = tuple(each for each, text in texts.items() if wanted in text.casefold())
         if claims:
             found.append(Topic(topic.title, claims))

@@ -26,7 +26,7 @@ def claim_lines(claim: Claim, width: int) -> Iterator[Text]:
         "tutorial": claim.tutorial,
         "source": claim.source,
         "shown by": f"paxiom {claim.run} ({claim.scope})",
-        "compare with": f"paxiom {claim.unlike}" if claim.unlike else "",
+        "compare with": f"paxiom {claim.control}" if claim.control else "",
     }
     for label, text in facts.items():
         if text:
@@ -34,5 +34,5 @@ def claim_lines(claim: Claim, width: int) -> Iterator[Text]:
 
 
 def _said(claim: Claim, width: int) -> Iterator[Text]:
-    yield from hang(Text(f"{claim.number:>5}  ", HEAD), claim.says, width)
+    yield from hang(Text(f"{claim.number:>5}  ", HEAD), claim.statement, width)
     yield from hang(" " * 7, Text(claim.answer, DIM), width)

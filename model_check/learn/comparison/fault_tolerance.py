@@ -19,8 +19,8 @@ from paxiom.model_check.explore.progress import Watch
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.learn.comparison.measure import ProtocolRecord
-from paxiom.model_check.learn.comparison.protocols import ENTRIES, Entry, Nodes, Timers
-from paxiom.model_check.learn.comparison.rounds import Rounds
+from paxiom.model_check.learn.comparison.protocols import PROTOCOLS, ComparedProtocol, Nodes, Timers
+from paxiom.model_check.learn.comparison.rounds import Lockstep
 from paxiom.model_check.model.model import (
     Emitted,
     Model,
@@ -33,10 +33,10 @@ from paxiom.model_check.targets.search import SearchOptions, search
 from paxiom.spec.property import Property, Subject, always
 
 TURNS = 2  # of each node: the first may only bring it up to date
-MOST_STATES = 20_000  # after a state from which no run decided
+MAX_STATES = 20_000  # after a state from which no run decided
 
 
-class StopsRecord(Struct, frozen=True, kw_only=True):
+class ToleranceRecord(Struct, frozen=True, kw_only=True):
     """Whether the running nodes can always decide, within bounds.
 
     If the nodes that fail may lie, whether the others keep the properties of the protocol.
@@ -44,7 +44,7 @@ class StopsRecord(Struct, frozen=True, kw_only=True):
 
     nodes: int
     stops: int
-    lies: bool
+    is_byzantine: bool
     bounds: list[str]
     verdict: Verdict
     expected: Verdict  # from runs in which these nodes are down from the start
@@ -54,20 +54,20 @@ class StopsRecord(Struct, frozen=True, kw_only=True):
     steps: int | None  # to a state from which no run decides
 
 
-def explore_stops(
+def explore_tolerance(
     protocols: Sequence[ProtocolRecord],
     faults: int,
     rounds: int,
     how: SearchOptions,
     watch: Watch,
-) -> dict[str, list[StopsRecord]]:
+) -> dict[str, list[ToleranceRecord]]:
     """Explore how many stops each protocol survives, for 1 to ``faults`` of them, until Ctrl-C.
 
     ``rounds`` is the number of ballots, terms or views.
     """
-    explored: dict[str, list[StopsRecord]] = {}
+    explored: dict[str, list[ToleranceRecord]] = {}
     for name, model in _models(protocols, faults, rounds):
-        found = explore_stop(ENTRIES[name], model, how, watch)
+        found = check_tolerance(PROTOCOLS[name], model, how, watch)
         explored.setdefault(name, []).append(found)
         if found.stopped == INTERRUPTED:
             break
@@ -79,37 +79,41 @@ def _models(
 ) -> Iterator[tuple[str, Model]]:
     """Yield the fewest nodes for a number of stops, also with one more stop, and one node fewer."""
     for protocol in protocols:
-        make = ENTRIES[protocol.name].model
+        make = PROTOCOLS[protocol.name].model
         for most, fewest in enumerate(protocol.nodes_for_faults[:faults], 1):
             if make and fewest:
                 for nodes, stops in ((fewest, most), (fewest, most + 1), (fewest - 1, most)):
-                    yield protocol.name, make(nodes, rounds, ENTRIES[protocol.name].faults(stops))
+                    yield protocol.name, make(nodes, rounds, PROTOCOLS[protocol.name].faults(stops))
 
 
-def explore_stop(
-    entry: Entry,
+def check_tolerance(
+    entry: ComparedProtocol,
     model: Model,
     how: SearchOptions = SearchOptions(),
     watch: Watch = lambda _: None,
-) -> StopsRecord:
+) -> ToleranceRecord:
     """Search ``model`` for a state from which the running nodes cannot decide.
 
     If nodes may be Byzantine, search for a violation of its own properties.
     """
     nodes, stops = len(model.nodes), model.faults.crash_stops or model.faults.byzantine
-    if not entry.lies:
+    if not entry.is_byzantine:
         model = _asking_for_decisions(entry, model)
     result = search(model, how, watch)
     verdict, stopped = result.verdict, result.stopped
-    if result.violation and not entry.lies and not _is_stuck(entry, model, result.violation.trace):
+    if (
+        result.violation
+        and not entry.is_byzantine
+        and not _is_stuck(entry, model, result.violation.trace)
+    ):
         verdict, stopped = Verdict.INCOMPLETE, "a run to a decision was neither found nor excluded"
-    return StopsRecord(
+    return ToleranceRecord(
         nodes=nodes,
         stops=stops,
-        lies=entry.lies,
+        is_byzantine=entry.is_byzantine,
         bounds=[bound.name for bound in model.bounds],
         verdict=verdict,
-        expected=Verdict.HOLDS if stops <= entry.may_stop(nodes) else Verdict.VIOLATED,
+        expected=Verdict.HOLDS if stops <= entry.tolerated_faults(nodes) else Verdict.VIOLATED,
         stopped=stopped,
         states=result.states,
         symmetry=result.symmetry,
@@ -117,7 +121,7 @@ def explore_stop(
     )
 
 
-def _asking_for_decisions(entry: Entry, model: Model) -> Model:
+def _asking_for_decisions(entry: ComparedProtocol, model: Model) -> Model:
     """Return a model whose only property is that the running nodes can decide."""
     return replace(
         model,
@@ -127,13 +131,13 @@ def _asking_for_decisions(entry: Entry, model: Model) -> Model:
     )
 
 
-def _is_stuck(entry: Entry, model: Model, trace: Trace) -> bool:
+def _is_stuck(entry: ComparedProtocol, model: Model, trace: Trace) -> bool:
     """Whether nothing is decided in any state that follows the trace, within bounds."""
     last = trace.steps[-1].target if trace.steps else trace.initial
     assert last is not None, "a state is violated, not a step"
     undecided = replace(model, monitor=Decisions(entry.done), properties=(nothing_is_decided,))
     start = replace(last, history=False)
-    return explore(undecided, start=start, max_states=MOST_STATES).verdict is Verdict.HOLDS
+    return explore(undecided, start=start, max_states=MAX_STATES).verdict is Verdict.HOLDS
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,7 +165,7 @@ def nothing_is_decided(decided: bool) -> bool:  # noqa: FBT001
     return not decided
 
 
-def _can_decide(entry: Entry, nodes: Nodes) -> Property:
+def _can_decide(entry: ComparedProtocol, nodes: Nodes) -> Property:
     """Make the property that the running nodes can decide a value."""
     protocol = entry.make(nodes)
 
@@ -170,12 +174,12 @@ def _can_decide(entry: Entry, nodes: Nodes) -> Property:
         """The running nodes can decide a value."""
         up = {node: state for node, state in zip(nodes, seen, strict=True) if state is not None}
         decided = any(getattr(state, "decided", None) for state in up.values())
-        return decided or _decides(entry, Rounds(protocol, up))
+        return decided or _decides(entry, Lockstep(protocol, up))
 
     return a_decision_can_follow
 
 
-def _decides(entry: Entry, rounds: Rounds) -> bool:
+def _decides(entry: ComparedProtocol, rounds: Lockstep) -> bool:
     """Send a request to all nodes; and again after each has tried to lead, or a timer has fired."""
     up = tuple(rounds.states)
 

@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterable, Mapping
 import numpy as np
 from msgspec import Struct
 
-from paxiom.model_check.learn.comparison.protocols import ENTRIES, Entry
-from paxiom.model_check.learn.comparison.rounds import Price
+from paxiom.model_check.learn.comparison.protocols import PROTOCOLS, ComparedProtocol
+from paxiom.model_check.learn.comparison.rounds import Measurement
 
 SIZES = range(3, 16)  # nodes that figures are measured for
-MOST_FAULTS = 3
+MAX_FAULTS = 3
 
 
 class Cost(Struct, frozen=True):
@@ -45,19 +45,19 @@ def polynomial(points: Mapping[int, int]) -> str:
 
 def measure_all() -> list[ProtocolRecord]:
     """Measure every protocol."""
-    return [_measured(name, entry) for name, entry in ENTRIES.items()]
+    return [_measured(name, entry) for name, entry in PROTOCOLS.items()]
 
 
-def _measured(name: str, entry: Entry) -> ProtocolRecord:
-    survives = {count: entry.may_stop(count) for count in range(2, 3 * MOST_FAULTS + 2)}
+def _measured(name: str, entry: ComparedProtocol) -> ProtocolRecord:
+    survives = {count: entry.tolerated_faults(count) for count in range(2, 3 * MAX_FAULTS + 2)}
     leads = entry.leading is not None
-    sizes = [count for count in SIZES if not entry.lies or entry.may_stop(count)]
+    sizes = [count for count in SIZES if not entry.is_byzantine or entry.tolerated_faults(count)]
     return ProtocolRecord(
         name=name,
         fault=entry.fault,
         nodes_for_faults=[
             next((count for count, most in survives.items() if most >= faults), None)
-            for faults in range(1, MOST_FAULTS + 1)
+            for faults in range(1, MAX_FAULTS + 1)
         ],
         value=cost(entry.value, sizes),
         leader=cost(lambda count: entry.led(count)[1], sizes) if leads else None,
@@ -66,8 +66,12 @@ def _measured(name: str, entry: Entry) -> ProtocolRecord:
     )
 
 
-def cost(price_for: Callable[[int], Price], sizes: Iterable[int]) -> Cost:
+def cost(measure: Callable[[int], Measurement], sizes: Iterable[int]) -> Cost:
     """Measure a cost for several numbers of nodes."""
-    prices = {count: price_for(count) for count in sizes}
-    messages = polynomial({count: price.messages for count, price in prices.items()})
-    return Cost(sorted({price.delays for price in prices.values()}, key=str), messages)
+    measurements = {count: measure(count) for count in sizes}
+    messages = polynomial(
+        {count: measurement.messages for count, measurement in measurements.items()}
+    )
+    return Cost(
+        sorted({measurement.delays for measurement in measurements.values()}, key=str), messages
+    )

@@ -19,7 +19,7 @@ from paxiom.impl.raft import Timer as RaftTimer
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.vr import Timer as VrTimer
 from paxiom.impl.vr import ViewstampedReplication
-from paxiom.model_check.learn.comparison.rounds import Price, Rounds
+from paxiom.model_check.learn.comparison.rounds import Lockstep, Measurement
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
 from paxiom.model_check.protocols.hotstuff.model import hotstuff
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
@@ -39,7 +39,7 @@ BYZANTINE = "Byzantine"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Entry:
+class ComparedProtocol:
     """A protocol to be measured, and to be explored if it has a ``model``.
 
     ``leading`` returns the timers that running nodes must fire for one of them to become leader.
@@ -57,22 +57,22 @@ class Entry:
     fault: str = "crash"
     concepts: Mapping[str, str]
 
-    def led(self, count: int, stopped: int = 0) -> tuple[Rounds, Price]:
+    def led(self, count: int, stopped: int = 0) -> tuple[Lockstep, Measurement]:
         """Run ``count`` nodes, the last ``stopped`` of them down, until the first leads."""
         names = node_ids(count)
-        rounds = Rounds.booted(self.make(names), names[count - stopped :])
+        rounds = Lockstep.booted(self.make(names), names[count - stopped :])
         if self.leading is None or self.first_leads:
-            return rounds, Price(0, 0)
+            return rounds, Measurement(0, 0)
         return rounds, rounds.fire(self.leading(names[0], names), names[0], Lead)
 
-    def value(self, count: int, stopped: int = 0) -> Price:
+    def value(self, count: int, stopped: int = 0) -> Measurement:
         """Decide one value, under a leader if the protocol has one."""
         rounds, _ = self.led(count, stopped)
         if self.unasked:
             return rounds.boot(node_ids(count)[0], self.done)
         return rounds.request(node_ids(count)[0], self.ask(1), self.done)
 
-    def change(self, count: int) -> Price:
+    def change(self, count: int) -> Measurement:
         """Stop the leader after a value; the second node becomes leader and decides another one.
 
         Counted from when the others notice. The request comes as soon as the second node leads.
@@ -85,7 +85,7 @@ class Entry:
         led = rounds.fire(self.leading(second, names), second, Lead)
         return led + rounds.request(second, self.ask(2), self.done)
 
-    def may_stop(self, count: int) -> int:
+    def tolerated_faults(self, count: int) -> int:
         """Return the largest number of nodes that may be down while the others still decide.
 
         Of those that may be Byzantine, no more than the protocol is designed for.
@@ -98,13 +98,13 @@ class Entry:
         return most
 
     @property
-    def lies(self) -> bool:
+    def is_byzantine(self) -> bool:
         """Whether faulty nodes may be Byzantine."""
         return self.fault == BYZANTINE
 
     def faults(self, count: int) -> Faults:
         """Return the faults of ``count`` nodes."""
-        return Faults(byzantine=count) if self.lies else Faults(crash_stops=count)
+        return Faults(byzantine=count) if self.is_byzantine else Faults(crash_stops=count)
 
 
 def _flexible(nodes: Nodes) -> MultiPaxos:
@@ -122,8 +122,8 @@ def _concepts(number: str, leader: str, place: str, quorums: str) -> Mapping[str
     }
 
 
-ENTRIES: Mapping[str, Entry] = {
-    "Paxos": Entry(
+PROTOCOLS: Mapping[str, ComparedProtocol] = {
+    "Paxos": ComparedProtocol(
         make=lambda nodes: Paxos(nodes=nodes, phase1=majority(nodes), phase2=majority(nodes)),
         done=Decide,
         model=lambda count, ballots, faults: paxos(
@@ -131,7 +131,7 @@ ENTRIES: Mapping[str, Entry] = {
         ),
         concepts=_concepts("ballot", "proposer", "none", "phase 1, phase 2"),
     ),
-    "Multi-Paxos": Entry(
+    "Multi-Paxos": ComparedProtocol(
         make=lambda nodes: MultiPaxos(nodes=nodes, phase1=majority(nodes), phase2=majority(nodes)),
         done=Apply,
         leading=lambda leader, _: {leader: MultiPaxosTimer.ELECTION},
@@ -140,20 +140,20 @@ ENTRIES: Mapping[str, Entry] = {
         ),
         concepts=_concepts("ballot", "distinguished proposer", "slot", "phase 1, phase 2"),
     ),
-    "Flexible Multi-Paxos, n-1 and 2": Entry(
+    "Flexible Multi-Paxos, n-1 and 2": ComparedProtocol(
         make=_flexible,
         done=Apply,
         leading=lambda leader, _: {leader: MultiPaxosTimer.ELECTION},
         concepts=_concepts("ballot", "distinguished proposer", "slot", "phase 1, phase 2"),
     ),
-    "Raft": Entry(
+    "Raft": ComparedProtocol(
         make=lambda nodes: Raft(nodes=nodes, quorum=majority(nodes)),
         done=Apply,
         leading=lambda leader, _: {leader: RaftTimer.ELECTION},
         model=lambda count, terms, faults: raft(nodes=count, terms=terms, max_log=1, faults=faults),
         concepts=_concepts("term", "leader", "index", "election, commitment"),
     ),
-    "Viewstamped Replication": Entry(
+    "Viewstamped Replication": ComparedProtocol(
         make=lambda nodes: ViewstampedReplication(nodes=nodes, quorum=majority(nodes)),
         done=Apply,
         ask=lambda number: Request(Client("c"), number),
@@ -162,7 +162,7 @@ ENTRIES: Mapping[str, Entry] = {
         model=lambda count, views, faults: vr(nodes=count, views=views, faults=faults),
         concepts=_concepts("view-number", "primary", "op-number", "view change, commit"),
     ),
-    "Zab": Entry(
+    "Zab": ComparedProtocol(
         make=lambda nodes: zab.Zab(nodes=nodes, quorum=majority(nodes)),
         done=Apply,
         leading=lambda leader, nodes: dict.fromkeys(nodes, zab.Trust(leader)),
@@ -171,7 +171,7 @@ ENTRIES: Mapping[str, Entry] = {
         ),
         concepts=_concepts("epoch", "leader (primary)", "zxid", "discovery, broadcast"),
     ),
-    "PBFT": Entry(
+    "PBFT": ComparedProtocol(
         make=lambda nodes: Pbft(
             nodes=nodes, quorum=byzantine(nodes).first, weak=byzantine(nodes).shared
         ),
@@ -181,7 +181,7 @@ ENTRIES: Mapping[str, Entry] = {
         fault=BYZANTINE,
         concepts=_concepts("view number", "primary", "sequence number", "prepared, committed"),
     ),
-    "HotStuff": Entry(
+    "HotStuff": ComparedProtocol(
         make=lambda nodes: HotStuff(
             nodes=nodes, quorum=byzantine(nodes).first, leaders=nodes[:1], commands=values(1)
         ),

@@ -21,7 +21,7 @@ from paxiom.impl.quorum import (
 )
 
 Nodes = tuple[NodeId, ...]
-MOST = 9  # nodes, beyond which trying every set takes long
+MAX_NODES = 9  # nodes, beyond which trying every set takes long
 
 
 def _grid(nodes: Nodes) -> tuple[Nodes, ...] | None:
@@ -58,7 +58,7 @@ SYSTEMS: Mapping[str, Callable[[Nodes], QuorumPair | None]] = {
 }
 
 
-class QuorumFacts(Struct, frozen=True):
+class QuorumRecord(Struct, frozen=True):
     """A quorum system for some number of nodes."""
 
     reads_survive: int  # stops
@@ -66,7 +66,7 @@ class QuorumFacts(Struct, frozen=True):
     apart: tuple[list[str], list[str]] | None  # two quorums that do not intersect as required
 
 
-def quorum_systems(most: int) -> dict[str, list[QuorumFacts | None]]:
+def quorum_systems(most: int) -> dict[str, list[QuorumRecord | None]]:
     """Describe each system for 1 to ``most`` nodes; None where there is none."""
     return {
         name: [_facts(make(node_ids(count))) for count in range(1, most + 1)]
@@ -74,11 +74,11 @@ def quorum_systems(most: int) -> dict[str, list[QuorumFacts | None]]:
     }
 
 
-def _facts(pair: QuorumPair | None) -> QuorumFacts | None:
+def _facts(pair: QuorumPair | None) -> QuorumRecord | None:
     if pair is None:
         return None
     apart = [sorted(map(str, quorum)) for quorum in pair.misfit() or ()]
-    return QuorumFacts(
+    return QuorumRecord(
         reads_survive=tolerates(pair.first),
         writes_survive=tolerates(pair.second),
         apart=(apart[0], apart[1]) if apart else None,

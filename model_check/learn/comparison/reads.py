@@ -14,36 +14,36 @@ from paxiom.impl.raft import Raft, Timer
 from paxiom.impl.raft.lease import LeaseRaft
 from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndexRaft
 from paxiom.model_check.learn.comparison.measure import SIZES, Cost, cost, polynomial
-from paxiom.model_check.learn.comparison.rounds import Price, Rounds
+from paxiom.model_check.learn.comparison.rounds import Lockstep, Measurement
 
 READ = "read"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Way:
+class ReadMethod:
     """A way to read: from the node ``at`` this position, the first of which leads."""
 
     make: Callable[..., Raft]
     done: type[Effect] = Reply
     at: int = 0
 
-    def measure(self, count: int) -> tuple[Price, int]:
+    def measure(self, count: int) -> tuple[Measurement, int]:
         """Make the second of two reads; return also how many nodes write to their disks."""
         names = node_ids(count)
-        rounds = Rounds.booted(self.make(nodes=names, quorum=majority(names)))
+        rounds = Lockstep.booted(self.make(nodes=names, quorum=majority(names)))
         rounds.fire({names[0]: Timer.ELECTION}, names[0], Lead)
         rounds.read(names[self.at], READ, self.done)
         rounds.fire({names[0]: Timer.HEARTBEAT}, None, Apply)  # tells others what is committed
         before = _disks(rounds)
-        price = rounds.read(names[self.at], READ, self.done)
-        return price, sum(before[node] != disk for node, disk in _disks(rounds).items())
+        measurement = rounds.read(names[self.at], READ, self.done)
+        return measurement, sum(before[node] != disk for node, disk in _disks(rounds).items())
 
 
-WAYS = {
-    "through the log": Way(make=Raft, done=Apply),
-    "ReadIndex, from the leader": Way(make=ReadIndexRaft),
-    "ReadIndex, from a follower": Way(make=FollowerReadRaft, at=1),
-    "from the leader, under a lease": Way(make=partial(LeaseRaft, lease_ticks=10, margin=2)),
+READ_METHODS = {
+    "through the log": ReadMethod(make=Raft, done=Apply),
+    "ReadIndex, from the leader": ReadMethod(make=ReadIndexRaft),
+    "ReadIndex, from a follower": ReadMethod(make=FollowerReadRaft, at=1),
+    "from the leader, under a lease": ReadMethod(make=partial(LeaseRaft, lease_ticks=10, margin=2)),
 }
 
 
@@ -58,13 +58,15 @@ class ReadRecord(Struct, frozen=True, kw_only=True):
 def measure_reads() -> list[ReadRecord]:
     """Measure every way to read."""
     found = []
-    for name, way in WAYS.items():
+    for name, way in READ_METHODS.items():
         measured = {count: way.measure(count) for count in SIZES}
         disks = polynomial({count: written for count, (_, written) in measured.items()})
-        read = cost({count: price for count, (price, _) in measured.items()}.__getitem__, SIZES)
+        read = cost(
+            {count: measurement for count, (measurement, _) in measured.items()}.__getitem__, SIZES
+        )
         found.append(ReadRecord(name=name, read=read, disks=disks))
     return found
 
 
-def _disks(rounds: Rounds) -> dict[NodeId, Any]:
+def _disks(rounds: Lockstep) -> dict[NodeId, Any]:
     return {node: state.stable for node, state in rounds.states.items()}

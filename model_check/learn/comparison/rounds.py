@@ -14,7 +14,7 @@ from paxiom.impl.protocol import Effect, Protocol, Send, Step
 
 
 @dataclass(frozen=True, slots=True)
-class Price:
+class Measurement:
     """The ``delays`` until an awaited effect, and the ``messages`` until none is in flight.
 
     ``delays`` is None if the effect never happened.
@@ -23,26 +23,26 @@ class Price:
     delays: int | None
     messages: int
 
-    def __add__(self, other: "Price") -> "Price":
+    def __add__(self, other: "Measurement") -> "Measurement":
         messages = self.messages + other.messages
         if self.delays is None or other.delays is None:
-            return Price(None, messages)
-        return Price(self.delays + other.delays, messages)
+            return Measurement(None, messages)
+        return Measurement(self.delays + other.delays, messages)
 
 
-class Rounds:
+class Lockstep:
     """A run of a protocol, in rounds. A node without a state has stopped."""
 
     def __init__(self, protocol: Protocol[Any, Any], states: Mapping[NodeId, Any]) -> None:
         self.protocol, self.states = protocol, dict(states)
 
     @classmethod
-    def booted(cls, protocol: Protocol[Any, Any], stopped: Collection[NodeId] = ()) -> "Rounds":
+    def booted(cls, protocol: Protocol[Any, Any], stopped: Collection[NodeId] = ()) -> "Lockstep":
         """Boot all nodes except those that are ``stopped`` from the start."""
         up = (node for node in protocol.nodes if node not in stopped)
         return cls(protocol, {node: protocol.start(node).state for node in up})
 
-    def boot(self, at: NodeId, awaited: type[Effect]) -> Price:
+    def boot(self, at: NodeId, awaited: type[Effect]) -> Measurement:
         """Carry out the first steps of all nodes, and run until no message is in flight."""
         begun = [(node, self.protocol.start(node)) for node in self.states]
         return self._run(begun, at, awaited)
@@ -53,7 +53,7 @@ class Rounds:
 
     def fire(
         self, timers: Mapping[NodeId, Hashable], at: NodeId | None, awaited: type[Effect]
-    ) -> Price:
+    ) -> Measurement:
         """Fire timers of running nodes, and run until no message is in flight.
 
         If ``at`` is None, the awaited effect may happen at any node.
@@ -67,23 +67,23 @@ class Rounds:
 
     def request(
         self, node: NodeId, command: Hashable, awaited: type[Effect], at: NodeId | None = None
-    ) -> Price:
+    ) -> Measurement:
         """Send a request to a node, and run until no message is in flight.
 
         The effect is awaited ``at`` another node, or where the request went.
         """
         step = self.protocol.request(self.states[node], command)
-        return self._run([(node, step)], at or node, awaited) if step else Price(None, 0)
+        return self._run([(node, step)], at or node, awaited) if step else Measurement(None, 0)
 
-    def read(self, node: NodeId, command: Hashable, awaited: type[Effect]) -> Price:
+    def read(self, node: NodeId, command: Hashable, awaited: type[Effect]) -> Measurement:
         """Send a request that only reads to a node, and run until no message is in flight."""
         assert isinstance(self.protocol, LogProtocol)
         step = self.protocol.read(self.states[node], command)
-        return self._run([(node, step)], node, awaited) if step else Price(None, 0)
+        return self._run([(node, step)], node, awaited) if step else Measurement(None, 0)
 
     def _run(
         self, begun: list[tuple[NodeId, Step[Any]]], at: NodeId | None, awaited: type[Effect]
-    ) -> Price:
+    ) -> Measurement:
         """Count rounds until the awaited effect happens at ``at``, or at any node."""
         flight: list[tuple[NodeId, NodeId, Hashable]] = []
         seen: list[tuple[NodeId, Effect]] = []
@@ -100,7 +100,7 @@ class Rounds:
                 flight += more
                 if delays is None and self._shows(seen, at, awaited):
                     delays = rounds
-        return Price(delays, messages)
+        return Measurement(delays, messages)
 
     def _receive(self, source: NodeId, to: NodeId, message: Hashable) -> Step[Any] | None:
         if to not in self.states:

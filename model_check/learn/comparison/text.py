@@ -5,9 +5,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from rich.text import Text
 
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.learn.comparison.fault_tolerance import StopsRecord
+from paxiom.model_check.learn.comparison.fault_tolerance import ToleranceRecord
 from paxiom.model_check.learn.comparison.measure import SIZES, Cost, ProtocolRecord
-from paxiom.model_check.learn.comparison.quorums import QuorumFacts
+from paxiom.model_check.learn.comparison.quorums import QuorumRecord
 from paxiom.model_check.learn.comparison.reads import ReadRecord
 from paxiom.model_check.view.text.layout import HEAD, count, hang, table
 
@@ -88,7 +88,9 @@ def reads_lines(reads: Sequence[ReadRecord], width: int) -> Iterator[Text]:
     yield from hang("", READS, width)
 
 
-def stops_lines(explored: Mapping[str, Sequence[StopsRecord]], width: int) -> Iterator[Text]:
+def tolerance_lines(
+    explored: Mapping[str, Sequence[ToleranceRecord]], width: int
+) -> Iterator[Text]:
     """Print a line for each search, red if it contradicts what was measured."""
     found = [(name, each) for name, searches in explored.items() for each in searches]
     yield from table(
@@ -101,18 +103,18 @@ def stops_lines(explored: Mapping[str, Sequence[StopsRecord]], width: int) -> It
     yield from hang("", EXPLORED.format(bounds), width)
 
 
-def _outcome(search: StopsRecord) -> str:
+def _outcome(search: ToleranceRecord) -> str:
     visited = count(search.states, "orbit" if search.symmetry > 1 else "state")
     if search.verdict is Verdict.INCOMPLETE:
         return f"unknown: {search.stopped} ({visited})"
     if search.steps is None:
-        return f"{'safe in' if search.lies else 'a decision can follow from'} each of {visited}"
-    found = "unsafe" if search.lies else "no run to a decision was found"
+        return f"{'safe in' if search.is_byzantine else 'a decision can follow from'} each of {visited}"
+    found = "unsafe" if search.is_byzantine else "no run to a decision was found"
     return f"{found} after {count(search.steps, 'step')}"
 
 
 def quorums_lines(
-    systems: Mapping[str, Sequence[QuorumFacts | None]], width: int
+    systems: Mapping[str, Sequence[QuorumRecord | None]], width: int
 ) -> Iterator[Text]:
     """Print a table of quorum systems by number of nodes, and quorums that do not intersect."""
     sizes = range(1, max(map(len, systems.values())) + 1)
@@ -129,7 +131,7 @@ def quorums_lines(
                 break
 
 
-def _survived(facts: QuorumFacts | None) -> str:
+def _survived(facts: QuorumRecord | None) -> str:
     if facts is None:
         return "-"
     if facts.apart:

@@ -13,17 +13,17 @@ to a decision.
 from paxiom.impl.ben_or import VALUES
 from paxiom.model_check.explore.liveness.graph import path
 from paxiom.model_check.learn.flp.text import description, says
-from paxiom.model_check.learn.flp.valency import Map
+from paxiom.model_check.learn.flp.valency import ValencyMap
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.view.page.page import page
 
 
-def page_of_map(found: Map) -> str:
+def page_of_map(found: ValencyMap) -> str:
     """Return the page of the states that follow one choice of inputs."""
     return page(map_data(found), start="flp.js")
 
 
-def map_data(found: Map) -> dict[str, Json]:
+def map_data(found: ValencyMap) -> dict[str, Json]:
     """Return the data of the page."""
     ahead = _ahead(found)
     places = {state: place for place, state in enumerate(sorted(found.undecided))}
@@ -50,9 +50,9 @@ def map_data(found: Map) -> dict[str, Json]:
     return {"nodes": [str(node) for node in found.nodes], "states": states + ends}
 
 
-def _ahead(found: Map) -> dict[int, int]:
+def _ahead(found: ValencyMap) -> dict[int, int]:
     """Return the place of the step to take next in each state."""
-    steps, run = found.graph.steps, found.endless_run()
+    steps, run = found.graph.steps, found.nondeciding_lasso()
     loop = run.cycle if run and run.cycle else ()
     ahead = {state: [each for _, each in steps[state]].index(kind) for state, kind in loop}
     for region, goal in ((found.bivalent, ahead.keys()), (found.undecided, found.decided)):

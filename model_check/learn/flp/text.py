@@ -7,7 +7,7 @@ from rich.text import Text
 
 from paxiom.impl.ben_or import Awaited, Node, Proposal, Report
 from paxiom.model_check.explore.liveness.graph import Behaviour
-from paxiom.model_check.learn.flp.valency import Map, mover
+from paxiom.model_check.learn.flp.valency import ValencyMap, mover
 from paxiom.model_check.semantics.global_state import link_of
 from paxiom.model_check.view.text.layout import HEAD, row, rows, table
 
@@ -20,7 +20,7 @@ def says(node: Node) -> str:
     return f"{VERBS[node.awaits]} {own or 'nothing'}"
 
 
-def description(found: Map, state: int, kind: Any, to: int) -> str:
+def description(found: ValencyMap, state: int, kind: Any, to: int) -> str:
     """Describe the delivery that leads from one state to another."""
     messages = [
         each.message for each, _ in found.global_states[state].flight if link_of(each) == kind
@@ -34,7 +34,7 @@ def description(found: Map, state: int, kind: Any, to: int) -> str:
     return f"{node.id} hears that {kind[0]} {verb} {message.value or 'nothing'}, and {does}"
 
 
-def flp_lines(maps: list[Map], with_coin: Map, width: int) -> Iterator[Text]:
+def flp_lines(maps: list[ValencyMap], with_coin: ValencyMap, width: int) -> Iterator[Text]:
     """Print the theorem on an example; ``maps`` has one for each choice of inputs."""
     yield Text("Ben-Or's protocol without its coin, among n1, n2 and n3", HEAD)
     yield Text()
@@ -46,7 +46,7 @@ def flp_lines(maps: list[Map], with_coin: Map, width: int) -> Iterator[Text]:
         ],
     )
     for each in maps:
-        if run := each.endless_run():
+        if run := each.nondeciding_lasso():
             yield from _endless_lines(each, run, width)
     yield Text()
     yield Text("With the coin", HEAD)
@@ -59,7 +59,7 @@ def flp_lines(maps: list[Map], with_coin: Map, width: int) -> Iterator[Text]:
     yield from rows(facts.items(), width)
 
 
-def _endless_lines(found: Map, run: Behaviour, width: int) -> Iterator[Text]:
+def _endless_lines(found: ValencyMap, run: Behaviour, width: int) -> Iterator[Text]:
     """Print a run that never decides, and why there is always one."""
     steps = run.stem + (run.cycle or ())
     ends = [*(state for state, _ in steps[1:]), run.end]
@@ -72,7 +72,7 @@ def _endless_lines(found: Map, run: Behaviour, width: int) -> Iterator[Text]:
     yield from row("again", f"from step {len(run.stem) + 1} on, a round later", width)
     yield Text()
     yield Text("Why there is always such a run", HEAD)
-    kept = found.bivalent.intersection(*map(found.kept_open, found.nodes))
+    kept = found.bivalent.intersection(*map(found.stays_bivalent, found.nodes))
     stuck = frozenset[int]().union(*map(found.stuck_without, found.nodes))
     facts = {
         "two suffice": f"in {len(found.undecided - stuck):,} of {len(found.undecided):,} states: "

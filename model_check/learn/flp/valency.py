@@ -33,7 +33,7 @@ INPUTS = [(ZERO,) * (3 - ones) + (ONE,) * ones for ones in range(4)]  # up to th
 
 
 @dataclass(frozen=True)
-class Map:
+class ValencyMap:
     """All states that can follow ``inputs``, up to the first decision, and the steps between them.
 
     The first state is the initial one.
@@ -60,7 +60,7 @@ class Map:
         return frozenset(state for state, values in enumerate(self.decisions) if values)
 
     @property
-    def too_far(self) -> frozenset[int]:
+    def pruned(self) -> frozenset[int]:
         """The states that were not followed, because a node is too far ahead."""
         return self.graph.beyond - self.decided
 
@@ -88,7 +88,7 @@ class Map:
         """The states from which either value can be decided."""
         return frozenset(state for state in self.undecided if self.possible[state] == VALUES)
 
-    def kept_open(self, node: NodeId) -> frozenset[int]:
+    def stays_bivalent(self, node: NodeId) -> frozenset[int]:
         """Return the bivalent states after which ``node`` can move into another one.
 
         Other nodes may move first. That delivers any message that ``node`` could receive at once
@@ -110,7 +110,7 @@ class Map:
         steps = [[step for step in steps if mover(step[1]) != node] for steps in self.graph.steps]
         return replace(self.graph, steps=steps, initial=tuple(range(len(steps))))
 
-    def endless_run(self) -> Behaviour | None:
+    def nondeciding_lasso(self) -> Behaviour | None:
         """Return a shortest fair run that never decides, if there is one."""
         return graphs.leads_to(self.graph, self.undecided, self.decided).run
 
@@ -122,7 +122,7 @@ class Map:
     @cached_property
     def will_decide(self) -> frozenset[int]:
         """Those from which every fair schedule leads to a decision, with probability 1."""
-        endless = set[int]().union(*despite_luck(self.graph, self.undecided))
+        endless = set[int]().union(*fair_end_components(self.graph, self.undecided))
         return self.undecided - graphs.leading_to(self.graph, endless)
 
 
@@ -132,7 +132,7 @@ def mover(kind: Any) -> NodeId:
     return found
 
 
-def despite_luck(graph: Graph, region: AbstractSet[int]) -> list[set[int]]:
+def fair_end_components(graph: Graph, region: AbstractSet[int]) -> list[set[int]]:
     """Return the components of ``region`` that fair schedules need never leave.
 
     A schedule chooses who tosses a coin, but not what it shows. So a toss that may lead out of its
@@ -167,7 +167,7 @@ def is_toss(kind: Any) -> bool:
 # --- exploring ---------------------------------------------------------------------------------
 
 
-def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, apart: int = 2) -> Map:
+def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, apart: int = 2) -> ValencyMap:
     """Visit all states up to the first decision in which no node is more than ``apart`` ahead."""
     model = until_decided(protocol, apart=apart)
     start = initial_state(model)
@@ -178,7 +178,7 @@ def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, apart: int =
         )
     states = States(replace(model, requests=None))
     global_states = [states.begin(start)]
-    return Map(inputs, global_states, graph_of(states, global_states))
+    return ValencyMap(inputs, global_states, graph_of(states, global_states))
 
 
 def until_decided(protocol: type[BenOr], *, apart: int) -> Model:

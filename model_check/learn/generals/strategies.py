@@ -14,7 +14,7 @@ from msgspec import Struct
 from paxiom.impl.byzantine.generals import Generals, Held, Letter, Order, Post, oral, signed
 from paxiom.impl.names import NodeId, node_ids
 
-MOST = 10  # generals: with three traitors that takes half a minute
+MAX_GENERALS = 10  # generals: with three traitors that takes half a minute
 Said = tuple[Generals, NodeId, Order]  # through whom, to whom, what
 Together = tuple[Order, ...]  # what each loyal lieutenant ends up with
 Lies = tuple[Any, ...]  # a Said, or lies in lies: most are never looked at
@@ -214,7 +214,7 @@ class _Forger:
 # --- three generals ----------------------------------------------------------------------------
 
 
-def look_alikes() -> tuple[list[Said], list[Said]]:
+def indistinguishable() -> tuple[list[Said], list[Said]]:
     """Return all that three generals say in two runs that n2 cannot tell apart (LSP §2).
 
     First n3 lies about the order of n1; then n1 lies to n3, who passes it on.

@@ -5,7 +5,7 @@ from itertools import chain, repeat
 
 from rich.text import Text
 
-from paxiom.model_check.learn.generals.strategies import Betrayal, Lie, look_alikes
+from paxiom.model_check.learn.generals.strategies import Betrayal, Lie, indistinguishable
 from paxiom.model_check.view.text.layout import BAD, HEAD, hang, rows, table
 
 WHY = (
@@ -40,9 +40,9 @@ def _sentence(lie: Lie) -> str:
     return f"{lie.by} tells {lie.to}{source or ' to'} {lie.order.value}"
 
 
-def look_alike_lines(width: int) -> Iterator[Text]:
+def indistinguishable_lines(width: int) -> Iterator[Text]:
     """Print two runs of three generals side by side."""
-    first, second = look_alikes()
+    first, second = indistinguishable()
     yield Text()
     yield Text("Two runs that n2 cannot tell apart", HEAD)
     heads = ("", "n3 is the traitor", "n1 is the traitor")

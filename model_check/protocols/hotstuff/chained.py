@@ -25,7 +25,7 @@ from paxiom.model_check.model.model import Emitted, Model, MonitorEvent, require
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.semantics.environment import out_of_order
 from paxiom.spec.properties.replicated_log import (
-    History,
+    LogHistory,
     applied_in_order,
     some_commit,
     state_machine_safety,
@@ -69,9 +69,9 @@ class ExecutionMonitor(LogMonitor):
         """Watch Execute, the only effect."""
         return isinstance(event, Emitted)
 
-    def record(self, history: Hashable, event: MonitorEvent) -> History:
+    def record(self, history: Hashable, event: MonitorEvent) -> LogHistory:
         """Record the effects of one replica."""
-        assert isinstance(history, History)
+        assert isinstance(history, LogHistory)
         assert isinstance(event, Emitted)
         if not isinstance(event.effect, Execute):
             return super().record(history, event)

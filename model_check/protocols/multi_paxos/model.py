@@ -24,7 +24,7 @@ from paxiom.spec.properties.replicated_log import some_commit, some_leader
 from paxiom.spec.property import DOWN, Down
 
 
-def replica(server: Server) -> spec.Replica | Down:
+def replica(server: Server) -> spec.MultiPaxosReplica | Down:
     """Return the part of a node that properties observe; without its disk it counts as down."""
     if isinstance(server.role, Retired):
         return DOWN
@@ -32,8 +32,8 @@ def replica(server: Server) -> spec.Replica | Down:
     leading = None
     if isinstance(server.role, Leader):
         proposed = frozenset((accept.slot, accept.command) for accept in server.role.open)
-        leading = spec.Leading(server.role.ballot.round, server.role.next, proposed)
-    return spec.Replica(server.acceptor.promised, decided, server.applied, leading)
+        leading = spec.Leadership(server.role.ballot.round, server.role.next, proposed)
+    return spec.MultiPaxosReplica(server.acceptor.promised, decided, server.applied, leading)
 
 
 def last_round(server: Server) -> int:

@@ -35,7 +35,7 @@ class SlotRecorder(Replicated):
         return (entry,)
 
 
-def observe_replica(node: Replica) -> spec.Copy | Down:
+def observe_replica(node: Replica) -> spec.MultiPaxosMachine | Down:
     """Return the part of a node that properties observe, with the decisions in its snapshot."""
     server = node.server
     assert isinstance(server, CompactedServer)
@@ -46,7 +46,7 @@ def observe_replica(node: Replica) -> spec.Copy | Down:
     forgotten = {(slot, command) for slot, (command,) in enumerate(commands, 1)}
     machine = tuple(command for (command,) in node.machine)
     decided = seen.decided | forgotten
-    return spec.Copy(seen.promised, decided, seen.applied, seen.leading, machine)
+    return spec.MultiPaxosMachine(seen.promised, decided, seen.applied, seen.leading, machine)
 
 
 def multi_paxos_snapshots(

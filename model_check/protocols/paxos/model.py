@@ -19,7 +19,7 @@ from paxiom.model_check.protocols.paxos.refinement import refinement as refineme
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.consensus import (
-    Progress,
+    ProposalStatus,
     agreement,
     integrity,
     irrevocability,
@@ -35,9 +35,9 @@ def last_round(server: Server) -> int:
     return max((ballot.round for ballot in (server.used, promised) if ballot), default=0)
 
 
-def progress(server: Server) -> Progress:
+def progress(server: Server) -> ProposalStatus:
     """Return whether a node proposes, and whether it has decided."""
-    return Progress(server.proposer is not None, server.decided is not None)
+    return ProposalStatus(server.proposer is not None, server.decided is not None)
 
 
 def paxos(

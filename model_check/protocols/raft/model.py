@@ -24,13 +24,13 @@ from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties.replicated_log import (
     a_leader_commits_its_log,
-    nobody_deposes_a_leader,
+    no_leader_is_disrupted,
     some_commit,
     some_leader,
 )
 from paxiom.spec.property import DOWN, Down
 
-Observed = TypeVar("Observed", bound=spec.Replica)
+Observed = TypeVar("Observed", bound=spec.RaftReplica)
 
 
 def observe_entry(entry: Entry) -> spec.Entry:
@@ -38,18 +38,18 @@ def observe_entry(entry: Entry) -> spec.Entry:
     return spec.Entry(entry.term, entry.command)
 
 
-def replica(server: Server) -> spec.Replica | Down:
+def replica(server: Server) -> spec.RaftReplica | Down:
     """Return the part of a server that properties observe; without its disk it counts as down."""
     if isinstance(server.role, Retired):
         return DOWN
     log = tuple(map(observe_entry, server.log))
     progress = None
     if isinstance(server.role, Leader):
-        progress = frozenset(spec.Progress(p.node, p.next, p.match) for p in server.role.peers)
-    return spec.Replica(server.term, log, server.commit, server.applied, progress)
+        progress = frozenset(spec.PeerProgress(p.node, p.next, p.match) for p in server.role.peers)
+    return spec.RaftReplica(server.term, log, server.commit, server.applied, progress)
 
 
-def with_more(seen: spec.Replica | Down, kind: type[Observed], **more: Any) -> Observed | Down:
+def with_more(seen: spec.RaftReplica | Down, kind: type[Observed], **more: Any) -> Observed | Down:
     """Return what properties observe of a server as another ``kind``, with more fields."""
     if isinstance(seen, Down):
         return seen
@@ -105,7 +105,7 @@ def raft(
         model = after_gst(
             model,
             a_leader_commits_its_log,
-            nobody_deposes_a_leader,
+            no_leader_is_disrupted,
             election_timers=(Timer.ELECTION,),
             rounds=unlimited,
             empty_at_gst=True,

@@ -20,8 +20,8 @@ from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties.raft_partition import (
     commits_agree,
     cut_off_write,
+    majority_side_commits,
     one_history,
-    one_side_goes_on,
     two_leaders,
 )
 from paxiom.spec.properties.replicated_log import applied_in_order, state_machine_safety
@@ -68,7 +68,7 @@ def raft_partition(
             applied_in_order,
             cut_off_write(partition_size),
             two_leaders,
-            one_side_goes_on,
+            majority_side_commits,
         ),
         network=Network(delivery=Delivery.DUPLICATING, partitioned=broken),
         observe=partial(replica_with_data, frozenset(last)),

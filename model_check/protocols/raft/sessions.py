@@ -47,7 +47,7 @@ class Preloaded:
         return self.service.apply(state, operation)
 
 
-def observe_replica(node: Replica) -> spec.Copy | Down:
+def observe_replica(node: Replica) -> spec.ServiceReplica | Down:
     """Return the part of a copy that properties observe."""
     server, table = node.server, node.machine
     assert isinstance(server, Server)
@@ -60,7 +60,7 @@ def observe_replica(node: Replica) -> spec.Copy | Down:
         for each in entries
         if isinstance(each, Request) and each.operation is not None
     )
-    return spec.Copy(node.applied, table, table.machine, requests)
+    return spec.ServiceReplica(node.applied, table, table.machine, requests)
 
 
 def raft_sessions(
@@ -107,19 +107,19 @@ def raft_sessions(
         *(Request(*call, value) for call, value in zip(called, values(len(called)), strict=True)),
         *map(time_is, range(1, session_expiries + 1)),
     )
-    expiry = spec.some_request_too_late if session_expiries else spec.latest_takes_effect
+    expiry = spec.some_session_expires if session_expiries else spec.latest_takes_effect
     return replace(
         plain,
         name="raft-sessions",
         protocol=with_rules(Replicated(log=plain.protocol, service=service), protocol),
         properties=(
             spec.at_most_once,
-            spec.copies_agree,
-            spec.same_answer_again,
+            spec.replicas_agree,
+            spec.retry_gets_same_response,
             linearizable(spec.Queue()),
             applied_in_order,
             expiry,
-            spec.some_request_again,
+            spec.some_duplicate_request,
         ),
         requests=Requests(nodes=plain.nodes, commands=commands, per_node=requests),
         monitor=LoggedCallMonitor(RequestMonitor()),

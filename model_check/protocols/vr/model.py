@@ -61,11 +61,11 @@ def vr(
     )
     rotation = protocol(nodes=names, quorum=majority(names))
 
-    def observe_replica(replica: Replica) -> spec.Replica | Down:
+    def observe_replica(replica: Replica) -> spec.VrReplica | Down:
         """Return the part of a replica that properties observe; without a log it counts as down."""
         if isinstance(replica.status, Recovering | Retired):
             return DOWN
-        return spec.Replica(
+        return spec.VrReplica(
             replica.view,
             replica.log,
             replica.commit,
@@ -77,7 +77,7 @@ def vr(
     model = Model(
         name="vr",
         protocol=rotation,
-        properties=(*spec.SAFETY, *(spec.WITNESSES if views > 1 else (some_commit,))),
+        properties=(*spec.SAFETY, *(spec.REACHABILITY if views > 1 else (some_commit,))),
         network=network,
         faults=faults,
         requests=Requests(nodes=names, commands=commands, per_node=requests),

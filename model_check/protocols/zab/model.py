@@ -31,12 +31,12 @@ def observe_transaction(transaction: Transaction) -> spec.Transaction:
     return spec.Transaction(zxid.epoch, zxid.counter, transaction.command)
 
 
-def replica(server: Server) -> spec.Replica | Down:
+def replica(server: Server) -> spec.ZabReplica | Down:
     """Return the part of a node that properties observe; without its disk it counts as down."""
     if isinstance(server.role, Retired):
         return DOWN
     stable = server.stable
-    return spec.Replica(
+    return spec.ZabReplica(
         term=stable.current,
         log=tuple(map(observe_transaction, stable.history)),
         commit=server.delivered,

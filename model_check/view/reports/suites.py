@@ -156,11 +156,11 @@ def suite_of_spec(spec: SpecProofs) -> Suite:
 def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
     for proof in spec.proofs:
         agreed = proof.holds or proof.verdict is not ProofVerdict.PROVED
-        verdict = proof.verdict if agreed or proof.second is None else proof.second
+        verdict = proof.verdict if agreed or proof.cross_check is None else proof.cross_check
         yield Case(
             name=proof.name,
             outcome=PROOFS.get(verdict, Outcome.FAILED),
-            verdict=proof.verdict if agreed else f"proved, but cvc5 reports {proof.second}",
+            verdict=proof.verdict if agreed else f"proved, but cvc5 reports {proof.cross_check}",
             detail=as_text(failure_lines(proof, WIDTH_PIPED)).strip("\n"),
             seconds=proof.seconds,
         )

@@ -82,8 +82,8 @@ def _search(search: ResultRecord) -> Iterator[Row]:
 
 
 def _proofs(spec: SpecProofs) -> Iterator[Row]:
-    agreed = sum(each.second is ProofVerdict.PROVED for each in spec.proofs)
-    by_cvc5 = f", {agreed} by cvc5" if spec.second else "; cvc5 was not used"
+    agreed = sum(each.cross_check is ProofVerdict.PROVED for each in spec.proofs)
+    by_cvc5 = f", {agreed} by cvc5" if spec.cross_check else "; cvc5 was not used"
     yield "proved", f"{spec.proved} of {count(spec.obligations, 'obligation')} by Z3{by_cvc5}"
     if spec.checks:
         in_epr = sum(not each.cycle for each in spec.proofs)
@@ -95,7 +95,7 @@ def _proofs(spec: SpecProofs) -> Iterator[Row]:
 
 def _reason(axiom: Axiom) -> Row:
     if theorem := axiom.theorem:
-        both = " by Z3 and cvc5" if theorem.second else " by Z3"
+        both = " by Z3 and cvc5" if theorem.cross_check else " by Z3"
         tight = "; tight" if theorem.tight else ""
         proof = f"{theorem.outcome}{both}{tight}"
         return "because", f"{theorem.name}: {theorem.statement} ({proof})"

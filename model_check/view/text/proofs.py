@@ -78,8 +78,10 @@ def _total(specs: Sequence[SpecProofs]) -> tuple[str, ...]:
 
 
 def _agreed(specs: Sequence[SpecProofs]) -> str:
-    agreed = sum(proof.second is ProofVerdict.PROVED for spec in specs for proof in spec.proofs)
-    return f"{agreed}" if specs[0].second else "-"
+    agreed = sum(
+        proof.cross_check is ProofVerdict.PROVED for spec in specs for proof in spec.proofs
+    )
+    return f"{agreed}" if specs[0].cross_check else "-"
 
 
 def _passed(specs: Sequence[SpecProofs]) -> str:
@@ -123,7 +125,7 @@ def failure_lines(proof: ProofRecord, width: int) -> Iterator[Text]:
     """Render why an obligation is not proved, if it is not."""
     if proof.verdict is ProofVerdict.PROVED:
         if not proof.holds:
-            yield from row("cvc5", f"reports {proof.second} for {proof.name}", width)
+            yield from row("cvc5", f"reports {proof.cross_check} for {proof.name}", width)
         return
     yield Text()
     if proof.verdict is ProofVerdict.UNKNOWN:
@@ -154,13 +156,13 @@ def _omission(omission: OmissionRecord, width: int) -> Iterator[Text]:
 def quorums_lines(quorums: QuorumProofs, width: int, *, details: bool) -> Iterator[Text]:
     """Render totals and failed theorems; with ``details``, every theorem."""
     theorems = quorums.theorems
-    agreed = sum(each.second is ProofVerdict.PROVED for each in theorems)
+    agreed = sum(each.cross_check is ProofVerdict.PROVED for each in theorems)
     cells = (
         "for every n",
         f"{quorums.expected}",
         f"{sum(each.outcome is ProofVerdict.PROVED for each in theorems)}",
         f"{sum(each.tight for each in theorems)}",
-        f"{agreed}" if quorums.second else "-",
+        f"{agreed}" if quorums.cross_check else "-",
         duration(quorums.seconds),
     )
     heads = ("quorums", "theorems", "proved", "tight", "cvc5", "time")
@@ -185,8 +187,8 @@ def theorem_lines(theorem: Theorem, width: int) -> Iterator[Text]:
     yield from row("statement", theorem.statement, width)
     if theorem.counterexample:
         yield from row("but", theorem.counterexample, width)
-    if theorem.second not in (None, ProofVerdict.PROVED):
-        yield from row("cvc5", f"reports {theorem.second}", width)
+    if theorem.cross_check not in (None, ProofVerdict.PROVED):
+        yield from row("cvc5", f"reports {theorem.cross_check}", width)
     yield from row("source", theorem.source, width)
     for each in theorem.looser:
         if each.outcome is ProofVerdict.REFUTED:

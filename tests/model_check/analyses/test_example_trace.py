@@ -29,7 +29,7 @@ def test_a_tour_goes_on_when_the_network_is_calm() -> None:
     assert list(seen(model).items()) == [
         ("a write is stuck", 1),
         ("two leaders", 4),
-        ("one side goes on", 7),
+        ("majority side commits", 7),
         ("one history", 10),
     ]
 

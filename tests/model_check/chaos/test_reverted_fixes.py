@@ -443,4 +443,4 @@ def test_a_restore_is_detected_too_late_beside_a_deposed_leader() -> None:
 
     assert scenario.leader is new
     assert restored.process is None
-    assert scenario.recorder.judge().unexplained
+    assert scenario.recorder.check().violation

@@ -62,13 +62,13 @@ def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.usefixtures("hasty")
 def test_reads_are_up_to_date_while_clocks_drift_within_the_bound(seed: int) -> None:
-    assert Skewed(seed, SAFE).recorder.judge().unexplained is None
+    assert Skewed(seed, SAFE).recorder.check().violation is None
 
 
 @pytest.mark.thorough
 @pytest.mark.usefixtures("hasty")
 def test_an_old_value_is_read_if_clocks_drift_further() -> None:
-    found = Skewed(4, 2 * SAFE).recorder.judge().unexplained
+    found = Skewed(4, 2 * SAFE).recorder.check().violation
 
     assert found
     assert isinstance(found.impossible.operation, Get)

@@ -161,7 +161,7 @@ def test_further_seeds_and_cvc5_are_counted(paxiom: Run, lock: str) -> None:
     (spec,) = json.loads(ran.out)["specs"]
 
     assert ran.code == 0
-    assert [each["second"] for each in spec["proofs"]] == ["proved", "proved"]
+    assert [each["cross_check"] for each in spec["proofs"]] == ["proved", "proved"]
     assert [each["seeds"] for each in spec["proofs"]] == [2, 2]
 
 

@@ -6,14 +6,14 @@ import pytest
 
 from paxiom.model_check.analyses.chain import quorums as quorum_proving
 from paxiom.proofs.quorum import THEOREMS
-from paxiom.proofs.quorum.counting import N, Named, Statement, number
-from paxiom.proofs.solving import Answer
+from paxiom.proofs.quorum.counting import N, NamedSet, Statement, number
+from paxiom.proofs.solving import SatResult
 from support.command import Run
 
-A, B = Named("A"), Named("B")
+A, B = NamedSet("A"), NamedSet("B")
 R, W = number("R"), number("W")
 SLACK = Statement(
-    "supermajorities meet",
+    "supermajorities intersect",
     "True, and more than is needed.",
     ((3 * A.size > 2 * N, 3 * B.size > 2 * N),),
     ((A & B).size >= 1,),
@@ -22,7 +22,7 @@ SLACK = Statement(
 
 
 FALSE = Statement(
-    "write quorums meet",
+    "write quorums intersect",
     "If R + W > n, any two write quorums share a node: false.",
     ((A.size >= W, B.size >= W), (R + W > N,)),
     ((A & B).size >= 1,),
@@ -66,10 +66,14 @@ def test_json_has_the_counterexample_of_each_looser_rule(paxiom: Run) -> None:
     assert document["specs"] == []
     assert list(found) == list(THEOREMS)
     for name, each in found.items():
-        assert (each["outcome"], each["second"], each["verdict"]) == ("proved", "proved", "proved")
+        assert (each["outcome"], each["cross_check"], each["verdict"]) == (
+            "proved",
+            "proved",
+            "proved",
+        )
         assert len(each["looser"]) == len(THEOREMS[name].hypotheses)
         assert all(loose["counterexample"].startswith("n=") for loose in each["looser"])
-    assert found["majorities meet"]["looser"][0]["counterexample"] == "n=2, A={1}, B={2}"
+    assert found["majorities intersect"]["looser"][0]["counterexample"] == "n=2, A={1}, B={2}"
 
 
 @pytest.mark.parametrize(
@@ -90,8 +94,8 @@ def test_a_wrong_theorem_exits_with_1(
 
 
 def test_an_unknown_answer_exits_with_3(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    put(monkeypatch, THEOREMS["majorities meet"])
-    monkeypatch.setattr("paxiom.proofs.quorum.solving.answer_of", lambda *_: Answer.UNKNOWN)
+    put(monkeypatch, THEOREMS["majorities intersect"])
+    monkeypatch.setattr("paxiom.proofs.quorum.solving.answer_of", lambda *_: SatResult.UNKNOWN)
 
     assert paxiom("prove", "quorum").code == 3
 
@@ -113,4 +117,4 @@ def test_theorems_are_shown_as_mathematics(paxiom: Run) -> None:
     ran = paxiom("prove", "quorum", "--show")
 
     assert ran.code == 0
-    assert "  majorities meet: 2|A| > n ∧ 2|B| > n → |A ∩ B| ≥ 1" in ran.out.splitlines()
+    assert "  majorities intersect: 2|A| > n ∧ 2|B| > n → |A ∩ B| ≥ 1" in ran.out.splitlines()

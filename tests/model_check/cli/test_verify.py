@@ -12,7 +12,7 @@ from paxiom.model_check.analyses.chain import specs as proving
 from paxiom.model_check.explore.result import INTERRUPTED
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.targets import search as run
-from paxiom.proofs.prove import Options, Outcome, Proof, prove_all
+from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove_all
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.logic.system import System
 from support.command import Ran, Run, refused
@@ -60,11 +60,11 @@ def quorums_are_many(self, p: Phase1, q: Phase2) -> Formula:
 
 class Misspelt(FlexiblePaxos):
     @axiom(because="majorities met")
-    def quorums_meet(self, p: Phase1, q: Phase2) -> Formula:
+    def quorums_intersect(self, p: Phase1, q: Phase2) -> Formula:
         return exists(Node, lambda n: self.promises(n, p) & self.votes(n, q))
 
 misspelt = of(Misspelt())
-Impostor = type("FlexiblePaxos", (FlexiblePaxos,), {"quorums_meet": quorums_are_many})
+Impostor = type("FlexiblePaxos", (FlexiblePaxos,), {"quorums_intersect": quorums_are_many})
 impostor = of(Impostor())
 '''
 
@@ -105,8 +105,8 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
     assert "every reachable state within these bounds protocol Paxos on n1 and n2" in out
     assert "any number of each of Node, Phase1, Phase2, Round, Value" in out
     assert "42 of 42 obligations by Z3; cvc5 was not used" in out
-    assert "axiom quorums meet:" in out
-    assert "because flexible quorums meet:" in out
+    assert "axiom quorums intersect:" in out
+    assert "because flexible quorums intersect:" in out
     assert "assumed induction over steps, which is done outside the solver" in out
     assert "assumed the monitor records what the relations of the spec mean" in out
 
@@ -124,10 +124,10 @@ def test_json_has_every_link(paxiom: Run) -> None:
     assert refinement["search"]["states"] >= 10
     asked = {each["name"] for each in refinement["search"]["properties"]}
     assert {"refines FlexiblePaxos", *FlexiblePaxos().system.inductive} <= asked
-    assert {each["second"] for each in spec["proofs"]["proofs"]} == {"proved"}
-    meet = next(each for each in axioms["axioms"] if each["name"] == "quorums meet")
-    assert meet["theorem"]["second"] == "proved"
-    assert meet["because"] == "flexible quorums meet"
+    assert {each["cross_check"] for each in spec["proofs"]["proofs"]} == {"proved"}
+    meet = next(each for each in axioms["axioms"] if each["name"] == "quorums intersect")
+    assert meet["theorem"]["cross_check"] == "proved"
+    assert meet["because"] == "flexible quorums intersect"
     assert abstraction["definitions"] == [
         "proposed(v) := \N{THERE EXISTS} r: Round. proposal(r, v)",
         "chosen(v) := \N{THERE EXISTS} r: Round. decision(r, v)",
@@ -214,7 +214,7 @@ def test_the_chain_of_raft_holds(paxiom: Run) -> None:
         "4 the spec refines ReplicatedLog HOLDS",
     ):
         assert title in out
-    assert "because majorities meet:" in out
+    assert "because majorities intersect:" in out
     for name in ("election safety", "log matching", "leader completeness", "state machine safety"):
         assert f"{name}: \N{FOR ALL}" in out
 
@@ -258,7 +258,7 @@ def test_quorums_that_do_not_meet_break_link_1(paxiom: Run) -> None:
 
     assert ran.code == 1
     assert verdicts(ran) == ["FAILED", "HOLDS", "ASSUMED", "HOLDS"]
-    assert "violates the axiom 'quorums meet', because" in broken
+    assert "violates the axiom 'quorums intersect', because" in broken
     assert "promises(n, {n1}) \N{LOGICAL AND} votes(n, {n2, n3})" in broken
 
 
@@ -300,7 +300,7 @@ def test_a_solver_that_does_not_know_leaves_the_chain_open(
 ) -> None:
     def ignorant(system: System, how: Options) -> Iterator[Proof]:
         for each in prove_all(system, how):
-            yield replace(each, outcome=Outcome.UNKNOWN)
+            yield replace(each, outcome=ProofOutcome.UNKNOWN)
 
     monkeypatch.setattr(proving, "prove_all", ignorant)
     ran = paxiom("verify", "paxos", *SMALL, "--json")

@@ -26,7 +26,7 @@ from paxiom.model_check.model.model import (
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.semantics.global_state import initial_state
-from paxiom.spec.properties.consensus import History, validity
+from paxiom.spec.properties.consensus import ConsensusHistory, validity
 from paxiom.spec.property import Kind, Property, Subject, step
 from support.agreement import exhausted
 from support.random.protocols import Event, Reaction, TableProtocol, random_models
@@ -165,7 +165,7 @@ def playing(script: Script, properties: tuple[Property, ...], network: Network) 
 
 
 @step(Subject.HISTORY)
-def each_step_decides(before: History, after: History) -> bool:
+def each_step_decides(before: ConsensusHistory, after: ConsensusHistory) -> bool:
     """Each step adds a decision."""
     return before != after
 

@@ -21,7 +21,7 @@ from paxiom.model_check.model.model import Emitted, ModelError, Received, Status
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.budgets import Budgets, Loss
 from paxiom.model_check.semantics.environment import Deliver, Envelope, LocalState
-from paxiom.spec.properties.consensus import Decision, History
+from paxiom.spec.properties.consensus import ConsensusHistory, Decision
 from support.rumours import Gossip, Rumour, Tell, rumours
 from support.symmetric import renaming, renamings
 
@@ -96,8 +96,8 @@ Pair = namedtuple("Pair", "left right")  # noqa: PYI024 - as users may write it
             Budgets(frozenset({(Loss(), 1), (N2, 2), (N1, 1)})),
         ),
         (
-            History(frozenset({A}), frozenset({Decision(N1, A)})),
-            History(frozenset({B}), frozenset({Decision(N2, B)})),
+            ConsensusHistory(frozenset({A}), frozenset({Decision(N1, A)})),
+            ConsensusHistory(frozenset({B}), frozenset({Decision(N2, B)})),
         ),
         ((Received(N1, N2, Rumour(A)), Tell(N1)), (Received(N2, N1, Rumour(B)), Tell(N2))),
         ((Emitted(N1, Send(N2, A)), Loss()), (Emitted(N2, Send(N1, B)), Loss())),

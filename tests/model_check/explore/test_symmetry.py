@@ -22,7 +22,7 @@ from paxiom.model_check.semantics.global_state import (
     satisfied,
     successors,
 )
-from paxiom.spec.properties.consensus import History
+from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.property import Subject, always
 from support.agreement import stands
 from support.rumours import Gossip, Rumour, Rumours, Tell, rumours
@@ -74,7 +74,7 @@ def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
             LocalState(Status.UP, Gossip(N2)),
         ),
         frozenset({(Envelope(N1, N2, Rumour(A)), 1)}),
-        History(frozenset({A})),
+        ConsensusHistory(frozenset({A})),
         budgets,
     )
 
@@ -86,7 +86,7 @@ def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
             LocalState(Status.UP, Gossip(N2, B, frozenset({N1})), B),
         ),
         frozenset({(Envelope(N2, N1, Rumour(B)), 1)}),
-        History(frozenset({B})),
+        ConsensusHistory(frozenset({B})),
         Budgets(frozenset({(N1, 1)})),
     )
 

@@ -23,7 +23,7 @@ TOLD: dict[str, str] = {}  # many claims share a command: each runs once
 def searched(claim: Claim) -> dict[str, str]:
     """What the tests of the zoo search for: a bug, and the same bounds with the rule."""
     found = {}
-    for command in (claim.run, claim.unlike):
+    for command in (claim.run, claim.control):
         if command.startswith("bugs "):
             bug = zoo.bug(command.split()[1])
             broken = f'"{bug.violates}"' if " " in bug.violates else bug.violates
@@ -46,11 +46,11 @@ def told(paxiom: Run, command: str) -> str:
 def assert_shown(paxiom: Run, claim: Claim, known: Mapping[str, str]) -> None:
     """The evidence shows what it should, and what differs from it does not."""
     shown = known.get(claim.run) or told(paxiom, claim.run)
-    unlike = known.get(claim.unlike) or told(paxiom, claim.unlike) if claim.unlike else ""
+    control = known.get(claim.control) or told(paxiom, claim.control) if claim.control else ""
 
     assert claim.shows in shown
-    assert claim.shows not in unlike
-    assert claim.instead in (unlike or shown)
+    assert claim.shows not in control
+    assert claim.control_output in (control or shown)
 
 
 @pytest.mark.thorough
@@ -77,9 +77,9 @@ def test_a_claim_about_one_protocol_is_not_shown_on_another(protocol: str) -> No
         claim.number
         for topic in topics()
         for claim in topic.claims
-        if {*(names.findall(claim.says.lower()) or names.findall(topic.title.lower()))}
+        if {*(names.findall(claim.statement.lower()) or names.findall(topic.title.lower()))}
         == {protocol}
-        for command, target in re.findall(r"(check|bugs) (\S+)", f"{claim.run} {claim.unlike}")
+        for command, target in re.findall(r"(check|bugs) (\S+)", f"{claim.run} {claim.control}")
         if protocol not in (zoo.bug(target).model.__name__ if command == "bugs" else target)
     }
 

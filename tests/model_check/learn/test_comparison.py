@@ -10,9 +10,9 @@ from paxiom.impl.byzantine.pbft import Pbft
 from paxiom.impl.names import Value, node_ids
 from paxiom.impl.protocol import Decide, Reply
 from paxiom.model_check.learn.comparison.measure import SIZES, polynomial
-from paxiom.model_check.learn.comparison.protocols import ENTRIES
-from paxiom.model_check.learn.comparison.reads import WAYS
-from paxiom.model_check.learn.comparison.rounds import Price, Rounds
+from paxiom.model_check.learn.comparison.protocols import PROTOCOLS
+from paxiom.model_check.learn.comparison.reads import READ_METHODS
+from paxiom.model_check.learn.comparison.rounds import Lockstep, Measurement
 from support.command import Run
 
 pytestmark = pytest.mark.thorough
@@ -51,12 +51,12 @@ CHANGE: Mapping[str, tuple[Callable[[int], int], Callable[[int], int]]] = {
 
 @pytest.mark.parametrize(
     ("name", "count"),
-    [(name, count) for name, entry in ENTRIES.items() for count in SIZES[entry.lies :]],
+    [(name, count) for name, entry in PROTOCOLS.items() for count in SIZES[entry.is_byzantine :]],
 )
 def test_what_a_value_costs(name: str, count: int) -> None:
     delays, messages = VALUE[name]
 
-    assert ENTRIES[name].value(count) == Price(delays, messages(count))
+    assert PROTOCOLS[name].value(count) == Measurement(delays, messages(count))
 
 
 @pytest.mark.parametrize("count", SIZES)
@@ -64,29 +64,29 @@ def test_what_a_value_costs(name: str, count: int) -> None:
 def test_what_it_costs_to_lose_a_leader(name: str, count: int) -> None:
     delays, messages = CHANGE[name]
 
-    assert ENTRIES[name].change(count) == Price(delays(count), messages(count))
+    assert PROTOCOLS[name].change(count) == Measurement(delays(count), messages(count))
 
 
 @pytest.mark.parametrize("name", ["Multi-Paxos", "Flexible Multi-Paxos, n-1 and 2", "Raft"])
 def test_a_leader_takes_a_round_trip(name: str) -> None:
-    assert {ENTRIES[name].led(count)[1].delays for count in SIZES} == {2}
-    assert ENTRIES["Multi-Paxos"].led(5)[1].messages == 8
+    assert {PROTOCOLS[name].led(count)[1].delays for count in SIZES} == {2}
+    assert PROTOCOLS["Multi-Paxos"].led(5)[1].messages == 8
 
 
 def test_a_leader_of_zab_takes_two_round_trips_and_a_half() -> None:
     """Which epochs were promised, the new one and the histories, the history and who has it."""
-    assert ENTRIES["Zab"].led(5)[1] == Price(5, 6 * 4)
+    assert PROTOCOLS["Zab"].led(5)[1] == Measurement(5, 6 * 4)
 
 
 @pytest.mark.parametrize("size", [4, 7])
 def test_a_client_of_pbft_waits_for_five_delays(size: int) -> None:
     """Its request, three among the replicas, and the replies: it needs that of an honest one."""
     nodes = node_ids(size)
-    protocol = ENTRIES["PBFT"].make(nodes)
+    protocol = PROTOCOLS["PBFT"].make(nodes)
     assert isinstance(protocol, Pbft)
-    command = ENTRIES["PBFT"].ask(1)
+    command = PROTOCOLS["PBFT"].ask(1)
     answered = {
-        node: Rounds.booted(protocol).request(nodes[0], command, Reply, at=node).delays
+        node: Lockstep.booted(protocol).request(nodes[0], command, Reply, at=node).delays
         for node in nodes
     }
     first = next(
@@ -103,37 +103,39 @@ def test_what_a_read_costs(count: int) -> None:
     """An entry of the log, a question to all, the same for a follower that asks first, nothing."""
     others = count - 1
 
-    assert {name: way.measure(count) for name, way in WAYS.items()} == {
-        "through the log": (Price(2, 2 * others), count),
-        "ReadIndex, from the leader": (Price(2, 2 * others), 0),
-        "ReadIndex, from a follower": (Price(4, 2 * others + 2), 0),
-        "from the leader, under a lease": (Price(0, 0), 0),
+    assert {name: way.measure(count) for name, way in READ_METHODS.items()} == {
+        "through the log": (Measurement(2, 2 * others), count),
+        "ReadIndex, from the leader": (Measurement(2, 2 * others), 0),
+        "ReadIndex, from a follower": (Measurement(4, 2 * others + 2), 0),
+        "from the leader, under a lease": (Measurement(0, 0), 0),
     }
 
 
 def test_every_protocol_has_expected_figures() -> None:
-    assert list(ENTRIES) == list(VALUE)
-    assert [name for name, entry in ENTRIES.items() if entry.leading] == list(CHANGE)
+    assert list(PROTOCOLS) == list(VALUE)
+    assert [name for name, entry in PROTOCOLS.items() if entry.leading] == list(CHANGE)
 
 
 @pytest.mark.parametrize("name", ["Paxos", "Multi-Paxos", "Raft", "Viewstamped Replication", "Zab"])
 @pytest.mark.parametrize("faults", [1, 2, 3])
 def test_2f_plus_1_nodes_survive_f_stops(name: str, faults: int) -> None:
     """And 2f do not."""
-    assert ENTRIES[name].may_stop(2 * faults + 1) == faults
-    assert ENTRIES[name].may_stop(2 * faults) == faults - 1
+    assert PROTOCOLS[name].tolerated_faults(2 * faults + 1) == faults
+    assert PROTOCOLS[name].tolerated_faults(2 * faults) == faults - 1
 
 
 def test_small_phase_2_quorums_survive_one_stop() -> None:
     """All but one must promise, however many there are."""
-    assert [ENTRIES["Flexible Multi-Paxos, n-1 and 2"].may_stop(n) for n in (3, 5, 7)] == [1, 1, 1]
+    assert [
+        PROTOCOLS["Flexible Multi-Paxos, n-1 and 2"].tolerated_faults(n) for n in (3, 5, 7)
+    ] == [1, 1, 1]
 
 
 def test_a_run_without_a_decision_has_no_delay() -> None:
-    protocol = ENTRIES["Paxos"].make(node_ids(3))
-    rounds = Rounds.booted(protocol, node_ids(3)[1:])
+    protocol = PROTOCOLS["Paxos"].make(node_ids(3))
+    rounds = Lockstep.booted(protocol, node_ids(3)[1:])
 
-    assert rounds.request(node_ids(3)[0], Value("a"), Decide) == Price(None, 2)
+    assert rounds.request(node_ids(3)[0], Value("a"), Decide) == Measurement(None, 2)
 
 
 @pytest.mark.parametrize(

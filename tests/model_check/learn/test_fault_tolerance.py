@@ -12,8 +12,8 @@ from paxiom.impl.raft import Raft
 from paxiom.impl.vr import ViewstampedReplication
 from paxiom.model_check.cli.commands.learn.compare import exit_code_of
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.learn.comparison.fault_tolerance import StopsRecord, explore_stop
-from paxiom.model_check.learn.comparison.protocols import ENTRIES, Entry
+from paxiom.model_check.learn.comparison.fault_tolerance import ToleranceRecord, check_tolerance
+from paxiom.model_check.learn.comparison.protocols import PROTOCOLS, ComparedProtocol
 from paxiom.model_check.model.model import Faults, Model
 from paxiom.model_check.protocols.vr.model import vr
 from paxiom.model_check.targets.search import SearchOptions
@@ -21,20 +21,24 @@ from support.command import Run
 
 pytestmark = pytest.mark.thorough
 
-EXPLORED = [name for name, entry in ENTRIES.items() if entry.model]
-CRASHING = [name for name in EXPLORED if not ENTRIES[name].lies]
+EXPLORED = [name for name, entry in PROTOCOLS.items() if entry.model]
+CRASHING = [name for name in EXPLORED if not PROTOCOLS[name].is_byzantine]
 HOLDS, VIOLATED, INCOMPLETE = Verdict.HOLDS, Verdict.VIOLATED, Verdict.INCOMPLETE
 
 
 def explored(
-    entry: Entry, nodes: int, stops: int, rounds: int = 1, how: SearchOptions = SearchOptions()
-) -> StopsRecord:
+    entry: ComparedProtocol,
+    nodes: int,
+    stops: int,
+    rounds: int = 1,
+    how: SearchOptions = SearchOptions(),
+) -> ToleranceRecord:
     assert entry.model is not None
-    return explore_stop(entry, entry.model(nodes, rounds, entry.faults(stops)), how)
+    return check_tolerance(entry, entry.model(nodes, rounds, entry.faults(stops)), how)
 
 
 def survives(name: str, nodes: int, stops: int, rounds: int = 1) -> bool:
-    found = explored(ENTRIES[name], nodes, stops, rounds)
+    found = explored(PROTOCOLS[name], nodes, stops, rounds)
     assert found.verdict is found.expected
     return found.verdict is HOLDS
 
@@ -54,7 +58,7 @@ def test_five_nodes_are_the_fewest_for_two_stops(name: str) -> None:
     assert not survives(name, 4, 2)
 
 
-@pytest.mark.parametrize("name", [name for name in EXPLORED if ENTRIES[name].lies])
+@pytest.mark.parametrize("name", [name for name in EXPLORED if PROTOCOLS[name].is_byzantine])
 @pytest.mark.slow
 def test_four_nodes_are_the_fewest_for_one_liar(name: str) -> None:
     assert survives(name, 4, 1)
@@ -71,8 +75,8 @@ def test_three_nodes_survive_one_stop_with_two_ballots_terms_or_views(name: str)
 @pytest.mark.parametrize("name", ["Paxos", "Multi-Paxos"])
 def test_the_reference_agrees(name: str) -> None:
     for nodes, stops in ((3, 1), (3, 2), (2, 1)):
-        engine = explored(ENTRIES[name], nodes, stops, how=SearchOptions(reduce=False))
-        reference = explored(ENTRIES[name], nodes, stops, how=SearchOptions(reference=True))
+        engine = explored(PROTOCOLS[name], nodes, stops, how=SearchOptions(reduce=False))
+        reference = explored(PROTOCOLS[name], nodes, stops, how=SearchOptions(reference=True))
 
         assert replace_fields(engine, symmetry=1) == replace_fields(reference, symmetry=1)
 
@@ -89,7 +93,7 @@ def test_a_view_change_that_keeps_its_primary_survives_no_stop() -> None:
         return vr(protocol=Tyrant, nodes=count, views=views, faults=faults)
 
     entry = replace(
-        ENTRIES["Viewstamped Replication"],
+        PROTOCOLS["Viewstamped Replication"],
         make=lambda nodes: Tyrant(nodes=nodes, quorum=majority(nodes)),
         model=model,
     )
@@ -105,11 +109,11 @@ def test_quorums_of_all_survive_no_stop() -> None:
         return Raft(nodes=nodes, quorum=Threshold(nodes, len(nodes)))
 
     def model(count: int, terms: int, faults: Faults) -> Model:
-        assert ENTRIES["Raft"].model is not None
-        usual = ENTRIES["Raft"].model(count, terms, faults)
+        assert PROTOCOLS["Raft"].model is not None
+        usual = PROTOCOLS["Raft"].model(count, terms, faults)
         return replace(usual, protocol=make(usual.nodes))
 
-    found = explored(replace(ENTRIES["Raft"], make=make, model=model), 3, 1)
+    found = explored(replace(PROTOCOLS["Raft"], make=make, model=model), 3, 1)
 
     assert (found.verdict, found.steps) == (VIOLATED, 1)
 
@@ -117,7 +121,7 @@ def test_quorums_of_all_survive_no_stop() -> None:
 def test_a_run_that_was_not_found_is_not_excluded(monkeypatch: pytest.MonkeyPatch) -> None:
     """Here no run is tried in which a node times out."""
     monkeypatch.setattr("paxiom.model_check.learn.comparison.fault_tolerance.TURNS", 0)
-    found = explored(ENTRIES["Multi-Paxos"], 3, 0)
+    found = explored(PROTOCOLS["Multi-Paxos"], 3, 0)
 
     assert (found.verdict, found.steps) == (INCOMPLETE, 0)
     assert found.stopped == "a run to a decision was neither found nor excluded"
@@ -155,7 +159,7 @@ def test_a_search_that_reaches_its_limit_is_incomplete(paxiom: Run) -> None:
 
 
 def test_a_contradiction_counts_more_than_an_incomplete_search() -> None:
-    known = explored(ENTRIES["Paxos"], 1, 0)
+    known = explored(PROTOCOLS["Paxos"], 1, 0)
 
     def code(*found: tuple[Verdict, Verdict]) -> int:
         return exit_code_of(replace_fields(known, verdict=v, expected=e) for v, e in found)

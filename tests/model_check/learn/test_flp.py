@@ -11,9 +11,9 @@ from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.explore.liveness.graph import Graph, Kind
 from paxiom.model_check.learn.flp.valency import (
     INPUTS,
-    Map,
-    despite_luck,
+    ValencyMap,
     explore,
+    fair_end_components,
     is_late,
     until_decided,
 )
@@ -27,12 +27,12 @@ N1, N2, N3 = node_ids(3)
 
 
 @pytest.fixture(scope="module")
-def found() -> Map:
+def found() -> ValencyMap:
     """The states that follow the inputs 0, 1 and 1."""
     return explore((ZERO, ONE, ONE))
 
 
-def decisions_after(found: Map, state: int) -> set[str]:
+def decisions_after(found: ValencyMap, state: int) -> set[str]:
     """Follow every run from a state, by the definition of valency."""
     seen, waiting, decided = {state}, [state], set[str]()
     while waiting:
@@ -45,8 +45,8 @@ def decisions_after(found: Map, state: int) -> set[str]:
 
 
 @pytest.mark.thorough
-def test_valency_is_what_runs_decide(found: Map) -> None:
-    assert found.too_far == frozenset()
+def test_valency_is_what_runs_decide(found: ValencyMap) -> None:
+    assert found.pruned == frozenset()
     for state in range(len(found.global_states)):
         assert set(found.possible[state]) == decisions_after(found, state)
 
@@ -59,17 +59,17 @@ def test_some_initial_state_is_bivalent() -> None:
 
 
 @pytest.mark.thorough
-def test_both_values_stay_possible_whoever_must_move(found: Map) -> None:
+def test_both_values_stay_possible_whoever_must_move(found: ValencyMap) -> None:
     """Lemma 3, whose premise is that a decision does not depend on any single node."""
     assert 0 in found.bivalent
     for node in (N1, N2, N3):
         assert found.stuck_without(node) == frozenset()
-        assert found.kept_open(node) == found.bivalent
+        assert found.stays_bivalent(node) == found.bivalent
 
 
-def test_without_the_coin_a_fair_run_never_decides(found: Map) -> None:
+def test_without_the_coin_a_fair_run_never_decides(found: ValencyMap) -> None:
     """Each node ends a round, which takes it two steps."""
-    run = found.endless_run()
+    run = found.nondeciding_lasso()
 
     assert run is not None
     assert run.cycle is not None
@@ -79,9 +79,9 @@ def test_without_the_coin_a_fair_run_never_decides(found: Map) -> None:
     assert not found.will_decide & found.bivalent
 
 
-def test_the_protocol_takes_that_run(found: Map) -> None:
+def test_the_protocol_takes_that_run(found: ValencyMap) -> None:
     """Three laps with its handlers alone. What is left over comes late, and is ignored."""
-    run = found.endless_run()
+    run = found.nondeciding_lasso()
     assert run is not None
     protocol = WithoutCoin(nodes=(N1, N2, N3), stops=1)
     states, flight = dict[NodeId, Node](), list[tuple[NodeId, NodeId, Report | Proposal]]()
@@ -118,7 +118,7 @@ def test_the_protocol_takes_that_run(found: Map) -> None:
 def test_with_the_coin_no_schedule_prevents_a_decision_for_ever() -> None:
     found = explore((ZERO, ONE, ONE), BenOr, apart=1)
 
-    assert found.endless_run() is not None
+    assert found.nondeciding_lasso() is not None
     assert found.can_decide == found.will_decide == found.undecided
 
 
@@ -133,7 +133,7 @@ def test_a_protocol_that_waits_for_all_escapes_and_does_not_tolerate_a_stop() ->
     found = explore((ZERO, ONE, ONE), WaitsForAll)
 
     assert found.bivalent == frozenset()
-    assert found.endless_run() is None
+    assert found.nondeciding_lasso() is None
     assert all(0 in found.stuck_without(node) for node in (N1, N2, N3))
 
 
@@ -185,4 +185,4 @@ def tossing(*ends: int) -> Graph:
 def test_a_schedule_does_not_choose_what_a_coin_shows(
     ends: tuple[int, int], kept: list[set[int]]
 ) -> None:
-    assert despite_luck(tossing(*ends), {0, 1, 2}) == kept
+    assert fair_end_components(tossing(*ends), {0, 1, 2}) == kept

@@ -9,7 +9,7 @@ import pytest
 from paxiom.impl.byzantine.generals import Generals, Order, oral
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.model_check.learn.generals import strategies
-from paxiom.model_check.learn.generals.strategies import betrayal, look_alikes
+from paxiom.model_check.learn.generals.strategies import betrayal, indistinguishable
 from support.command import Run, refused
 
 
@@ -94,7 +94,7 @@ def test_traitors_succeed_only_where_the_paper_says(
 
 
 def test_one_of_three_generals_hears_the_same_in_two_runs() -> None:
-    runs = look_alikes()
+    runs = indistinguishable()
     heard = [[each for each in run if each[1] == "n2"] for run in runs]
 
     assert heard[0] == heard[1]

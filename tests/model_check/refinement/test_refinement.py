@@ -130,7 +130,7 @@ def test_each_bug_breaks_refinement() -> None:
 
 def test_disjoint_quorums_are_not_an_instance_of_the_spec() -> None:
     """P13 is refused before any search: the axiom is false."""
-    with pytest.raises(ModelError, match="quorums meet"):
+    with pytest.raises(ModelError, match="quorums intersect"):
         refining(ZOO["P13"])
 
 

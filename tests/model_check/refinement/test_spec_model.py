@@ -194,7 +194,7 @@ def test_sets_with_the_same_members_keep_different_names() -> None:
 @pytest.mark.parametrize(
     ("name", "sizes", "message"),
     [
-        ("paxos", {"phase1": 1}, "this scope violates the axiom 'quorums meet'"),
+        ("paxos", {"phase1": 1}, "this scope violates the axiom 'quorums intersect'"),
         ("paxos", {"node": 2, "phase1": 3}, "FlexiblePaxos: phase1 must be 1 to 2, not 3"),
         ("paxos", {"round": 0}, "FlexiblePaxos: round must be 1 to 1,000, not 0"),
         ("pbft", {"honest": 7}, "Pbft: honest must be 1 to 3, not 7"),
@@ -275,7 +275,7 @@ def test_the_options_of_a_spec_are_its_sizes(paxiom: Run) -> None:
         (["spec:nothing"], "there is no spec 'nothing'"),
         (["spec:"], "there is no spec ''"),
         (["spec:paxos", "--nodes=3"], "did you mean --node?"),
-        (["spec:paxos", "--phase1=1"], "violates the axiom 'quorums meet'"),
+        (["spec:paxos", "--phase1=1"], "violates the axiom 'quorums intersect'"),
     ],
 )
 def test_a_wrong_spec_is_refused(paxiom: Run, words: list[str], message: str) -> None:

@@ -122,7 +122,7 @@ def test_a_document_lists_what_is_violated_once_the_network_is_calm() -> None:
     run = zoo_run("R16")
 
     assert run["gst"] == len(run["steps"]) - 1
-    assert run["steps"][-1]["violates"] == ["nobody deposes a leader"]
+    assert run["steps"][-1]["violates"] == ["no leader is disrupted"]
 
 
 @pytest.mark.thorough

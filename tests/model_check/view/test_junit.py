@@ -146,7 +146,7 @@ def test_an_obligation_is_a_case(paxiom: Run) -> None:
 
 
 @pytest.mark.parametrize(
-    ("verdict", "second", "outcome"),
+    ("verdict", "cross_check", "outcome"),
     [
         (ProofVerdict.PROVED, ProofVerdict.PROVED, Outcome.PASSED),
         (ProofVerdict.PROVED, None, Outcome.PASSED),
@@ -157,12 +157,18 @@ def test_an_obligation_is_a_case(paxiom: Run) -> None:
     ],
 )
 def test_a_proof_passes_only_if_every_solver_agrees(
-    verdict: ProofVerdict, second: ProofVerdict | None, outcome: Outcome
+    verdict: ProofVerdict, cross_check: ProofVerdict | None, outcome: Outcome
 ) -> None:
-    proof: Json = {"name": "p", "seconds": 0.1, "verdict": verdict, "second": second, "reason": ""}
+    proof: Json = {
+        "name": "p",
+        "seconds": 0.1,
+        "verdict": verdict,
+        "cross_check": cross_check,
+        "reason": "",
+    }
     proof |= {"resources": 1, "seeds": 0, "cycle": [], "counterexample": []}
     spec: Json = {"name": "s", "verdict": verdict, "obligations": 2, "proved": 1, "seconds": 0.1}
-    spec |= {"seeds": 0, "second": False, "complete": False, "proofs": [proof]}
+    spec |= {"seeds": 0, "cross_check": False, "complete": False, "proofs": [proof]}
     suite = suite_of_spec(convert(spec, SpecProofs))
 
     assert [case.outcome for case in suite.cases] == [outcome, Outcome.UNKNOWN]
@@ -194,9 +200,9 @@ def test_a_theorem_about_quorums_is_a_case(
 )
 def test_a_theorem_passes_only_if_it_is_proved_and_tight(verdict: str, outcome: Outcome) -> None:
     theorem: Json = {"name": "t", "description": "T.", "statement": "2 > 1", "outcome": "proved"}
-    theorem |= {"counterexample": "n = 1", "verdict": verdict, "seconds": 0.1, "second": None}
+    theorem |= {"counterexample": "n = 1", "verdict": verdict, "seconds": 0.1, "cross_check": None}
     theorem |= {"source": "this test", "looser": []}
-    quorums: Json = {"name": "quorum", "verdict": verdict, "seconds": 0.1, "second": False}
+    quorums: Json = {"name": "quorum", "verdict": verdict, "seconds": 0.1, "cross_check": False}
     quorums |= {"expected": 1, "complete": True, "theorems": [theorem]}
     suite = suite_of_quorums(convert(quorums, QuorumProofs))
     (case,) = suite.cases

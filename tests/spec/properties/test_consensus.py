@@ -3,7 +3,7 @@
 import pytest
 
 from paxiom.spec.properties.consensus import (
-    History,
+    ConsensusHistory,
     agreement,
     integrity,
     irrevocability,
@@ -12,12 +12,12 @@ from paxiom.spec.properties.consensus import (
 )
 from paxiom.spec.property import Kind, Subject, always, step
 
-PROPOSED = History().propose("a").propose("b")
+PROPOSED = ConsensusHistory().propose("a").propose("b")
 DECIDED = PROPOSED.decide("n1", "a").decide("n2", "a")
 
 
 @pytest.mark.parametrize("state_property", [agreement, validity, integrity])
-@pytest.mark.parametrize("history", [History(), PROPOSED, DECIDED])
+@pytest.mark.parametrize("history", [ConsensusHistory(), PROPOSED, DECIDED])
 def test_a_run_that_decides_once_satisfies_everything(state_property, history) -> None:  # type: ignore[no-untyped-def]  # noqa: ANN001
     assert state_property(history)
 
@@ -69,7 +69,7 @@ def test_irrevocability_allows_new_decisions_only() -> None:
             "n1 decided a; n2 decided a; n3 decided b.",
         ),
         (validity, (DECIDED.decide("n3", "c"),), "n3 decided c. Proposed: a, b."),
-        (validity, (History().decide("n3", "c"),), "n3 decided c. Proposed: nothing."),
+        (validity, (ConsensusHistory().decide("n3", "c"),), "n3 decided c. Proposed: nothing."),
         (integrity, (DECIDED.decide("n1", "b"),), "n1 decided a; n1 decided b."),
         (
             irrevocability,
@@ -80,7 +80,7 @@ def test_irrevocability_allows_new_decisions_only() -> None:
 )
 def test_a_violation_names_its_witnesses(  # type: ignore[no-untyped-def]
     prop,  # noqa: ANN001
-    asked: tuple[History, ...],
+    asked: tuple[ConsensusHistory, ...],
     description: str,
 ) -> None:
     assert not prop(*asked)

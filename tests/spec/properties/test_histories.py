@@ -6,7 +6,7 @@ from math import inf
 from hypothesis import given
 from hypothesis import strategies as st
 
-from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, judge
+from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, check_linearizability
 from paxiom.spec.properties.linearizability import (
     Calls,
     Read,
@@ -63,7 +63,7 @@ def in_models(calls: tuple[Recorded, ...] | list[Recorded]) -> Calls:
 def test_it_decides_like_the_search_of_models(table: Table, drawn: list[tuple[str, int]]) -> None:
     calls = recorded(drawn)
 
-    is_linearizable = judge(calls, table) == LinearizabilityResult()
+    is_linearizable = check_linearizability(calls, table) == LinearizabilityResult()
 
     assert is_linearizable == (linearization(in_models(calls), table) is not None)
 
@@ -83,10 +83,10 @@ def test_an_unknown_result_may_be_any(
         for guess in range(3)
     ]
 
-    is_linearizable = judge(unknown, table) == LinearizabilityResult()
+    is_linearizable = check_linearizability(unknown, table) == LinearizabilityResult()
 
     assert is_linearizable == any(
-        judge(guess, table) == LinearizabilityResult() for guess in guesses
+        check_linearizability(guess, table) == LinearizabilityResult() for guess in guesses
     )
 
 
@@ -95,7 +95,7 @@ def test_calls_that_are_not_explained_cannot_be(table: Table, drawn: list[tuple[
     """Whichever state they begin in; and all that had returned earlier can be explained."""
     calls = recorded(drawn)
 
-    found = judge(calls, table).unexplained
+    found = check_linearizability(calls, table).violation
 
     if found:
         last = found.impossible.returned
@@ -104,7 +104,7 @@ def test_calls_that_are_not_explained_cannot_be(table: Table, drawn: list[tuple[
             for call in calls
             if call.called < last
         ]
-        assert judge(before, table) == LinearizabilityResult()
+        assert check_linearizability(before, table) == LinearizabilityResult()
         renamed = tuple(replace(call, client=i) for i, call in enumerate(found.calls))
         for state in found.states:
             assert isinstance(state, int)
@@ -117,11 +117,11 @@ def test_keys_are_judged_apart(
 ) -> None:
     first, second = recorded(one), [replace(call, key="other") for call in recorded(other)]
 
-    is_linearizable = judge([*first, *second], table) == LinearizabilityResult()
+    is_linearizable = check_linearizability([*first, *second], table) == LinearizabilityResult()
 
     assert is_linearizable == (
-        judge(first, table) == LinearizabilityResult()
-        and judge(second, table) == LinearizabilityResult()
+        check_linearizability(first, table) == LinearizabilityResult()
+        and check_linearizability(second, table) == LinearizabilityResult()
     )
 
 
@@ -136,7 +136,7 @@ def test_a_violation_is_shown_by_the_calls_that_matter() -> None:
         Recorded("r", Read(), 9, 10, Returned(2)),
     ]
 
-    found = judge(calls, Register()).unexplained
+    found = check_linearizability(calls, Register()).violation
 
     assert found
     assert found.states == (2,)
@@ -153,7 +153,11 @@ def test_a_hard_key_does_not_hide_a_violation_on_another() -> None:
     easy = [Recorded("e", Read(), 300 + i, 400 + i, Returned(None)) for i in range(80)]
     stale = Recorded("e", Read(), 500, 501, Returned("stale"))
 
-    assert judge(hard, Register(), effort=1_000) == LinearizabilityResult(undecided=("hard",))
-    found = judge([*hard, *easy, stale], Register(), effort=1_000).unexplained
+    assert check_linearizability(
+        hard, Register(), max_configurations=1_000
+    ) == LinearizabilityResult(undecided=("hard",))
+    found = check_linearizability(
+        [*hard, *easy, stale], Register(), max_configurations=1_000
+    ).violation
     assert found
     assert found.impossible == stale

@@ -3,9 +3,9 @@
 import pytest
 
 from paxiom.spec.properties import multi_paxos as spec
-from paxiom.spec.properties.multi_paxos import Leading, Replica
+from paxiom.spec.properties.multi_paxos import Leadership, MultiPaxosReplica
 from paxiom.spec.properties.replicated_log import (
-    History,
+    LogHistory,
     Misapplied,
     applied_in_order,
     applied_was_requested,
@@ -13,21 +13,23 @@ from paxiom.spec.properties.replicated_log import (
 )
 from paxiom.spec.property import Property, Subject
 
-NONE = Replica(None, frozenset(), 0)
+NONE = MultiPaxosReplica(None, frozenset(), 0)
 A1, B1, B2, NOOP1 = (1, "a"), (1, "b"), (2, "b"), (1, None)
 
 
-def node(*decided: tuple[int, str | None], applied: int = 0, promised: int = 1) -> Replica:
-    return Replica(promised, frozenset(decided), applied)
+def node(
+    *decided: tuple[int, str | None], applied: int = 0, promised: int = 1
+) -> MultiPaxosReplica:
+    return MultiPaxosReplica(promised, frozenset(decided), applied)
 
 
 def leader(
     *decided: tuple[int, str | None], opened: tuple[tuple[int, str | None], ...] = (), ahead: int
-) -> Replica:
-    return Replica(2, frozenset(decided), 0, Leading(2, ahead, frozenset(opened)))
+) -> MultiPaxosReplica:
+    return MultiPaxosReplica(2, frozenset(decided), 0, Leadership(2, ahead, frozenset(opened)))
 
 
-PAST = History().lead(1, "n1").propose("a").apply(1, "a", 1)
+PAST = LogHistory().lead(1, "n1").propose("a").apply(1, "a", 1)
 OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (applied_in_order, (PAST,)),
     (spec.agreement_in_a_slot, (node(A1, B2), node(A1))),
@@ -40,7 +42,7 @@ OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (spec.leader_has_what_is_applied, (leader(A1, ahead=2), PAST)),
     (spec.leader_has_what_is_applied, (leader(opened=(A1,), ahead=2), PAST)),
     (spec.leader_has_what_is_applied, (node(), PAST)),
-    (spec.leader_has_what_is_applied, (leader(ahead=1), History().apply(1, "a", 2))),
+    (spec.leader_has_what_is_applied, (leader(ahead=1), LogHistory().apply(1, "a", 2))),
     (applied_was_requested, (PAST.apply(2, None, 1),)),
     (spec.monotone_promise, (node(promised=1), node(promised=2))),
     (spec.monotone_promise, (NONE, node(promised=1))),
@@ -52,7 +54,7 @@ OBEYED: list[tuple[Property, tuple[object, ...]]] = [
 BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
     (
         applied_in_order,
-        (History(misapplied=Misapplied("n1", 3, 2)),),
+        (LogHistory(misapplied=Misapplied("n1", 3, 2)),),
         "n1 applied index 3 when index 2 was next.",
     ),
     (

@@ -4,9 +4,9 @@ import pytest
 
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties import replicated_log as replication
-from paxiom.spec.properties.raft import Entry, Progress, Replica
+from paxiom.spec.properties.raft import Entry, PeerProgress, RaftReplica
 from paxiom.spec.properties.replicated_log import (
-    History,
+    LogHistory,
     Misapplied,
     applied_in_order,
     some_commit,
@@ -18,15 +18,21 @@ from paxiom.spec.property import DOWN, Property, Subject
 A, B, C = Entry(1, "a"), Entry(2, "b"), Entry(3, "c")
 
 
-def follower(term: int = 3, *log: Entry, commit: int = 0, applied: int | None = None) -> Replica:
-    return Replica(term, log, commit, commit if applied is None else applied)
+def follower(
+    term: int = 3, *log: Entry, commit: int = 0, applied: int | None = None
+) -> RaftReplica:
+    return RaftReplica(term, log, commit, commit if applied is None else applied)
 
 
-def leader(term: int = 3, *log: Entry, commit: int = 0, match: int = 0, ahead: int = 1) -> Replica:
-    return Replica(term, log, commit, commit, frozenset({Progress("n2", match + ahead, match)}))
+def leader(
+    term: int = 3, *log: Entry, commit: int = 0, match: int = 0, ahead: int = 1
+) -> RaftReplica:
+    return RaftReplica(
+        term, log, commit, commit, frozenset({PeerProgress("n2", match + ahead, match)})
+    )
 
 
-PAST = History().lead(1, "n1").propose("a").apply(1, A, 1)
+PAST = LogHistory().lead(1, "n1").propose("a").apply(1, A, 1)
 OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (applied_in_order, (PAST,)),
     (replication.election_safety, (PAST.lead(1, "n1").lead(2, "n2"),)),
@@ -58,7 +64,7 @@ OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (some_commit, (PAST,)),
 ]
 BROKEN: list[tuple[Property, tuple[object, ...]]] = [
-    (applied_in_order, (History(misapplied=Misapplied("n1", 3, 2)),)),
+    (applied_in_order, (LogHistory(misapplied=Misapplied("n1", 3, 2)),)),
     (replication.election_safety, (PAST.lead(1, "n2"),)),
     (replication.leader_append_only, (leader(2, A, B), leader(2, A))),
     (replication.leader_append_only, (leader(2, A), leader(2, B, B))),
@@ -79,8 +85,8 @@ BROKEN: list[tuple[Property, tuple[object, ...]]] = [
     (spec.next_above_match, (leader(1, A, match=1, ahead=0),)),
     (replication.commit_is_committed, (follower(2, B, commit=1), PAST)),
     (replication.commit_is_committed, (follower(1, A, commit=1), PAST.apply(1, B, 2))),
-    (some_leader, (History(),)),
-    (some_commit, (History(),)),
+    (some_leader, (LogHistory(),)),
+    (some_commit, (LogHistory(),)),
 ]
 
 
@@ -182,7 +188,10 @@ def test_every_property_is_tested_both_ways() -> None:
 
 def test_the_lowest_term_in_which_an_entry_is_known_to_be_committed_counts() -> None:
     assert PAST.apply(1, A, 3).committed == PAST.committed
-    assert History().apply(1, A, 3).apply(1, A, 1).committed == History().apply(1, A, 1).committed
+    assert (
+        LogHistory().apply(1, A, 3).apply(1, A, 1).committed
+        == LogHistory().apply(1, A, 1).committed
+    )
 
 
 @pytest.mark.parametrize(

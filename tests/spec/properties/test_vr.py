@@ -1,8 +1,8 @@
 """What views add to a log's properties: each says yes to the least it allows, and no to less."""
 
-from paxiom.spec.properties.replicated_log import History, leader_completeness
+from paxiom.spec.properties.replicated_log import LogHistory, leader_completeness
 from paxiom.spec.properties.vr import (
-    Replica,
+    VrReplica,
     a_commit_in_a_later_view,
     a_log_is_carried,
     executed_once,
@@ -10,11 +10,11 @@ from paxiom.spec.properties.vr import (
 )
 
 
-def node(view: int, *log: str, normal: int | None = None, primary: bool = False) -> Replica:
-    return Replica(view, log, 0, 0, view if normal is None else normal, primary)
+def node(view: int, *log: str, normal: int | None = None, primary: bool = False) -> VrReplica:
+    return VrReplica(view, log, 0, 0, view if normal is None else normal, primary)
 
 
-PAST = History().propose("a").apply(1, "a", 0)
+PAST = LogHistory().propose("a").apply(1, "a", 0)
 
 
 def test_logs_of_one_view_continue_each_other() -> None:

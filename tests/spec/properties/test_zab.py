@@ -4,23 +4,23 @@ import pytest
 
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties import zab as spec
-from paxiom.spec.properties.replicated_log import History
-from paxiom.spec.properties.zab import Replica, Transaction
+from paxiom.spec.properties.replicated_log import LogHistory
+from paxiom.spec.properties.zab import Transaction, ZabReplica
 from paxiom.spec.property import Property, Subject
 
 A, B, C = Transaction(1, 1, "a"), Transaction(1, 2, "b"), Transaction(2, 1, "c")
 OTHER = Transaction(1, 1, "b")
 
 
-def node(*log: Transaction, done: int = 0, epoch: int = 1, promised: int = 2) -> Replica:
-    return Replica(epoch, log, done, done, promised)
+def node(*log: Transaction, done: int = 0, epoch: int = 1, promised: int = 2) -> ZabReplica:
+    return ZabReplica(epoch, log, done, done, promised)
 
 
-def primary(*log: Transaction, done: int = 0, epoch: int = 2) -> Replica:
-    return Replica(epoch, log, done, done, promised=epoch, primary=True)
+def primary(*log: Transaction, done: int = 0, epoch: int = 2) -> ZabReplica:
+    return ZabReplica(epoch, log, done, done, promised=epoch, primary=True)
 
 
-PAST = History().lead(1, "n1").propose("a").apply(1, A, 1)
+PAST = LogHistory().lead(1, "n1").propose("a").apply(1, A, 1)
 OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (spec.integrity, (PAST,)),
     (spec.local_primary_order, (node(A, B, C, done=3),)),
@@ -74,7 +74,7 @@ BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
     ),
     (
         spec.primary_integrity,
-        (primary(B, C), History()),
+        (primary(B, C), LogHistory()),
         (
             "n1, primary of epoch 2, has broadcast, but delivered only 0 of the 1 "
             "transactions that it began with."
@@ -130,7 +130,7 @@ def test_each_property_is_tested_both_ways() -> None:
 
 
 def test_states_that_must_be_reachable() -> None:
-    assert spec.delivered_in_a_later_epoch(History().apply(1, A, 2))
+    assert spec.delivered_in_a_later_epoch(LogHistory().apply(1, A, 2))
     assert not spec.delivered_in_a_later_epoch(PAST)
     assert spec.history_carried_over(primary(A))
     assert not spec.history_carried_over(primary(C))

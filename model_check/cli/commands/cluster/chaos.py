@@ -18,7 +18,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.model_check.chaos.histories.history import FORMS
-from paxiom.model_check.chaos.histories.text import unexplained_lines
+from paxiom.model_check.chaos.histories.text import non_linearizable_lines
 from paxiom.model_check.chaos.live.cluster import Chaos, ChaosResult
 from paxiom.model_check.chaos.simulated import schedules
 from paxiom.model_check.chaos.simulated.traced import shortened_trace
@@ -83,7 +83,7 @@ def chaos(
     with TemporaryDirectory(prefix="paxiom-") as directory:
         chaos = Chaos(running, args, Path(directory), seed, say)
         outcome = asyncio.run(chaos.run(seconds, calls))
-        document = chaos.trace() if outcome.judgement.unexplained else None
+        document = chaos.trace() if outcome.judgement.violation else None
     show(lambda width: _lines(outcome, width))
     if document and not run.trace:
         run = replace(run, trace=Path(f"chaos-{seed}.json"))
@@ -103,7 +103,7 @@ def _simulate(running: Cluster, seeds: range, how: TraceOptions) -> int:
     calls = faults = telling = undecided = 0
     for seed in track(seeds, console=Console(stderr=True), transient=True):
         ran = schedules.run(running, seed)
-        if ran.judgement.unexplained:
+        if ran.judgement.violation:
             say(f"seed {seed} goes wrong; looking for a shorter run")
             return _show_run(shortened_trace(running, seed), how)
         for node, error in ran.simulation.failures:
@@ -147,5 +147,5 @@ def _lines(outcome: ChaosResult, width: int) -> Iterator[Text]:
     yield from hang("  silence  ", f"at most {outcome.silence:.1f} s without an answer", width)
     if outcome.ended:
         yield from hang("  ended    ", f"{outcome.ended} has stopped by itself", width)
-    if found := outcome.judgement.unexplained:
-        yield from unexplained_lines(found, outcome.recorder.when, width)
+    if found := outcome.judgement.violation:
+        yield from non_linearizable_lines(found, outcome.recorder.when, width)

@@ -9,10 +9,10 @@ from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import AsJson, Quiet
 from paxiom.model_check.cli.output import show_result
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.learn.comparison.fault_tolerance import StopsRecord, explore_stops
+from paxiom.model_check.learn.comparison.fault_tolerance import ToleranceRecord, explore_tolerance
 from paxiom.model_check.learn.comparison.measure import measure_all
 from paxiom.model_check.learn.comparison.reads import measure_reads
-from paxiom.model_check.learn.comparison.text import protocols_lines, reads_lines, stops_lines
+from paxiom.model_check.learn.comparison.text import protocols_lines, reads_lines, tolerance_lines
 from paxiom.model_check.model.model import MAX_COUNT
 from paxiom.model_check.targets.search import SearchOptions, within
 from paxiom.model_check.view.text.progress import progress
@@ -36,7 +36,7 @@ def compare(
     """
     protocols, reads = measure_all(), measure_reads()
     with progress(quiet=quiet or not faults) as watch:
-        explored = explore_stops(protocols, faults, rounds, how, watch)
+        explored = explore_tolerance(protocols, faults, rounds, how, watch)
 
     def lines(width: int) -> Iterator[Text]:
         yield from protocols_lines(protocols, width)
@@ -44,7 +44,7 @@ def compare(
         yield from reads_lines(reads, width)
         if explored:
             yield Text()
-            yield from stops_lines(explored, width)
+            yield from tolerance_lines(explored, width)
 
     show_result(
         {"protocols": protocols, "reads": reads, "explored": explored}, lines, as_json=as_json
@@ -52,7 +52,7 @@ def compare(
     return exit_code_of(each for found in explored.values() for each in found)
 
 
-def exit_code_of(searches: Iterable[StopsRecord]) -> int:
+def exit_code_of(searches: Iterable[ToleranceRecord]) -> int:
     """Return the exit code: a contradiction counts more than an incomplete search."""
     wrong = [each for each in searches if each.verdict is not each.expected]
     if any(each.verdict is not Verdict.INCOMPLETE for each in wrong):

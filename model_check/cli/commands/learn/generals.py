@@ -9,8 +9,8 @@ from rich.text import Text
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
-from paxiom.model_check.learn.generals.strategies import MOST, betrayal
-from paxiom.model_check.learn.generals.text import generals_lines, look_alike_lines
+from paxiom.model_check.learn.generals.strategies import MAX_GENERALS, betrayal
+from paxiom.model_check.learn.generals.text import generals_lines, indistinguishable_lines
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import within
 from paxiom.model_check.view.text.layout import count
@@ -18,9 +18,9 @@ from paxiom.model_check.view.text.layout import count
 
 def generals(
     *,
-    number: Annotated[int, within(2, MOST), Parameter(name="--generals")] = 3,
-    traitors: Annotated[int, within(0, MOST)] = 1,
-    rounds: Annotated[int | None, within(0, MOST)] = None,
+    number: Annotated[int, within(2, MAX_GENERALS), Parameter(name="--generals")] = 3,
+    traitors: Annotated[int, within(0, MAX_GENERALS)] = 1,
+    rounds: Annotated[int | None, within(0, MAX_GENERALS)] = None,
     signed: bool = False,
     as_json: AsJson = False,
 ) -> int:
@@ -46,7 +46,7 @@ def generals(
     def lines(width: int) -> Iterator[Text]:
         yield from generals_lines(question, found, width)
         if (number, traitors, signed) == (3, 1, False):
-            yield from look_alike_lines(width)
+            yield from indistinguishable_lines(width)
 
     show_result({"algorithm": algorithm, "betrayal": found}, lines, as_json=as_json)
     return VIOLATED if found else SUCCESS

@@ -4,12 +4,14 @@ from typing import Annotated
 
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
-from paxiom.model_check.learn.comparison.quorums import MOST, quorum_systems
+from paxiom.model_check.learn.comparison.quorums import MAX_NODES, quorum_systems
 from paxiom.model_check.learn.comparison.text import quorums_lines
 from paxiom.model_check.targets.search import within
 
 
-def quorums(*, nodes: Annotated[int, within(1, MOST)] = MOST, as_json: AsJson = False) -> None:
+def quorums(
+    *, nodes: Annotated[int, within(1, MAX_NODES)] = MAX_NODES, as_json: AsJson = False
+) -> None:
     """Compare quorum systems: which quorums intersect, and how many nodes each system can lose.
 
     Every set of nodes is tried. To check whether a protocol is safe with such quorums, use the

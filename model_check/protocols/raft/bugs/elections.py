@@ -270,7 +270,7 @@ class RespondsBeforePersisting(Raft):
 
 @bugs.add(
     "R16",
-    violates="nobody deposes a leader",
+    violates="no leader is disrupted",
     length=5,
     found_at=LIVENESS,
     missed_at={"nodes": 2},
@@ -290,7 +290,7 @@ class StaysCandidate(Raft):
 
 @bugs.add(
     "R17",
-    violates="nobody deposes a leader",
+    violates="no leader is disrupted",
     length=5,
     found_at=LIVENESS,
     missed_at={"nodes": 2},

@@ -13,7 +13,7 @@ bugs = Bugs(raft_full)
 
 @bugs.add(
     "S11",
-    violates="goes by its log",
+    violates="uses latest configuration",
     length=11,
     found_at={**SWAP, "terms": 1, "max_log": 3, "faults": Faults(crashes=1)},
     missed_at={"max_log": 2},
@@ -29,7 +29,7 @@ class SnapshotWithoutMembers(FullRaft):
 
 @bugs.add(
     "S12",
-    violates="goes by its log",
+    violates="uses latest configuration",
     length=16,
     found_at={"nodes": 2, "terms": 1, "max_log": 2},
     missed_at={"max_log": 1},

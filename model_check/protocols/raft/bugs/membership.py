@@ -20,7 +20,7 @@ bugs = Bugs(
         "J08": "etcd-io/etcd#12359: no leader can be elected, as members count only once they are "
         "applied. That is the rule which J06 removes.",
         "J10": "etcd-io/raft, commit bd3c759: a leader proposes again and again to leave joint "
-        "consensus. Here it goes by its log, which has that entry at once.",
+        "consensus. Here it uses latest configuration, which has that entry at once.",
         "J11": "etcd-io/etcd#10563: of two servers the leader leaves, and the other never learns "
         "that it may go on alone. Here members count once they are in the log.",
         "J13": "camunda/camunda#63163: a server restarts with old members, which it had stored "
@@ -182,7 +182,7 @@ class StopsCampaigningEarly(Membership):
 
 @bugs.add(
     "J14",
-    violates="nobody disturbs a leader",
+    violates="no disruptive server",
     length=7,
     found_at={**REMOVALS, "nodes": 2, "terms": 1, "max_log": 2, "liveness": True},
     missed_at={"remove": 0},

@@ -60,7 +60,7 @@ class SnapshotWithoutResponses(Replicated):
 
 @bugs.add(
     "X03",
-    violates="copies agree",
+    violates="replicas agree",
     length=1,
     found_at={"nodes": 2, "terms": 1, "session_expiries": 1},
     missed_at={"nodes": 1},
@@ -108,7 +108,7 @@ class StartsNewSession(Sessions):
 
 @bugs.add(
     "X06",
-    violates="same answer again",
+    violates="retry gets same response",
     length=3,
     found_at={**ALONE, "requests": 2},
     missed_at={"requests": 1},

@@ -16,7 +16,7 @@ bugs = Bugs(raft_transfer)
 
 @bugs.add(
     "V07",
-    violates="leaves for a successor",
+    violates="transfer completes",
     length=13,
     found_at=LIVENESS,
     missed_at={"nodes": 1},
@@ -31,7 +31,7 @@ class TransfereeRunsPreVote(TransferRaft):
 
 @bugs.add(
     "V07b",
-    violates="leaves for a successor",
+    violates="transfer completes",
     length=13,
     found_at=LIVENESS,
     missed_at={"nodes": 1},
@@ -46,7 +46,7 @@ class IgnoresTransferee(TransferRaft):
 
 @bugs.add(
     "V08",
-    violates="successor has the log",
+    violates="transferee has the log",
     length=15,
     found_at=WRITES,
     missed_at={"max_log": 1},
@@ -64,7 +64,7 @@ class WritesDuringTransfer(TransferRaft):
 
 @bugs.add(
     "V08b",
-    violates="successor has the log",
+    violates="transferee has the log",
     length=19,
     found_at=WRITES,
     missed_at={"max_log": 1},

@@ -39,12 +39,17 @@ from paxiom.spec.properties.services import Queue
 from paxiom.spec.property import Down
 
 
-def observe_replica(protocol: FullRaft, node: Replica) -> spec.Copy | Down:
+def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine | Down:
     """Return the part of a server and its service that properties observe."""
     first = frozenset(protocol.quorum.members)
     seen = member(first, replace(node.server, stable=uncompacted(node.server.stable)))
-    asks = majorities(protocol.members_of(node.server))
-    return with_more(seen, spec.Copy, machine=tuple(map(observe_entry, node.machine)), asks=asks)
+    voters_in_use = majorities(protocol.members_of(node.server))
+    return with_more(
+        seen,
+        spec.MemberMachine,
+        machine=tuple(map(observe_entry, node.machine)),
+        voters_in_use=voters_in_use,
+    )
 
 
 def raft_full(
@@ -101,7 +106,7 @@ def raft_full(
         name="raft-full",
         protocol=with_rules(EntryRecorder(log=server, service=Queue()), protocol),
         observe=partial(observe_replica, server),
-        properties=(*plain.properties, machine_has_applied, spec.goes_by_its_log),
+        properties=(*plain.properties, machine_has_applied, spec.uses_latest_configuration),
         bounds=tuple(map(of_server, plain.bounds)),
         expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive TimeoutNow"),
     )

@@ -42,14 +42,14 @@ Nodes = tuple[NodeId, ...]
 def observe_entry(entry: Entry) -> plain_spec.Entry:
     """Return the part of an entry that properties observe."""
     if isinstance(entry.command, Configuration):
-        return spec.Members(entry.term, voters=majorities(entry.command))
+        return spec.ConfigEntry(entry.term, voters=majorities(entry.command))
     return observe_command(entry)
 
 
-def member(first: frozenset[NodeId], server: Server) -> spec.Replica | Down:
+def member(first: frozenset[NodeId], server: Server) -> spec.MemberReplica | Down:
     """Return the part of a server that properties observe; ``first`` were the voters at first."""
     log = tuple(map(observe_entry, server.log))
-    return with_more(replica(server), spec.Replica, log=log, node=server.id, first=first)
+    return with_more(replica(server), spec.MemberReplica, log=log, node=server.id, first=first)
 
 
 def changes(old: Nodes, new: Nodes, add: int, remove: int) -> tuple[ConfChange, ...]:
@@ -117,7 +117,7 @@ def raft_membership(
             max_gap=terms + 1,
         )
         members["after_gst"] = replace(
-            plain.after_gst, properties=spec.CALM, rounds=rounds, **members
+            plain.after_gst, properties=spec.AFTER_GST, rounds=rounds, **members
         )
     model = replace(
         plain,

@@ -57,7 +57,7 @@ def raft_pre_vote(
     if not liveness:
         return model
     return replace(
-        model, after_gst=liveness_model(model, spec.nobody_deposes_a_leader, spec.one_leader_stays)
+        model, after_gst=liveness_model(model, spec.no_leader_is_disrupted, spec.one_leader_stays)
     )
 
 

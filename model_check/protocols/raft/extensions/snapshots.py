@@ -106,10 +106,10 @@ class SnapshotMapping(Monitor):
                 return self.facts.record(history, event)
 
 
-def observe_replica(node: Replica) -> spec.Copy | Down:
+def observe_replica(node: Replica) -> spec.RaftMachine | Down:
     """Return the part of a server and its service that properties observe."""
     seen = replica(replace(node.server, stable=uncompacted(node.server.stable)))
-    return with_more(seen, spec.Copy, machine=tuple(map(observe_entry, node.machine)))
+    return with_more(seen, spec.RaftMachine, machine=tuple(map(observe_entry, node.machine)))
 
 
 def raft_snapshots(

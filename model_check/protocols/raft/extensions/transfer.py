@@ -13,7 +13,7 @@ from paxiom.spec.property import Down
 
 def transferring(server: TransferServer) -> spec.Transferring | Down:
     """Return the part of a server that properties observe."""
-    more = {"name": server.id, "leaving": server.leaving, "successor": server.transferee}
+    more = {"name": server.id, "leaving": server.leaving, "transferee": server.transferee}
     return with_more(replica(server), spec.Transferring, **more)
 
 
@@ -53,14 +53,14 @@ def raft_transfer(
     model = replace(plain, name="raft-transfer", requests=asked)
     if refinement:
         return model
-    properties = (*model.properties, spec.successor_has_the_log)
+    properties = (*model.properties, spec.transferee_has_the_log)
     model = replace(model, properties=properties, observe=transferring)
     if not liveness:
         return model
     stays = Bound("nobody is to leave at first", lambda server: not server.leaving)
     return after_gst(
         replace(model, bounds=(*model.bounds, only_campaign(model.nodes[0]), stays), symmetry=()),
-        spec.leaves_for_a_successor,
+        spec.transfer_completes,
         election_timers=(Timer.ELECTION,),
         bounds=model.bounds,
         empty_at_gst=True,

@@ -19,7 +19,7 @@ from paxiom.spec.properties import raft as spec
 from paxiom.spec.property import DOWN, Down
 
 
-def replica_with_data(witnesses: frozenset[NodeId], server: Server) -> spec.Replica | Down:
+def replica_with_data(witnesses: frozenset[NodeId], server: Server) -> spec.RaftReplica | Down:
     """Return the part of a server that properties observe; they do not look at witnesses."""
     return DOWN if server.id in witnesses else replica(server)
 

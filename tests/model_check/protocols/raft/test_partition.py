@@ -1,4 +1,4 @@
-"""Raft in a partition: one side goes on, if it is large enough."""
+"""Raft in a partition: majority side commits, if it is large enough."""
 
 import pytest
 

@@ -15,12 +15,12 @@ from paxiom.model_check.protocols.raft.bugs.elections import VotesForAnyLog
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import Violated, run
-from paxiom.spec.properties.raft import Replica
+from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Subject, reachable
 
 ELECT, COMMIT, CONFLICT = "some leader", "some commit", "logs conflict"
 TROUBLE = ("crash", Move.DROP, Move.DUPLICATE, Move.DELAY, Move.PARTITION, Move.RECOVER)
-Replicas = tuple[Replica | None, ...]
+Replicas = tuple[RaftReplica | None, ...]
 
 
 def stormy(nodes: int, protocol: type[Raft] = Raft) -> Model:

@@ -4,19 +4,19 @@ import pytest
 
 from paxiom.impl.ben_or import VALUES
 from paxiom.model_check.learn.flp.page import map_data, page_of_map
-from paxiom.model_check.learn.flp.valency import Map, explore
+from paxiom.model_check.learn.flp.valency import ValencyMap, explore
 from support.browser import Reader, press
 
 
 @pytest.fixture(scope="module")
-def found() -> Map:
+def found() -> ValencyMap:
     """The states that follow the inputs 0, 1 and 1."""
     zero, one = VALUES
     return explore((zero, one, one))
 
 
 @pytest.mark.thorough
-def test_the_next_step_stays_undecided_as_long_as_possible(found: Map) -> None:
+def test_the_next_step_stays_undecided_as_long_as_possible(found: ValencyMap) -> None:
     states = map_data(found)["states"]
     assert isinstance(states, list)
     ends = {len(states) - 2: "0", len(states) - 1: "1"}
@@ -30,7 +30,7 @@ def test_the_next_step_stays_undecided_as_long_as_possible(found: Map) -> None:
 
 
 @pytest.mark.browser
-def test_a_reader_follows_the_run_and_leaves_it(reader: Reader, found: Map) -> None:
+def test_a_reader_follows_the_run_and_leaves_it(reader: Reader, found: ValencyMap) -> None:
     file = reader.folder / "flp.html"
     file.write_text(page_of_map(found), encoding="utf-8")
     tab = reader.visit(file.as_uri())
