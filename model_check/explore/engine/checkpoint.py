@@ -112,7 +112,7 @@ class Checkpoint:
         self._write_states(search)
         tables = f"tables-{self._number}.npz"
         initial = search.tables.initial().tolist()  # first, as it may add to the tables
-        calls = np.array(search.tables.calls, np.uint64)
+        calls = np.array(search.tables.handlers.log, np.uint64)
         with (self.directory / tables).open("wb") as file:
             np.savez(file, calls=calls.reshape(-1, 2), **search.tables.c._asdict())
             _flush(file)
@@ -143,9 +143,9 @@ class Checkpoint:
             "todo": [each.tolist() for each in search.deferred_items()],
             "depth": search.depth,
             "length": search.length,
-            "reduced": search.tables.reduced,
-            "unreduced_reason": search.tables.unreduced_reason,
-            "surprised": search.tables.surprised,
+            "reduced": search.tables.reduction.enabled,
+            "unreduced_reason": search.tables.reduction.unreduced_reason,
+            "surprised": search.tables.reduction.misspeculated,
             "transitions": search.transitions,
             "actions": search.actions.sum(axis=0).tolist(),
             "cuts": search.pruned.sum(axis=0).tolist(),
@@ -207,10 +207,10 @@ class Checkpoint:
             self._refuse(f"of a search on {parts} machines: resume it on as many")
         if manifest["model"] != fingerprint(search.model, symmetric=symmetric):
             self._refuse("for another model, other bounds or another symmetry")
-        if manifest["reduced"] and not search.tables.reduced:
+        if manifest["reduced"] and not search.tables.reduction.enabled:
             self._refuse("of a reduced search: resume it without --no-reduction and --deadlock")
         if not manifest["reduced"]:
-            search.tables.take_all_steps(manifest["unreduced_reason"])
+            search.tables.disable_reduction(manifest["unreduced_reason"])
         for name, each in manifest["files"].items():
             if not self._is_whole(name, *each):
                 self._refuse(f"damaged: {name} has changed")
@@ -254,8 +254,8 @@ class Checkpoint:
         with np.load(self.directory / manifest["tables"], allow_pickle=False) as saved:
             c = maps.Components(**{name: saved[name] for name in maps.Components._fields})
             calls = [(key, result) for key, result in saved["calls"].tolist()]
-        search.tables.recall(c, calls, manifest["initial"])
-        search.tables.surprised |= manifest["surprised"]
+        search.tables.restore(c, calls, manifest["initial"])
+        search.tables.reduction.misspeculated |= manifest["surprised"]
         store = search.store
         self._packing = store.packing = tuple(manifest["packing"])
         store.width, store.layout = layout_for(*store.packing)

@@ -23,7 +23,7 @@ from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import folder, rarely_collecting
 from paxiom.model_check.explore.engine.search import Search, ViolationSite, new_search
 from paxiom.model_check.explore.engine.state_graph import graph_size
-from paxiom.model_check.explore.engine.tables.interning import FEW_ELEMENTS
+from paxiom.model_check.explore.engine.tables.images import is_small
 from paxiom.model_check.explore.engine.tracing import states_at_gst, trace_of
 from paxiom.model_check.explore.gst import continued
 from paxiom.model_check.explore.progress import Progress
@@ -81,7 +81,7 @@ def explore(
             if symmetry and not (model.temporal_properties or model.after_gst)
             else None
         )
-        many = bool(group and group.order > FEW_ELEMENTS)
+        many = not is_small(group)
         began = time.monotonic()
         features = [LARGE_GROUPS] * many + [TEMPORAL] * bool(model.temporal_properties)
         prepare(
@@ -92,7 +92,7 @@ def explore(
         reduced = reduce and not reason
         used = group if group and group.order > 1 else None
         search = new_search(model, used, workers, reduced=reduced, communicator=communicator)
-        search.tables.unreduced_reason = reason
+        search.tables.reduction.unreduced_reason = reason
         memory = max_memory or int(psutil.virtual_memory().total * MOST_MEMORY)
         limits = Limits(states=max_states, seconds=max_seconds, memory=memory)
         watcher = Watch(search, limits, on_progress)
@@ -186,7 +186,7 @@ def _run(search: Search, must_stop: Callable[[], str | None], old: Checkpoint | 
         if search.must_restart:
             search.restart()
         if search.level_is_done() and (search.violations or not search.next_level()):
-            if search.violations or not search.tables.confirm_guesses():
+            if search.violations or not search.tables.handlers.confirm_speculation():
                 return
             search.restart()
             continue
@@ -242,7 +242,7 @@ def _result(
     violation: Violation | None,
 ) -> Result:
     model, store, tables = search.model, search.store, search.tables
-    components = sum(tables.component_counts)  # a trace makes more
+    components = sum(tables.native.component_counts)  # a trace makes more
     finding = min(search.violations, key=lambda each: _order(search, each), default=None)
     if finding and watcher.tell:
         watcher.tell(watcher.progress("tracing"))
@@ -253,8 +253,10 @@ def _result(
     actions = np.sum([each.actions for each in parts], axis=0)
     cuts = np.sum([each.cuts for each in parts], axis=0)
     examples = {name: any(each.examples[name] for each in parts) for name in parts[0].examples}
-    if tables.reduced:
-        for counts, more in zip((actions, cuts), tables.situations(), strict=True):
+    if tables.reduction.enabled:
+        for counts, more in zip(
+            (actions, cuts), tables.outcomes.coverage(tables.objects, tables.reduction), strict=True
+        ):
             counts[: len(more)] += more
     return Result(
         model=model.name,
@@ -267,24 +269,24 @@ def _result(
         stopped=search.stopped if not violation else None,
         examples=examples,
         liveness=runs,
-        actions=_named(tables.actions, actions),
+        actions=_named(tables.objects.actions, actions),
         pruned={
             name: int(cuts[number]) for number, name in enumerate(model.bound_names) if cuts[number]
         },
-        reduced=tables.reduced,
-        unreduced_reason=tables.unreduced_reason,
+        reduced=tables.reduction.enabled,
+        unreduced_reason=tables.reduction.unreduced_reason,
         symmetry=tables.symmetry.order if tables.symmetry else 1,
         machines=search.communicator.count,
         workers=sum(each.workers for each in parts),
         seconds=watcher.seconds,
         compile_seconds=compiled,
-        copies=tables.copies,
+        copies=tables.native.max_multiplicity(tables.delivery),
         memory=sum(each.memory for each in parts),
         disk=sum(each.disk for each in parts),
         tables=tables.memory,
-        handler_calls=tables.handler_calls,
+        handler_calls=tables.handlers.count,
         evaluations=sum(each.evaluations for each in parts),
-        local_states=len(tables.locals),
+        local_states=len(tables.objects.locals),
         components=components,
     )
 

@@ -113,7 +113,7 @@ class InvariantChecker:
         self, store: Store, shard: int, noticed: NDArray[np.int64]
     ) -> tuple[NDArray[np.int64], NDArray[np.uint32]]:
         """Return the states of a shard that violate a property or show something new, and what."""
-        states, radix = np.empty_like(noticed), len(self.tables.observations)
+        states, radix = np.empty_like(noticed), len(self.tables.objects.observations)
         observed = np.empty((len(noticed) + 1, store.slots), np.uint32)
         count = self._look_up(
             self.tables.c,
@@ -122,7 +122,7 @@ class InvariantChecker:
             store.width,
             store.shards[shard].words,
             noticed,
-            self.tables.shown,
+            self.tables.objects.observation_of,
             self._groups,
             self._known.pairs,
             self._known.answers,
@@ -157,7 +157,7 @@ class InvariantChecker:
 
     def _judged(self, docket: PropertyGroup, key: tuple[int, ...]) -> list[int]:
         """Return the ranks of the properties that some observations violate."""
-        observations, subject = self.tables.observations, docket.subject
+        observations, subject = self.tables.objects.observations, docket.subject
         seen = tuple(
             DOWN if observations[number] is DOWN else number
             for number in key[: len(key) - subject.reads_history]

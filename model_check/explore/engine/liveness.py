@@ -74,16 +74,18 @@ class _Judge:
         self.states = States(self.model)
         self.states.begin(initial_state(self.model))
         self.beyond: list[GlobalState] = []  # states beyond the bounds, numbered from OUTSIDE on
-        self.shown = tables.shown[tables.c.local]  # of each component
+        self.shown = tables.objects.observation_of[tables.c.local]  # of each component
         self.cuts = cache(self._cuts)
 
     @cached_property
     def space(self) -> Space:
         """All states and their steps."""
         tables, search = self.tables, self.search
-        fairness = {tables.kinds[action]: how for action, how in tables.fair.items()}
+        fairness = {
+            tables.objects.kinds[action]: how for action, how in tables.encoder.fairness.items()
+        }
         transitions = search.transitions + self.count_cut
-        kinds = tables.kinds
+        kinds = tables.objects.kinds
         return Space(tables.c, search.store, kinds, fairness, transitions, self.interrupted)
 
     @cached_property
@@ -94,21 +96,23 @@ class _Judge:
     @cached_property
     def progress(self) -> Space:
         """The steps that make progress."""
-        kinds = self.tables.kinds
-        return self.space.without({*kinds} - {kinds[each] for each in self.tables.progress})
+        kinds = self.tables.objects.kinds
+        return self.space.without({*kinds} - {kinds[each] for each in self.tables.encoder.progress})
 
     @cached_property
     def terminal(self) -> state_graph.Flags:
         """The states in which no step makes progress."""
-        return ~self.space.enabled({self.tables.kinds[each] for each in self.tables.progress})
+        return ~self.space.enabled(
+            {self.tables.objects.kinds[each] for each in self.tables.encoder.progress}
+        )
 
     def _cuts(self, space: Space) -> scc.Cuts:
         """List the steps that bounds cut off."""
         tables, c = self.tables, space.c
         if not self.count_cut:
             return scc.Cuts(np.zeros(0, np.uint32), np.zeros(0, np.uint32))
-        after = np.zeros(4 << len(tables.after).bit_length(), np.uint64)
-        for key, local in tables.after.items():
+        after = np.zeros(4 << len(tables.encoder.targets).bit_length(), np.uint64)
+        for key, local in tables.encoder.targets.items():
             maps.put(after, np.uint64(key), np.uint64(local))
         size = int(c.sizes[maps.SIZE_TRANSITIONS]) + 2
         cuts = scc.Cuts(zeros(c.local.shape[0], np.uint32), zeros(size, np.uint32))
@@ -163,12 +167,12 @@ class _Judge:
                     np.array(places, np.uint64), self.shown, trie.pairs, trie.answers, asked
                 ),
                 self.cuts(space),
-                tables.shown,
+                tables.objects.observation_of,
                 known,
                 np.empty(store.slots, np.uint32),
             )
             if at < end:
-                seen = [tables.observations[each] for each in asked.tolist()]
+                seen = [tables.objects.observations[each] for each in asked.tolist()]
                 about = tuple(seen[: len(group)]), seen[-1] if len(seen) > len(group) else None
                 labels = labels_of(prop, *about)
                 answer = GOAL * labels.goal | START * labels.start | EXEMPT * labels.down

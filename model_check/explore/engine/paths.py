@@ -19,7 +19,7 @@ def path_to(search: Search, state: int) -> list[int]:
     The path is not stored: on each level, what may lead to the next state is expanded again.
     """
     counts = search.actions.copy(), search.pruned.copy()
-    path, kinds = [state], search.tables.kinds_of_locals()
+    path, kinds = [state], search.tables.objects.local_orbits()
     while search.store.depth_of(path[-1]):
         path.append(_before(search, path[-1], kinds))
     search.actions[:], search.pruned[:] = counts
@@ -46,7 +46,7 @@ def _before(search: Search, state: int, kinds: NDArray[np.int64]) -> int:
             if first < len(near):
                 found[shard] = begin + int(near[first])
 
-    for length in range(1, min(search.tables.longest, depth) + 1):
+    for length in range(1, min(search.tables.native.longest, depth) + 1):
         search.length = length
         search.run(task, [*search.communicator.own], store.count)
         told = search.communicator.all_gather((bool(tight), found))

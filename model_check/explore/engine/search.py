@@ -97,7 +97,7 @@ class Search:
         self._digest, self._digested = 0, 0
         # Called for each shard in each round. Other entries check the types of the same tables.
         self._expand_natively = direct(
-            kernel.expand_by_colours if self.tables.labels else kernel.expand
+            kernel.expand_by_colours if self.tables.native.labels else kernel.expand
         )
         self.actions = np.zeros((packed.SHARDS, 256), np.int64)
         bounds = len(self.model.bounds) + 1
@@ -134,7 +134,7 @@ class Search:
                 trial=np.empty(slots, np.uint32),
                 following=np.empty(slots, np.uint32),
                 unrepresented=empty(4 * room * slots, np.uint32),
-                symmetry=new_scratch(slots, self.tables.labels),
+                symmetry=new_scratch(slots, self.tables.native.labels),
             )
             for shard in range(shards)
         ]
@@ -143,7 +143,7 @@ class Search:
         """Insert the initial state."""
         ids = self.tables.initial()
         if self.tables.symmetry:
-            ids = self.tables.representative(ids)
+            ids = self.tables.canonicalizer.representative(ids)
         self._fit_layout()
         target, words = self.store.pack(ids)
         if target in self.communicator.own:
@@ -158,7 +158,7 @@ class Search:
         """Forget all states, but not what is known of the protocol."""
         self.restart_threshold = max(2 * self.store.count, RESTART_THRESHOLD)
         self.restarts += 1
-        self.tables.forget_components()
+        self.tables.restart()
         self.store.close()
         self.store = Store(self.tables.slots, self.communicator.own)
         self.depth, self.transitions, self.violations, self._digested = -1, 0, [], 0
@@ -170,9 +170,9 @@ class Search:
     @property
     def must_restart(self) -> bool:
         """Whether something was left out that matters, and there is no more to learn before."""
-        if not self.tables.surprised:
+        if not self.tables.reduction.misspeculated:
             return False
-        learned = self.violations or self.tables.unreduced_reason
+        learned = self.violations or self.tables.reduction.unreduced_reason
         return bool(learned) or self.store.count >= self.restart_threshold
 
     @property
@@ -192,7 +192,7 @@ class Search:
 
     def next_level(self) -> bool:
         """Start the next level; False if no state is left to take steps from."""
-        longest = self.tables.longest
+        longest = self.tables.native.longest
         if not any(shard.count > [0, *shard.ends][-longest:][0] for shard in self.store.shards):
             return False
         while self._rows_at_once < min(self.frontier // packed.SHARDS, kernel.ROUND_QUOTA):
@@ -213,7 +213,7 @@ class Search:
     def level_is_done(self) -> bool:
         """Whether all steps to the next level are taken."""
         while all(self._done(shard) for shard in range(packed.SHARDS)):
-            if self.length >= min(self.tables.longest, self.depth + 1):
+            if self.length >= min(self.tables.native.longest, self.depth + 1):
                 return True
             self._take_runs_of(self.length + 1)
         return False
@@ -267,10 +267,12 @@ class Search:
         """Take the steps from packed states, in the buffers of a shard; return how far it got."""
         work, tables = self.work[shard], self.tables
         work.io[kernel.IO_CURSOR] = begin
-        length, lost = (1, self.length - 1) if tables.overwriting else (self.length, 0)
-        frugal = int(tables.reduced and not self.model.skew)  # clocks are beside the budgets
+        length, lost = (1, self.length - 1) if tables.reduction.overwrites else (self.length, 0)
+        frugal = int(
+            tables.reduction.enabled and not self.model.skew
+        )  # clocks are beside the budgets
         runs = kernel.Runs(length, lost, frugal)
-        store, group = self.store, tables.group
+        store, group = self.store, tables.canonicalizer.group
         self._expand_natively(
             tables.c, tables.slots, group, store.layout, store.width, words, end, runs, work
         )
@@ -334,9 +336,11 @@ class Search:
         unrepresented = np.concatenate([each.unrepresented for each in news])
         if len(missing_rows) or len(missing_operations) or len(unrepresented):
             try:
-                with self.tables.limited(self.memory_limit):
+                with self.tables.native.limited(self.memory_limit):
                     self.tables.fill(missing_rows, missing_operations)
-                    self.tables.make_missing_images(unrepresented.reshape(-1, self.tables.slots))
+                    self.tables.canonicalizer.make_missing_images(
+                        unrepresented.reshape(-1, self.tables.slots)
+                    )
             except TablesFullError as error:
                 self.stopped = str(error)
             self._fit_layout()
@@ -393,12 +397,12 @@ class Search:
 
     def _fit_layout(self) -> None:
         """Repack all states if a slot has outgrown its bits; make room for new actions."""
-        counts = self.tables.component_counts
+        counts = self.tables.native.component_counts
         if not self.store.fits(counts):
             states = self.store.count
             self.store.relayout(counts, lambda task, shards: self.run(task, shards, states))
             self._keep_work(self._make_buffers)
-        while len(self.tables.actions) > self.actions.shape[1]:
+        while len(self.tables.objects.actions) > self.actions.shape[1]:
             self.actions = np.hstack([self.actions, np.zeros_like(self.actions)])
             self._keep_work(self._make_buffers)
 
@@ -415,12 +419,12 @@ class Search:
         self._put_back(waiting)
 
     def _step_findings(self, state: int, slot: int, row: int) -> list[ViolationSite]:
-        ranks = self.tables.violated_by_row(self.store.ids(state), slot, row)
+        ranks = self.tables.violated_by_transition(self.store.ids(state), slot, row)
         return [ViolationSite(rank, state, (slot, row)) for rank in ranks]
 
     def deadlocks(self) -> tuple[int, int | None]:
         """Count the states without a next step, and return the nearest, if all are expanded."""
-        if self.violations or self.stopped or self.tables.reduced:
+        if self.violations or self.stopped or self.tables.reduction.enabled:
             return 0, None
         tables, store = self.tables, self.store
         free = np.zeros(tables.c.local.shape[0], np.bool_)

@@ -60,7 +60,7 @@ def _representative(tables: Tables, state: GlobalState) -> NDArray[np.uint32]:
     else:
         waiting = [envelope for envelope, copies in state.flight for _ in range(copies)]
     ids = tables.ids_of((*state.locals, state.history, state.budgets), waiting)
-    return tables.representative(ids)
+    return tables.canonicalizer.representative(ids)
 
 
 def _violates(search: Search, rank: int) -> Callable[[GlobalState, Transition], bool]:
@@ -100,8 +100,10 @@ def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:
     found = np.zeros(len(c.local), np.uint32)
     for place in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
         number, box = int(c.local[place]), int(c.inbox[place])
-        inbox = [tables.envelopes[each] for each in c.pool[c.inbox_at[box] : c.inbox_at[box + 1]]]
-        local = tables.locals[number][1]
+        inbox = [
+            tables.objects.envelopes[each] for each in c.pool[c.inbox_at[box] : c.inbox_at[box + 1]]
+        ]
+        local = tables.objects.locals[number][1]
         if calm.keeps_all and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_discarded(calm, local, each)]
         needed = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
@@ -119,14 +121,14 @@ def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
 
 def compose_state(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> GlobalState:
     """Return the global state with these local states, one per slot, and these inboxes."""
-    *nodes, history, budgets = [tables.locals[number][1] for number in numbers]
+    *nodes, history, budgets = [tables.objects.locals[number][1] for number in numbers]
     assert isinstance(budgets, Budgets)
     locals_ = tuple(each for each in nodes if isinstance(each, LocalState))
     return GlobalState(locals_, _flight(tables, inboxes), history, budgets)
 
 
 def _flight(tables: Tables, inboxes: list[list[int]]) -> Flight:
-    envelopes = [tables.envelopes[each] for inbox in inboxes for each in inbox]
+    envelopes = [tables.objects.envelopes[each] for inbox in inboxes for each in inbox]
     if tables.model.network.delivery is not Delivery.FIFO:
         return frozenset(Counter(envelopes).items())
     pairs = dict.fromkeys((each.source, each.to) for each in envelopes)

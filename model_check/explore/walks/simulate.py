@@ -153,7 +153,7 @@ class Simulator:
             self.stopped = str(error)
         self.ended, self.stuck = self.ended + batch.ended, self.stuck + batch.stuck
         self.deepest = max(self.deepest, batch.deepest)
-        self.counts.collect(self.ground.tables.actions)
+        self.counts.collect(self.ground.tables.objects.actions)
         if batch.found:
             self.violation = self._violation(min(batch.found))
 
@@ -231,9 +231,9 @@ class Simulator:
             seconds=self.seconds,
             compile_seconds=compiled,
             tables=tables.memory,
-            handler_calls=tables.handler_calls,
+            handler_calls=tables.handlers.count,
             local_states=len(self.ground.locals.known),
-            components=sum(tables.component_counts),
+            components=sum(tables.native.component_counts),
         )
 
 

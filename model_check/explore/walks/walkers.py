@@ -93,7 +93,7 @@ class Ground:
         """Return a ground with empty tables that keeps what was found out about the model."""
         fresh = Ground(self.tables.model, self.rarity, self.locals.known, self._envelopes.known)
         fresh.checker.examples.update(self.checker.examples)
-        fresh.tables.handler_calls += self.tables.handler_calls
+        fresh.tables.handlers.count += self.tables.handlers.count
         return fresh
 
     @property
@@ -119,27 +119,27 @@ class Ground:
         for question in np.unique(questions):
             if stop():
                 return
-            self.tables.resolve([int(question)])
-        self.tables.tell_kernel()
+            self.tables.handlers.resolve([int(question)])
+        self.tables.outcomes.publish()
         self.tables.fill(np.empty(0, np.uint32), operations)
         self._keep_up()
 
     def _keep_up(self) -> None:
         """Register new local states, messages and actions."""
         tables, nodes = self.tables, self.tables.history_slot
-        for number in range(self.locals.count, len(tables.locals)):
-            slot = tables.locals[number][0]
+        for number in range(self.locals.count, len(tables.objects.locals)):
+            slot = tables.objects.locals[number][0]
             if slot < nodes:
-                tables.component(slot, number, 0)  # for Walkers.words
-        self.locals.extend(tables.locals)
-        self._envelopes.extend(tables.envelopes)
-        if not self.store.fits(tables.component_counts):
-            self.store.relayout([2 * each for each in tables.component_counts])
-        if len(tables.actions) > self._weights.shape[0]:
-            self._weights = larger(self._weights, len(tables.actions))
-        for number in range(self._weighed, len(tables.actions)):
-            self._weights[number] = 1 if goes_wrong(tables.actions[number]) else self.rarity
-        self._weighed = len(tables.actions)
+                tables.native.component(slot, number, 0)  # for Walkers.words
+        self.locals.extend(tables.objects.locals)
+        self._envelopes.extend(tables.objects.envelopes)
+        if not self.store.fits(tables.native.component_counts):
+            self.store.relayout([2 * each for each in tables.native.component_counts])
+        if len(tables.objects.actions) > self._weights.shape[0]:
+            self._weights = larger(self._weights, len(tables.objects.actions))
+        for number in range(self._weighed, len(tables.objects.actions)):
+            self._weights[number] = 1 if goes_wrong(tables.objects.actions[number]) else self.rarity
+        self._weighed = len(tables.objects.actions)
 
     def violated_at_start(self) -> list[int]:
         """Return the ranks of the properties that the initial state violates."""
@@ -295,7 +295,7 @@ class Batch:
         """
         size = len(self.walkers.key)
         share = -(-size // workers)
-        self.counts.make_room(len(self.ground.tables.actions))
+        self.counts.make_room(len(self.ground.tables.objects.actions))
         tallies = [self.counts.tally(worker, share) for worker in range(workers)]
         rules, facts = self.ground.rules, self.ground.facts
         needed = size * kernel.MAX_UNCHECKED * rules.width

@@ -7,7 +7,7 @@ from hypothesis import assume, given
 
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.engine.tables import interning
+from paxiom.model_check.explore.engine.tables import images
 from paxiom.model_check.model.model import Model
 from support.agreement import essence, exhausted
 from support.random.protocols import random_models
@@ -36,7 +36,7 @@ def test_symmetry_visits_one_state_of_each_orbit(model: Model) -> None:
     oracle = reference.explore(model, max_states=MOST_STATES)
     assume(exhausted(oracle))
     result = explore(model, reduce=False)
-    with patch.object(interning, "FEW_ELEMENTS", 0):
+    with patch.object(images, "SMALL_GROUP_THRESHOLD", 0):
         by_colours = explore(model, reduce=False)
 
     assert essence(by_colours) == essence(result)

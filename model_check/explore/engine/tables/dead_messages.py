@@ -1,9 +1,11 @@
-"""Which messages can still affect a node, as far as its local states are known.
+"""Dead-message elimination: which messages can still affect a node.
 
-A message is dead in a local state if it affects the node neither there nor in any later state: a
-late vote, or a request in a ballot that is over. The kernel drops dead messages. If the search then
-finds a state that such a message would have affected, it starts again with what is known by then.
-A search without such a surprise has dropped nothing that matters.
+A message is *dead* in a local state if it has no effect there or in any later state, such as a late
+vote or a request from an old ballot. The kernel drops dead messages from inboxes.
+
+The analysis is speculative, because it knows only the local states found so far. If the search
+later finds a state that an eliminated message would have affected (a *misspeculation*), it restarts
+with the larger table. A search that ends without misspeculation has dropped only dead messages.
 """
 
 from collections import defaultdict
@@ -11,91 +13,98 @@ from collections.abc import Mapping
 
 from paxiom.model_check.explore.engine.kernel import encoding, maps
 from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low, make_key
-from paxiom.model_check.explore.engine.tables.outcomes import FORGOTTEN, LIVE, Outcomes, successors
+from paxiom.model_check.explore.engine.tables.outcomes import (
+    ELIMINATED,
+    LIVE,
+    OutcomeTable,
+    successors,
+)
 
-NONE = int(maps.NONE)  # as a message: the node's own events
-GUESSED = int(encoding.SPECULATIVE)
+NONE = int(maps.NONE)  # in place of a message: the node's local events
+SPECULATIVE = int(encoding.SPECULATIVE)
 
 
-class Interest:
-    """Spreads interest backwards over the steps between local states, and questions forwards."""
+class DeadMessages:
+    """Computes the live messages of each local state, by backward propagation over its steps."""
 
-    def __init__(self, outcomes: Outcomes, *, consuming: bool) -> None:
-        """Start with nothing; on a ``consuming`` network, a message is gone once it is received."""
+    def __init__(self, outcomes: OutcomeTable, *, consuming: bool) -> None:
+        """Start empty. On a ``consuming`` network, receiving a message removes it."""
         self.outcomes, self.consuming = outcomes, consuming
-        self.surprised = False  # whether a message was left out that matters
-        self.questions: list[int] = []  # events that may never arise: would a message matter?
-        self._live = defaultdict[int, set[int]](set)  # local state -> messages that matter
-        self._dead = defaultdict[int, set[int]](set)  # -> those that do not, as far as is known
-        self._after = defaultdict[int, set[tuple[int, int]]](set)  # -> next one, message used up
-        self._before = defaultdict[int, set[int]](set)
+        self.misspeculated = False  # whether an eliminated message turned out to be live
+        self.pending: list[int] = []  # keys of (local, message) to evaluate speculatively
+        self._live = defaultdict[int, set[int]](set)  # local state -> live messages
+        self._dead = defaultdict[int, set[int]](set)  # -> messages not known to be live
+        self._successors = defaultdict[int, set[tuple[int, int]]](
+            set
+        )  # -> (successor, message consumed)
+        self._predecessors = defaultdict[int, set[int]](set)
 
-    def start_again(self) -> None:
-        """Forget what was left out, but not what is known."""
+    def restart(self) -> None:
+        """Clear the ELIMINATED flags for a new search, but keep the analysis."""
         starts = [*self.outcomes.starts.values()]
-        self.outcomes.c.outcomes[starts] &= ~encoding.ELIMINATED
-        self.surprised = False
+        self.outcomes.words[starts] &= ~encoding.ELIMINATED
+        self.misspeculated = False
 
-    def guessed(self) -> list[int]:
-        """Return the events of messages that were left out before their handlers were asked."""
-        words, wanted = self.outcomes.c.outcomes, GUESSED | FORGOTTEN
+    def unconfirmed(self) -> list[int]:
+        """Return the keys of messages that were eliminated because of a speculative entry."""
+        words, wanted = self.outcomes.words, SPECULATIVE | ELIMINATED
         starts = self.outcomes.starts.items()
         return sorted(key for key, first in starts if words[first] & wanted == wanted)
 
-    def learn(self, found: Mapping[int, list[int]]) -> None:
-        """Take in the outcomes of some events, or guesses about them."""
-        for key, words in found.items():
+    def classify(self, results: Mapping[int, list[int]]) -> None:
+        """Classify messages as live or dead from their outcomes or speculative entries."""
+        for key, words in results.items():
             local, message = key_high(key), key_low(key)
             if message == NONE or message in self._live[local]:
                 continue
             self._dead[local].add(message)
             if words[0] & LIVE:
-                self._enliven(local, message)
+                self._mark_live(local, message)
                 continue
-            for there, used in self._after[local]:
-                if message == used:
+            for successor, consumed in self._successors[local]:
+                if message == consumed:
                     continue
-                if message in self._live[there]:
-                    self._enliven(local, message)
+                if message in self._live[successor]:
+                    self._mark_live(local, message)
                     break
-                if message not in self._dead[there]:
-                    self.questions.append(make_key(there, message))
+                if message not in self._dead[successor]:
+                    self.pending.append(make_key(successor, message))
 
-    def recall(self) -> None:
-        """Learn again what a saved search knew."""
+    def restore(self) -> None:
+        """Rebuild the analysis from the outcomes in a checkpoint."""
         known = {key: self.outcomes.words_at(key) for key in self.outcomes.starts}
-        self.learn(known)
-        self.surprised = False
-        self.follow(known)
+        self.classify(known)
+        self.misspeculated = False
+        self.add_steps(known)
 
-    def follow(self, found: Mapping[int, list[int]]) -> None:
-        """Take in where some events lead."""
-        for key, words in found.items():
+    def add_steps(self, results: Mapping[int, list[int]]) -> None:
+        """Add the steps of these outcomes to the graph of local states."""
+        for key, words in results.items():
             local, event = key_high(key), key_low(key)
-            used = event if self.consuming else NONE
-            for there in successors(words):
-                if there != local and (there, used) not in self._after[local]:
-                    self._after[local].add((there, used))
-                    self._before[there].add(local)
-                    self._relate(local, there, used)
+            consumed = event if self.consuming else NONE
+            for successor in successors(words):
+                if successor != local and (successor, consumed) not in self._successors[local]:
+                    self._successors[local].add((successor, consumed))
+                    self._predecessors[successor].add(local)
+                    self._propagate(local, successor, consumed)
 
-    def _relate(self, local: int, there: int, used: int) -> None:
-        """Find out about messages that are dead in one state what the next makes of them."""
-        dead = self._dead[local] - {used}
-        for message in dead & self._live[there]:
-            self._enliven(local, message)
-        unknown = dead - self._live[there] - self._dead[there]
-        self.questions += [make_key(there, message) for message in unknown]
+    def _propagate(self, local: int, successor: int, consumed: int) -> None:
+        """Propagate over a new step: a message that is live after it is live before it."""
+        dead = self._dead[local] - {consumed}
+        for message in dead & self._live[successor]:
+            self._mark_live(local, message)
+        unknown = dead - self._live[successor] - self._dead[successor]
+        self.pending += [make_key(successor, message) for message in unknown]
 
-    def _enliven(self, local: int, message: int) -> None:
-        """Note that a message matters, and so it did in all states before."""
-        words, starts, waiting = self.outcomes.c.outcomes.data, self.outcomes.starts, [local]
-        while waiting:
-            local = waiting.pop()
+    def _mark_live(self, local: int, message: int) -> None:
+        """Mark a message live in a local state and, transitively, in its predecessors."""
+        words, starts, stack = self.outcomes.words.data, self.outcomes.starts, [local]
+        while stack:
+            local = stack.pop()
             if message in self._dead[local]:
                 self._dead[local].remove(message)
                 self._live[local].add(message)
                 first = starts[make_key(local, message)]
-                self.surprised |= bool(words[first] & FORGOTTEN)
+                self.misspeculated |= bool(words[first] & ELIMINATED)
                 words[first] |= LIVE
-                waiting += self._before[local]
+                stack += self._predecessors[local]

@@ -1,21 +1,24 @@
-"""Results of properties, each evaluated once per distinct arguments."""
+"""Results of properties, memoized by their arguments."""
 
 from typing import Any
 
-from paxiom.model_check.explore.engine.tables.interning import Interned
+from paxiom.model_check.explore.engine.tables.interning import Interner, Observation
+from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.symmetry import walk
 from paxiom.model_check.semantics.global_state import evaluate_property
+from paxiom.model_check.semantics.purity import UserCodeError
 from paxiom.spec.property import Kind, Subject
 
 
 class Evaluations:
     """Caches the results of properties.
 
-    The arguments of a property are given as numbers of observations: a number, None, or a tuple
-    with one of these for each node.
+    A property is identified by its *rank*, its position in the model's properties. Each argument
+    is the number of an observation, None for a node that is down, or a tuple with one per node.
     """
 
-    def __init__(self, objects: Interned) -> None:
+    def __init__(self, objects: Interner, reduction: Reduction) -> None:
+        self._reduction = reduction
         self._objects, self._properties = objects, objects.model.properties
         self.count = 0
         self._steps = [
@@ -57,12 +60,29 @@ class Evaluations:
         return evaluate_property(self._properties[rank], *map(self._value, arguments))
 
     def violated_by_step(self, subject: Subject, before: int, after: int) -> list[int]:
-        """Return the ranks of the step properties that two observations violate."""
+        """Return the ranks of the action properties that a pair of observations violates."""
         return [
             rank
             for rank, wanted in self._steps
             if wanted is subject and not self.evaluate(rank, (before, after))
         ]
+
+    def violates(self, subject: Subject, before: int, after: int) -> bool:
+        """Whether a step between two observations violates an action property.
+
+        If an invisible step does, the reduction is unsound, and the search must restart without it.
+        """
+        if self._objects.observations[after] is Observation.UNDEFINED:
+            return True
+        try:
+            ranks = self.violated_by_step(subject, before, after)
+            violated = repr(self._properties[ranks[0]].name) if ranks else ""
+        except UserCodeError:  # raised again if the step is ever taken
+            violated = "an action property that raises"
+        if violated and before == after and self._reduction.enabled:
+            self._reduction.unreduced_reason = f"an invisible step can violate {violated}"
+            self._reduction.misspeculated = True
+        return bool(violated)
 
     def _value(self, part: Any) -> Any:
         seen = self._objects.observations

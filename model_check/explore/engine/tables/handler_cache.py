@@ -1,33 +1,35 @@
-"""What handlers answer, as native tables.
+"""The handler cache: each handler runs once per distinct (local state, event).
 
-Each handler is called once per distinct (local state, event), and its outcomes are stored as
-numbers.
-
-Under symmetry, the whole orbit of a call is evaluated, and the results must be each other's images.
-If a handler returns precisely the renamed step, the rest follows from the numbers that are known;
-anything else is looked at in full.
+Under symmetry a cache miss evaluates the call's entire orbit, and checks that the results are
+images of each other. The fast path applies when a handler returns exactly the renamed step: its
+record is then derived by table lookups. Any other result is encoded from scratch and compared.
 """
 
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import NoReturn
+from typing import NamedTuple, NoReturn
+
+import numpy as np
+from numpy.typing import NDArray
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Step
-from paxiom.model_check.explore.engine.kernel import maps
+from paxiom.model_check.explore.engine.kernel import encoding, maps
 from paxiom.model_check.explore.engine.kernel.encoding import flags_of, key_high, key_low
-from paxiom.model_check.explore.engine.tables.dead_messages import GUESSED, Interest
+from paxiom.model_check.explore.engine.tables.dead_messages import SPECULATIVE, DeadMessages
+from paxiom.model_check.explore.engine.tables.interning import Interner
+from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.engine.tables.outcomes import (
     LIVE,
     LOCAL_EVENTS,
     NO_STATE,
-    Answer,
-    Outcomes,
+    OutcomeEncoder,
+    OutcomeTable,
     has_effect,
-    rows,
+    normalized,
 )
-from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Emitted, Model, ModelError, Received, Status
+from paxiom.model_check.explore.engine.tables.reduction import Reduction
+from paxiom.model_check.model.model import Emitted, ModelError, Received, Status
 from paxiom.model_check.semantics.environment import (
     Deliver,
     Event,
@@ -42,92 +44,123 @@ from paxiom.model_check.semantics.environment import (
 )
 from paxiom.model_check.semantics.purity import intern, logging_to
 
-HANDLER = 1 << 63
+HANDLER = 1 << 63  # marks a handler call in the log
 
 
-class Answers(Outcomes):
-    """Outcomes of events at local states, found as they are needed."""
+class HandlerResult(NamedTuple):
+    """The encoded outcomes of an event, and the step that the handler returned."""
 
-    def __init__(self, model: Model, symmetry: Symmetry | None) -> None:
-        super().__init__(model, symmetry)
-        self.interest: Interest | None = None
-        # In order: (key of (local, event), HANDLER) or (key of (local, operation), its result).
-        # Unlike component numbers, these numbers survive a restart of the search.
-        self.calls: list[tuple[int, int]] = []
-        self._speculative = replace(model)  # with caches of its own, for calls that may never occur
-        self._renamings = symmetry.order if symmetry else 1
-        self._alike: list[dict[int, bool]] = [{} for _ in self.generators]
+    words: list[int]
+    after: int | None = None  # the next local state; None if the message was ignored
+    effects: tuple[Effect, ...] | None = None  # None if the fast path does not apply
+
+
+class HandlerCache:
+    """Calls handlers on cache misses, and stores their outcomes for the kernel."""
+
+    def __init__(
+        self,
+        native: NativeTables,
+        objects: Interner,
+        encoder: OutcomeEncoder,
+        outcomes: OutcomeTable,
+        reduction: Reduction,
+    ) -> None:
+        self.model, self._native, self._objects = objects.model, native, objects
+        self._encoder, self._outcomes, self._reduction = encoder, outcomes, reduction
+        self.dead_messages: DeadMessages | None = None  # set if they are to be eliminated
+        self.count = 0  # of handler calls
+        # Replayed on resuming a checkpoint: (key of (local, event), HANDLER) or (key of (local,
+        # operation), its result). Unlike component numbers, these survive a restart of the search.
+        self.log: list[tuple[int, int]] = []
+        self._speculative_model = replace(self.model)  # a copy has separate caches
+        self._group_order = objects.symmetry.order if objects.symmetry else 1
+        self._alike: list[dict[int, bool]] = [{} for _ in objects.generators]
         self._effect_images = [
-            dict[tuple[object, ...], tuple[Effect, ...] | None]() for _ in self.generators
+            dict[tuple[object, ...], tuple[Effect, ...] | None]() for _ in objects.generators
         ]
 
     def resolve(self, keys: Iterable[int]) -> None:
-        """Store the outcomes of events at local states, calling handlers if they are new."""
-        answers = dict[int, list[int]]()
+        """Call the handlers for these (local state, event) keys, and store their outcomes."""
+        results = dict[int, list[int]]()
         for key in keys:
-            if key not in answers:  # from another call of its orbit
-                answers |= self._orbit_answers(key)
-        self._store_outcomes(answers)
-        if self.interest:
-            self.interest.learn(answers)
-            self.interest.follow(answers)
+            if key not in results:  # else an earlier key's orbit included it
+                results |= self.evaluate_orbit(key)
+        self._outcomes.store(results)
+        if self.dead_messages:
+            self.dead_messages.classify(results)
+            self.dead_messages.add_steps(results)
 
-    def _orbit_answers(self, key: int) -> dict[int, list[int]]:
-        """Return the words for an event at a local state, and for all its images."""
-        self.calls.append((key, HANDLER))
-        answers = {key: self._evaluate(key)}
-        met = list[tuple[int, int, int]]()  # pairs to be compared: generator, call, image
+    def resolve_misses(self, keys: NDArray[np.uint64]) -> None:
+        """Resolve the cache misses that the kernel reported, and publish the results."""
+        speculative = (keys & encoding.SPECULATIVE_MISS) > 0
+        self.resolve(np.unique(keys[~speculative]).tolist())
+        if self.dead_messages:
+            self._speculate(np.unique(keys[speculative] ^ encoding.SPECULATIVE_MISS).tolist())
+            while pending := self.dead_messages.pending:
+                self.dead_messages.pending = []
+                self._speculate(pending)
+            self._reduction.misspeculated |= self.dead_messages.misspeculated
+        self._outcomes.publish()
+
+    def evaluate_orbit(self, key: int) -> dict[int, list[int]]:
+        """Return the encoded outcomes of every key in the orbit of ``key``."""
+        self.log.append((key, HANDLER))
+        results = {key: self._evaluate(key)}
+        pairs = list[tuple[int, int, int]]()  # to compare: (generator, key, its image)
         exact = True
-        for here in (waiting := [key]):
-            for generator in range(len(self.generators)):
-                there = self.renamed_call(generator, here)
-                if there not in answers:
-                    waiting.append(there)
-                    image = self._image(generator, answers[here], here, there)
-                    answers[there] = image or self._evaluate(there, once=True)
+        for here in (queue := [key]):
+            for generator in range(len(self._objects.generators)):
+                there = self._encoder.renamed_call(generator, here)
+                if there not in results:
+                    queue.append(there)
+                    image = self._image(generator, results[here], here, there)
+                    results[there] = image or self._evaluate(there, once=True)
                     if image:
                         continue
                     exact = False
-                met.append((generator, here, there))
-        # If each renaming gives another call, and all answers are images, then they agree.
-        if not exact or len(answers) < self._renamings:
-            for generator, here, there in met:
-                renamed = self.renamed_words(generator, answers[here].words)
-                if rows(renamed) != rows(answers[there].words):
-                    self._refuse(generator, here)
-        return {each: answer.words for each, answer in answers.items()}
+                pairs.append((generator, here, there))
+        # No comparison is needed if the stabilizer is trivial and all took the fast path.
+        if not exact or len(results) < self._group_order:
+            for generator, here, there in pairs:
+                renamed = self._encoder.renamed_words(generator, results[here].words)
+                if normalized(renamed) != normalized(results[there].words):
+                    self._reject_asymmetry(generator, here)
+        return {each: result.words for each, result in results.items()}
 
     # Images of a call.
 
-    def _image(self, generator: int, answer: Answer, here: int, there: int) -> Answer | None:
-        """Return the renamed answer if the handler gives it to the renamed message."""
-        if answer.effects is None:
+    def _image(
+        self, generator: int, result: HandlerResult, here: int, there: int
+    ) -> HandlerResult | None:
+        """Return the renamed result if the handler returns it for the renamed call, else None."""
+        if result.effects is None:
             return None
-        model, (slot, local) = self.model, self.locals[key_high(there)]
+        model, (slot, local) = self.model, self._objects.locals[key_high(there)]
         assert isinstance(local, LocalState)
-        node, before = model.nodes[slot], model.nodes[self.locals[key_high(here)][0]]
-        effects = self._renamed_effects(generator, before, node, answer.effects)
+        node, before = model.nodes[slot], model.nodes[self._objects.locals[key_high(here)][0]]
+        effects = self._renamed_effects(generator, before, node, result.effects)
         if effects is None or not self._is_alike(generator, key_low(here), key_low(there)):
             return None
-        after, step = answer.after, None
+        after, step = result.after, None
         if after is not None:
-            after = self._local_images.image(generator, after)
-            state = self.locals[after][1]
+            after = self._objects.local_images.image(generator, after)
+            state = self._objects.locals[after][1]
             assert isinstance(state, LocalState)
-            if self.exceeded_bound(state):
+            if self._objects.exceeded_bound(state):
                 return None
             step = Step(state.state, effects)
-        self.handler_calls += 1
-        if not responds_with(model, local, self.envelopes[key_low(there)], step):
+        self.count += 1
+        if not responds_with(model, local, self._objects.envelopes[key_low(there)], step):
             return None
-        words = self.renamed_words(generator, answer.words)
-        return Answer(words, after=after, effects=effects)
+        words = self._encoder.renamed_words(generator, result.words)
+        return HandlerResult(words, after=after, effects=effects)
 
     def _is_alike(self, generator: int, message: int, image: int) -> bool:
-        """Whether the monitor treats a message and its image alike, and steps are named alike."""
+        """Whether the monitor treats a message and its image alike, and their actions match."""
         known = self._alike[generator]
         if message not in known:
-            one, other = self.envelopes[message], self.envelopes[image]
+            one, other = self._objects.envelopes[message], self._objects.envelopes[image]
             known[message] = kind_name(one.message) == kind_name(other.message) and is_watched(
                 self.model, Received(one.to, one.source, one.message)
             ) == is_watched(self.model, Received(other.to, other.source, other.message))
@@ -142,7 +175,7 @@ class Answers(Outcomes):
             known = self.model._cache["effect"]
             renamed = [
                 intern(known, lambda: "a renamed effect", each)
-                for each in self.generators[generator](effects)
+                for each in self._objects.generators[generator](effects)
             ]
             same = all(
                 is_watched(self.model, Emitted(before, old))
@@ -152,88 +185,99 @@ class Answers(Outcomes):
             images[key] = sort_concurrent(self.model.nodes, renamed) if same else None
         return images[key]
 
-    def _refuse(self, generator: int, key: int) -> NoReturn:
-        """Repeat a call and its image to describe how they differ."""
-        assert self.symmetry
-        slot, local = self.locals[key_high(key)]
+    def _reject_asymmetry(self, generator: int, key: int) -> NoReturn:
+        """Repeat a call and its image, to raise an error that shows how they differ."""
+        assert self._objects.symmetry
+        slot, local = self._objects.locals[key_high(key)]
         assert isinstance(local, LocalState)
-        question = self.generators[generator], self.model.nodes[slot], local
+        call = self._objects.generators[generator], self.model.nodes[slot], local
         if key_low(key) == LOCAL_EVENTS:
-            self.symmetry.check_local_events(*question)
+            self._objects.symmetry.check_local_events(*call)
         else:
-            self.symmetry.check_outcomes(*question, Deliver(self.envelopes[key_low(key)]))
+            self._objects.symmetry.check_outcomes(
+                *call, Deliver(self._objects.envelopes[key_low(key)])
+            )
         raise ModelError(
             f"model {self.model.name!r}: handlers behave differently when called again at {local}"
         )
 
     # Calls.
 
-    def _evaluate(self, key: int, *, once: bool = False) -> Answer:
-        """Find the outcomes of an event at a local state."""
+    def _evaluate(self, key: int, *, once: bool = False) -> HandlerResult:
+        """Call the handlers for one key, and encode their outcomes."""
         number, event_number = key_high(key), key_low(key)
-        slot, local = self.locals[number]
+        slot, local = self._objects.locals[number]
         assert isinstance(local, LocalState)
         node, lose = self.model.nodes[slot], list[Event]()
         events: Iterable[Event]
         if event_number == LOCAL_EVENTS:
             events = local_events(self.model, local)
         else:
-            envelope = self.envelopes[event_number]
+            envelope = self._objects.envelopes[event_number]
             events, lose = [Deliver(envelope)], [Lose(envelope)] * self.model.network.lossy
-        words, noticed = [0], False
+        words, live = [0], False
         after: int | None = None
         effects: tuple[Effect, ...] | None = None
         for event in events:
-            self.handler_calls += 1
+            self.count += 1
             found = [(event, each) for each in outcomes(self.model, node, local, event, once=once)]
             first = found[0][1] if found else None
             for loss in lose:
                 found += [(loss, each) for each in outcomes(self.model, node, local, loss)]
             for cause, outcome in found:
-                words += self.encode(number, cause, outcome)
+                words += self._encoder.encode(number, cause, outcome)
                 words[0] += 1
-                noticed |= has_effect(local, outcome)
-            if isinstance(event, Deliver) and local.status is Status.UP and not self.is_temporal:
+                live |= has_effect(local, outcome)
+            if (
+                isinstance(event, Deliver)
+                and local.status is Status.UP
+                and not self._encoder.is_temporal
+            ):
                 if not first or first.action.startswith("discard "):
                     effects = ()
                 elif not flags_of(words[2]) & NO_STATE:
                     after, effects = words[1], first.done
-        words[0] |= LIVE * noticed
-        return Answer(words, after, effects)
+        words[0] |= LIVE * live
+        return HandlerResult(words, after, effects)
 
-    # Guesses.
+    # Speculation.
 
-    def guess(self, keys: Iterable[int]) -> None:
-        """Store whether nodes would notice messages that may never reach them in these states.
+    def _speculate(self, keys: Iterable[int]) -> None:
+        """Store whether messages would have an effect in states where they may never arrive.
 
-        Handlers are then asked apart: an error is no violation, and nothing counts as covered.
+        These calls are isolated: an exception is not a violation, and coverage is not recorded.
         """
-        guesses = dict[int, list[int]]()
+        entries = dict[int, list[int]]()
         for key in keys:
-            if key not in self.starts and key not in guesses:
-                words = [GUESSED | LIVE * self._would_notice(key)]
-                guesses |= dict.fromkeys(self.orbit(key), words)
-        assert self.interest
-        self._store_outcomes(guesses)
-        self.interest.learn(guesses)
+            if key not in self._outcomes.starts and key not in entries:
+                words = [SPECULATIVE | LIVE * self._would_have_effect(key)]
+                entries |= dict.fromkeys(self._encoder.orbit(key), words)
+        assert self.dead_messages
+        self._outcomes.store(entries)
+        self.dead_messages.classify(entries)
 
-    def confirm_guesses(self) -> bool:
-        """Ask about messages that were left out by a guess; return whether one of them matters."""
-        if self.interest:
-            expanded = set(self.c.local[self.c.transition_at != maps.NONE].tolist())
-            self.resolve(key for key in self.interest.guessed() if key_high(key) in expanded)
-            self.tell_kernel()
-            self.surprised |= self.interest.surprised
-        return self.surprised
+    def confirm_speculation(self) -> bool:
+        """Resolve speculatively eliminated messages; return whether the search must restart."""
+        if self.dead_messages:
+            c = self._native.c
+            expanded = set(c.local[c.transition_at != maps.NONE].tolist())
+            self.resolve(
+                key for key in self.dead_messages.unconfirmed() if key_high(key) in expanded
+            )
+            self._outcomes.publish()
+            self._reduction.misspeculated |= self.dead_messages.misspeculated
+        return self._reduction.misspeculated
 
-    def _would_notice(self, key: int) -> bool:
-        slot, local = self.locals[key_high(key)]
+    def _would_have_effect(self, key: int) -> bool:
+        slot, local = self._objects.locals[key_high(key)]
         assert isinstance(local, LocalState)
-        event = Deliver(self.envelopes[key_low(key)])
-        self.handler_calls += 1
+        event = Deliver(self._objects.envelopes[key_low(key)])
+        self.count += 1
         try:
             with logging_to(None):
-                found = outcomes(self._speculative, self.model.nodes[slot], local, event, once=True)
+                found = outcomes(
+                    self._speculative_model, self.model.nodes[slot], local, event, once=True
+                )
                 return any(has_effect(local, each) for each in found)
         except ModelError:
             return True

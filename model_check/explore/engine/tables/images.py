@@ -1,6 +1,6 @@
-"""Images of numbered objects under symmetry.
+"""Images of interned objects under the symmetry group.
 
-Python computes the images under the generators of the group; all others are derived from them.
+Python code computes only the images under the group's generators. All others are derived from them.
 """
 
 from collections.abc import Sequence
@@ -18,10 +18,16 @@ from paxiom.model_check.explore.renaming import key
 from paxiom.model_check.explore.symmetry import Symmetry, walk
 
 U32 = NDArray[np.uint32]
+SMALL_GROUP_THRESHOLD = 24  # up to this order, trying all elements is faster than colour refinement
+
+
+def is_small(symmetry: Symmetry | None) -> bool:
+    """Whether states are canonicalized by trying every element of the group."""
+    return symmetry is None or symmetry.order <= SMALL_GROUP_THRESHOLD
 
 
 def moved_slots(symmetry: Symmetry, nodes: Sequence[NodeId]) -> list[list[int]]:
-    """Return where each generator moves each slot; history and budgets stay."""
+    """Return each generator's permutation of the slots; the history and budget slots are fixed."""
     count = len(nodes)
     return [
         [*(nodes.index(rename(node)) for node in nodes), count, count + 1]
@@ -30,17 +36,18 @@ def moved_slots(symmetry: Symmetry, nodes: Sequence[NodeId]) -> list[list[int]]:
 
 
 def moved_labels(symmetry: Symmetry) -> list[list[int]]:
-    """Return where each generator moves each label, by their positions."""
-    places = {key(label): place for place, label in enumerate(symmetry.labels)}
+    """Return each generator's permutation of the label positions."""
+    positions = {key(label): position for position, label in enumerate(symmetry.labels)}
     return [
-        [places[key(rename(label))] for label in symmetry.labels] for rename in symmetry.generators
+        [positions[key(rename(label))] for label in symmetry.labels]
+        for rename in symmetry.generators
     ]
 
 
 def elements(symmetry: Symmetry) -> tuple[dict[tuple[int, ...], int], list[tuple[int, int]]]:
-    """Number the group's elements, given by where they move labels; the identity comes first.
+    """Number the group's elements, as permutations of the labels; the identity comes first.
 
-    Also returns each of the others as a product: an earlier element, then a generator.
+    Also returns a factorization of each other element: (earlier element, generator).
     """
     moves, numbers = moved_labels(symmetry), dict[tuple[int, ...], int]()
     found = list[tuple[int, int]]()
@@ -56,11 +63,11 @@ def elements(symmetry: Symmetry) -> tuple[dict[tuple[int, ...], int], list[tuple
     return numbers, found
 
 
-def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId], *, few: bool) -> Group:
-    """Describe the group to the kernel: its elements if they are few, else the label positions."""
-    slots = len(nodes) + 2
+def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId]) -> Group:
+    """Encode the group for the kernel: its elements if it is small, else the label positions."""
+    slots, small = len(nodes) + 2, is_small(symmetry)
     slot_images, products = [np.arange(slots)], [[0]]
-    if symmetry and few:
+    if symmetry and small:
         numbers, factors = elements(symmetry)
         moves = np.array(moved_slots(symmetry, nodes))
         for earlier, generator in factors:
@@ -69,7 +76,7 @@ def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId], *, few: bool) -
             [numbers[tuple(second[each] for each in first)] for second in numbers]
             for first in numbers
         ]
-    sets = symmetry.sets if symmetry and not few else ()
+    sets = symmetry.sets if symmetry and not small else ()
     labels = [label for each in sets for label in each]
     slot_label, label_slot = np.full(slots, -1), np.full(len(labels), -1)
     for number, label in enumerate(labels):
@@ -84,28 +91,28 @@ def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId], *, few: bool) -
 
 
 class Images:
-    """Images of one kind of objects, by number.
+    """The images of interned local states or messages, by number.
 
-    Objects are numbered by whole orbits, so that their images under the generators determine all
-    others. The arrays are flat, with the same number of entries for each object. For a small group,
-    these are the images under each element; otherwise the image under the exchange of each two
-    labels, and the role of each label in the object.
+    Objects are interned an orbit at a time, so their images under the generators determine all
+    others. The arrays are flat, with a fixed number of entries per object. For a small group these
+    are the images under each element. For a large group they are the images under each
+    transposition of two labels, and the role of each label in the object.
     """
 
-    def __init__(self, symmetry: Symmetry, *, few: bool) -> None:
+    def __init__(self, symmetry: Symmetry) -> None:
         self._sets = [len(each) for each in symmetry.sets]
         self._labels = sum(self._sets)
         self._moves = np.array(moved_labels(symmetry), np.int64).reshape(-1, self._labels)
-        self._factors = elements(symmetry)[1] if few else None
+        self._factors = elements(symmetry)[1] if is_small(symmetry) else None
         self._images: list[list[int]] = [[] for _ in symmetry.generators]
         self._done, self._roles_done = 0, 0
         self.by_element = np.zeros(1 << 8, np.uint32)
-        self.by_exchange = np.zeros(1 << 8, np.uint32)
+        self.by_transposition = np.zeros(1 << 8, np.uint32)
         self.roles = np.zeros(1 << 8, np.uint32)
-        self.masks = np.zeros(1 << 8, np.uint64)  # four bits for each label that matters
+        self.masks = np.zeros(1 << 8, np.uint64)  # four bits set for each relevant label
 
-    def keep(self, generator: int, image: int) -> None:
-        """Append the image of the next object."""
+    def append(self, generator: int, image: int) -> None:
+        """Record the next object's image under a generator."""
         self._images[generator].append(image)
 
     def image(self, generator: int, number: int) -> int:
@@ -113,7 +120,7 @@ class Images:
         return self._images[generator][number]
 
     def orbits(self) -> NDArray[np.int64]:
-        """Return the first object of the orbit of each."""
+        """Return, for each object, the smallest number in its orbit."""
         images = np.array(self._images, np.int64)
         first = np.arange(images.shape[1])
         while True:
@@ -134,25 +141,27 @@ class Images:
                 images.append(new[generator][images[earlier]])
             self.by_element = _appended(self.by_element, first, np.transpose(images) + first)
             return
-        exchanges = self._exchanges(new)
-        self.by_exchange = _appended(self.by_exchange, first, exchanges.transpose(2, 0, 1) + first)
-        self.masks = _appended(self.masks, first, self._masks(exchanges))
+        transpositions = self._transpositions(new)
+        self.by_transposition = _appended(
+            self.by_transposition, first, transpositions.transpose(2, 0, 1) + first
+        )
+        self.masks = _appended(self.masks, first, self._masks(transpositions))
         roles = np.full((count - first, self._labels), NONE, np.uint32)
         waiting = np.empty((roles.size, 2), np.int64)
         self._roles_done = number_roles(new, self._moves, roles, waiting, self._roles_done)
         self.roles = _appended(self.roles, first, roles)
 
-    def _exchanges(self, new: U32) -> U32:
-        """Return the images of new objects under the exchange of each two labels of a set.
+    def _transpositions(self, new: U32) -> U32:
+        """Return the images of new objects under each transposition within a set of labels.
 
-        Conjugation with the cycle turns the exchange of two neighbours into that of the next two;
-        the others follow from these.
+        Conjugating by the cycle turns an adjacent transposition into the next one. All other
+        transpositions are products of adjacent ones.
         """
         count, at, generators = new.shape[1], 0, iter(new)
         images = np.tile(np.arange(count, dtype=np.uint32), (self._labels, self._labels, 1))
         for size in self._sets:
             images[at, at + 1] = next(generators)
-            cycle = next(generators) if size > 2 else new[0]  # noqa: PLR2004 - two have no cycle
+            cycle = next(generators) if size > 2 else new[0]  # noqa: PLR2004 - a pair needs no cycle
             for low in range(at, at + size - 2):
                 images[low + 1, low + 2, cycle] = cycle[images[low, low + 1]]
             for low in range(at, at + size):
@@ -164,16 +173,16 @@ class Images:
         images[above[::-1]] = images[above]
         return images
 
-    def _masks(self, exchanges: U32) -> NDArray[np.uint64]:
-        """Select the labels that matter: all but the largest set that can be exchanged freely."""
-        at, objects = 0, np.arange(exchanges.shape[2])
+    def _masks(self, transpositions: U32) -> NDArray[np.uint64]:
+        """Mask the relevant labels: all but the largest set whose transpositions fix the object."""
+        at, objects = 0, np.arange(transpositions.shape[2])
         masks = np.zeros(len(objects), np.uint64)
         for size in self._sets:
-            alike = exchanges[at : at + size, at : at + size] == objects
-            largest = alike.sum(axis=1).argmax(axis=0)
-            for place in range(size):
-                matters = ~alike[largest, place, objects]
-                masks |= matters.astype(np.uint64) * np.uint64(15 << 4 * (at + place))
+            fixed = transpositions[at : at + size, at : at + size] == objects
+            largest = fixed.sum(axis=1).argmax(axis=0)
+            for position in range(size):
+                relevant = ~fixed[largest, position, objects]
+                masks |= relevant.astype(np.uint64) * np.uint64(15 << 4 * (at + position))
             at += size
         return masks
 

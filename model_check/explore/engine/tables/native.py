@@ -12,10 +12,12 @@ from paxiom.model_check.explore.engine.kernel.encoding import MAX_INDICES
 from paxiom.model_check.explore.engine.kernel.images import copy_images
 from paxiom.model_check.explore.engine.memory import grown, zeros
 
-FIRST_SIZE = 1 << 10
-MOST_WORDS = 1 << 32  # of an array: offsets into it are 32 bits
+INITIAL_SIZE = 1 << 10
+MAX_WORDS = 1 << 32  # per array: offsets into it have 32 bits
+# These do not refer to components, so they remain valid when the search restarts.
+_RETAINED = ("outcome_map", "outcomes", "operation_at", "operation_pool", "source", "idle_flags")
 
-MemoryLimit = Callable[[int], str | None]  # bytes to allocate -> why that is too much, if so
+MemoryLimit = Callable[[int], str | None]  # bytes to allocate -> the reason to stop, or None
 
 
 class TablesFullError(Exception):
@@ -28,11 +30,11 @@ def larger(array: NDArray[Any], size: int) -> NDArray[Any]:
 
 
 class NativeTables:
-    """The tables that the kernel reads; ``c`` is replaced by a larger copy to grow."""
+    """The arrays that the kernel reads. Growing one replaces ``c``, so do not hold on to it."""
 
     def __init__(self, slots: int, labels: int, elements: int) -> None:
         self.slots, self.labels, self.elements = slots, labels, elements
-        self._scratch = np.empty(1 << 12, np.uint32)
+        self.scratch = np.empty(1 << 12, np.uint32)
         self.c = self._empty()
         self._limit: MemoryLimit | None = None
 
@@ -45,12 +47,13 @@ class NativeTables:
         finally:
             self._limit = None
 
-    def _require_memory(self, size: int = 0) -> None:
+    def require_memory(self, size: int = 0) -> None:
+        """Raise TablesFullError if ``size`` more bytes would exceed the memory limit."""
         if self._limit and (reason := self._limit(size)):
             raise TablesFullError(reason)
 
     def _empty(self) -> maps.Components:
-        size = FIRST_SIZE
+        size = INITIAL_SIZE
 
         def words(count: int = size) -> NDArray[np.uint32]:
             return np.zeros(count, np.uint32)
@@ -81,36 +84,51 @@ class NativeTables:
             images=np.zeros(4 * size if self.labels else 0, np.uint64),
             element_images=words(size * self.slots * self.elements if self.elements > 1 else 1),
         )
-        maps.intern_inbox(c, self._scratch, 0)
+        maps.intern_inbox(c, self.scratch, 0)
         return c
 
-    def component(self, slot: int, local: int, box: int) -> int:
-        """Return the index within ``slot`` of the component (local, box)."""
-        while short := maps.full_table(self.c, self.slots, slot, 1, 0, 0):
-            self._grow(short)
-        return int(maps.intern_component(self.c, self.slots, slot, local, box))
+    def clear_components(self) -> None:
+        """Discard all components, inboxes and transitions, but keep the handler results."""
+        self.c = self._empty()._replace(**{name: getattr(self.c, name) for name in _RETAINED})
 
-    def _doubled(self, table: NDArray[np.uint64]) -> NDArray[np.uint64]:
+    def reserve(self, name: str, size: int) -> None:
+        """Grow the array ``c.<name>``, if necessary, to at least ``size`` elements."""
+        array = getattr(self.c, name)
+        if size > array.shape[0]:
+            grown_field: dict[str, Any] = {name: larger(array, size)}
+            self.c = self.c._replace(**grown_field)
+
+    def component(self, slot: int, local: int, inbox: int) -> int:
+        """Return the index within ``slot`` of the component (local, inbox)."""
+        while full := maps.full_table(self.c, self.slots, slot, 1, 0, 0):
+            self.grow(full)
+        return int(maps.intern_component(self.c, self.slots, slot, local, inbox))
+
+    def doubled(self, table: NDArray[np.uint64]) -> NDArray[np.uint64]:
+        """Rehash a table into one of twice the size."""
         bigger = zeros(2 * table.shape[0], np.uint64)
         maps.copy_map(table, bigger)
         return bigger
 
-    def _doubled_boxes(self) -> NDArray[np.uint32]:
+    def _doubled_inbox_map(self) -> NDArray[np.uint32]:
         bigger = zeros(2 * self.c.inbox_map.shape[0], np.uint32)
         maps.rehash_inboxes(self.c, bigger)
         return bigger
 
-    def _grow(self, short: int) -> None:
-        """Enlarge the table that the kernel found too small."""
+    def grow(self, full: int) -> None:
+        """Enlarge the table that the kernel reported as full, if any."""
         c = self.c
-        most = max(self.component_counts)
-        if 2 * max(c.transitions.shape[0], c.pool.shape[0]) > MOST_WORDS or 2 * most > MAX_INDICES:
+        largest = max(self.component_counts)
+        if (
+            2 * max(c.transitions.shape[0], c.pool.shape[0]) > MAX_WORDS
+            or 2 * largest > MAX_INDICES
+        ):
             raise TablesFullError(
-                f"reached {most:,} components of one slot, about as many as can be numbered"
+                f"reached {largest:,} components in one slot, the limit of the encoding"
             )
-        if short:  # the old and the new copy of a table coexist
-            self._require_memory(2 * max(array.nbytes for array in c))
-        match short:
+        if full:  # the old and the new copy of a table coexist
+            self.require_memory(2 * max(array.nbytes for array in c))
+        match full:
             case maps.FULL_COMPONENTS:
                 c = c._replace(
                     local=larger(c.local, 0),
@@ -120,7 +138,7 @@ class NativeTables:
                     order=larger(c.order, 0),
                     block=larger(c.block, 0),
                     block_fill=larger(c.block_fill, 0),
-                    component_map=self._doubled(c.component_map),
+                    component_map=self.doubled(c.component_map),
                 )
                 if self.labels:
                     c = c._replace(profiles=larger(c.profiles, 0), masks=larger(c.masks, 0))
@@ -131,7 +149,7 @@ class NativeTables:
                 copy_images(c.images, bigger)
                 c = c._replace(images=bigger)
             case maps.FULL_INBOXES:
-                c = c._replace(inbox_at=larger(c.inbox_at, 0), inbox_map=self._doubled_boxes())
+                c = c._replace(inbox_at=larger(c.inbox_at, 0), inbox_map=self._doubled_inbox_map())
             case maps.FULL_POOL:
                 c = c._replace(pool=larger(c.pool, 0))
             case maps.FULL_TRANSITIONS:
@@ -139,7 +157,7 @@ class NativeTables:
             case maps.FULL_RESULTS:
                 c = c._replace(results=larger(c.results, 0))
             case maps.FULL_SCRATCH:
-                self._scratch = larger(self._scratch, 0)
+                self.scratch = larger(self.scratch, 0)
             case _:
                 return
         self.c = c
@@ -148,3 +166,18 @@ class NativeTables:
     def component_counts(self) -> list[int]:
         """The number of components of each slot."""
         return [int(count) for count in self.c.sizes[maps.PER_SLOT :]]
+
+    @property
+    def longest(self) -> int:
+        """The number of steps in the longest macro-step."""
+        return max(int(self.c.sizes[maps.SIZE_LONGEST]), 1)
+
+    def max_multiplicity(self, delivery: int) -> int:
+        """Return the highest multiplicity of a message in an inbox; if FIFO, the longest queue."""
+        starts = self.c.inbox_at[: self.c.sizes[maps.SIZE_INBOXES]]
+        words = self.c.pool[: self.c.sizes[maps.SIZE_POOL]]
+        if delivery == maps.FIFO:
+            words = self.c.source[words]
+        changes = np.append(True, words[1:] != words[:-1])
+        changes[starts[starts < len(words)]] = True
+        return int(np.diff(np.flatnonzero(changes), append=len(words)).max())

@@ -1,14 +1,15 @@
-"""Outcomes of events at local states as words for the kernel, and their images under symmetry."""
+"""Handler results encoded as transition records, and the table that stores them.
+
+An *outcome* is one possible result of an event at a local state. The outcomes of an event are a
+list of words: a header, then one record each. ``kernel.encoding`` describes the layout.
+"""
 
 from collections.abc import Hashable, Iterable, Iterator
 from itertools import chain
-from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Effect
 from paxiom.model_check.explore.engine.kernel import encoding, maps
 from paxiom.model_check.explore.engine.kernel.encoding import (
     action_of,
@@ -24,197 +25,200 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
     record_size,
 )
 from paxiom.model_check.explore.engine.tables.evaluations import Evaluations
-from paxiom.model_check.explore.engine.tables.interning import (
-    Interned,
-    Observation,
-)
-from paxiom.model_check.explore.engine.tables.native import larger
+from paxiom.model_check.explore.engine.tables.interning import Interner
+from paxiom.model_check.explore.engine.tables.native import NativeTables
+from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.liveness.check import kind_of
-from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import FirstStep, Loss
 from paxiom.model_check.semantics.environment import (
-    Envelope,
     Event,
     LocalState,
     Lose,
     Outcome,
     duplicate_left,
-    in_order,
 )
 from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
 from paxiom.model_check.semantics.global_state import Transition, observation
-from paxiom.model_check.semantics.purity import UserCodeError
 from paxiom.spec.property import Subject
 
-NO_STATE = int(encoding.PRUNED | encoding.RAISED)  # of outcomes that lead nowhere
+NO_STATE = int(encoding.PRUNED | encoding.RAISED)  # flags of a record without a successor
 LOCAL_EVENTS = int(encoding.LOCAL_EVENTS)
-LIVE, FORGOTTEN = int(encoding.LIVE), int(encoding.ELIMINATED)
-
-Row = tuple[int, ...]  # an outcome: next state, flags, operations
+LIVE, ELIMINATED = int(encoding.LIVE), int(encoding.ELIMINATED)
 
 
-class Answer(NamedTuple):
-    """The outcomes of an event, encoded for the kernel, and the step behind them."""
+class OutcomeEncoder:
+    """Encodes outcomes as records, and computes the images of keys and records under symmetry."""
 
-    words: list[int]
-    after: int | None = None  # the next local state; None if the message was ignored
-    effects: tuple[Effect, ...] | None = None  # None if it takes more to tell what happened
-
-
-class Outcomes(Interned):
-    """Outcomes of events at local states, as far as they are stored."""
-
-    def __init__(self, model: Model, symmetry: Symmetry | None) -> None:
-        super().__init__(model, symmetry)
-        self.reduced, self.unreduced_reason = False, ""
-        self.surprised = False  # the search must start again
-        self.evaluations = Evaluations(self)
-        self.handler_calls = 0
-        self.is_temporal = bool(
-            model.temporal_properties
-        )  # then actions tell all apart that fairness does
-        self.fair: dict[int, Fairness] = {}  # action -> how fair runs treat it
+    def __init__(self, objects: Interner, evaluations: Evaluations) -> None:
+        self.model, self._objects, self._evaluations = objects.model, objects, evaluations
+        self.is_temporal = bool(self.model.temporal_properties)
+        # Only the liveness check needs these three.
+        self.fairness: dict[int, Fairness] = {}  # by action
         self.progress = set[int]()  # actions that rule out a deadlock
-        self.after: dict[int, int] = {}  # key of (local, action) -> local, even beyond a bound
-        self.starts: dict[int, int] = {}  # event at a local state -> first word of its outcomes
-        self._untold: list[int] = []  # key + 1, start, and so on
-        self._outcome_words = 0
-
-    @property
-    def overwriting(self) -> bool:
-        """Whether a message is lost only when the next one takes its place."""
-        return self.reduced and self.model.network.overwrites
-
-    @property
-    def crowded(self) -> bool:
-        """Whether each message takes up room for ever, so that others can tell that it was sent."""
-        return self.reduced and self.model.network.capacity is not None and not self.overwriting
-
-    # Words.
+        self.targets: dict[int, int] = {}  # key of (local, action) -> next local, even if pruned
 
     def encode(self, before: int, event: Event, outcome: Outcome) -> list[int]:
-        """Encode an outcome: next local state, action | flags | count, operations."""
-        slot, operations, flags = self.locals[before][0], list[int](), 0
+        """Return the record of an outcome at the local state ``before``."""
+        objects, network = self._objects, self.model.network
+        slot, operations, flags = objects.locals[before][0], list[int](), 0
         duplicate = duplicate_left(self.model, event, outcome)
         sent = (*outcome.sent, duplicate) if duplicate else outcome.sent
         if outcome.costs:
-            operations.append(self._operation("cost", outcome.costs, self.budget_slot))
+            operations.append(objects.operation("cost", outcome.costs, objects.budget_slot))
         if outcome.error:
             flags = int(encoding.RAISED | encoding.VIOLATION)
-        elif self.exceeded_bound(outcome.local):
+        elif objects.exceeded_bound(outcome.local):
             flags = int(encoding.PRUNED)
         elif isinstance(event, Lose) or duplicate:
             flags = int(encoding.LOST)
         if outcome.seen and (self.is_temporal or not flags & NO_STATE):
-            operations.append(self._operation("see", outcome.seen, self.history_slot))
+            operations.append(objects.operation("see", outcome.seen, objects.history_slot))
         if not flags & NO_STATE:
-            operations += self._additions(sent)
+            operations += objects.additions(sent)
         operations.sort(reverse=True)  # budgets, which may disable the step, come first
         action, after = self._action(slot, event, outcome), outcome.local
         if self.is_temporal and not flags & encoding.RAISED:
-            self.after[make_key(before, action)] = self.local(slot, after)
+            self.targets[make_key(before, action)] = objects.local(slot, after)
         if flags & encoding.RAISED:
-            there = 0
+            target = 0
         elif flags & encoding.PRUNED:
             names = [bound.name for bound in self.model.bounds]
             if self.is_temporal:  # temporal properties also look one step beyond the bounds
                 observation(self.model, after)
-            there = names.index(self.exceeded_bound(after) or "")
+            target = names.index(objects.exceeded_bound(after) or "")
         else:
-            there = self.local(slot, after)
-            pair = int(self.shown[before]), int(self.shown[there])
-            # Not only if reduced: stored words must remain valid when the reduction is abandoned.
-            limited = self.model.network.capacity is not None and not self.model.network.overwrites
-            fills = limited and any(
-                operation_slot(word) == slot for word in operations
-            )  # its own inbox
+            target = objects.local(slot, after)
+            pair = int(objects.observation_of[before]), int(objects.observation_of[target])
+            # Filling its own bounded inbox is visible. Flag it even in an unreduced search, so
+            # that stored records do not depend on whether the reduction is enabled.
+            limited = network.capacity is not None and not network.overwrites
+            fills = limited and any(operation_slot(word) == slot for word in operations)
             flags |= int(encoding.VISIBLE) if fills or pair[0] != pair[1] else 0
-            flags |= int(encoding.VIOLATION) if self._violates_step(Subject.NODE, *pair) else 0
-        return [there, make_info(action, flags, len(operations)), *operations]
-
-    def _additions(self, sent: Iterable[Envelope]) -> Iterator[int]:
-        """Yield one operation for each inbox that receives some of these messages."""
-        inboxes: dict[NodeId, list[Envelope]] = {}
-        for envelope in sent:
-            inboxes.setdefault(envelope.to, []).append(envelope)
-        for node, added in inboxes.items():
-            if len(added) > 1 and self.delivery != maps.FIFO:  # they may be in the order of a set
-                added = in_order(self.model, added)  # noqa: PLW2901
-            yield self._addition(map(self.envelope, added), self.slot_of[node])
+            flags |= (
+                int(encoding.VIOLATION) if self._evaluations.violates(Subject.NODE, *pair) else 0
+            )
+        return [target, make_info(action, flags, len(operations)), *operations]
 
     def _action(self, slot: int, event: Event, outcome: Outcome) -> int:
         if not self.is_temporal:
-            return self.action(outcome.action)
+            return self._objects.action(outcome.action)
         step = Transition(self.model.nodes[slot], event, outcome, None)
-        action = self.action(outcome.action, kind_of(self.model, step))
+        action = self._objects.action(outcome.action, kind_of(self.model, step))
         if how := fairness(self.model, event, outcome):
-            self.fair[action] = how
+            self.fairness[action] = how
         if is_progress(self.model, event, outcome):
             self.progress.add(action)
         return action
 
-    def _violates_step(self, subject: Subject, before: int, after: int) -> bool:
-        """Whether a step violates a property; if one that shows nothing can, all must be taken."""
-        if self.observations[after] is Observation.UNDEFINED:
-            return True
-        try:
-            ranks = self.evaluations.violated_by_step(subject, before, after)
-            violated = repr(self.model.properties[ranks[0]].name) if ranks else ""
-        except UserCodeError:  # raised again if the step is ever taken
-            violated = "an action property that raises"
-        if violated and before == after and self.reduced:
-            self.unreduced_reason = f"a step that shows nothing can violate {violated}"
-            self.surprised = True
-        return bool(violated)
+    def renamed_call(self, generator: int, key: int) -> int:
+        """Return the image of a (local state, event) key."""
+        objects = self._objects
+        event = key_low(key)
+        if event != LOCAL_EVENTS:
+            event = objects.envelope_images.image(generator, event)
+        return int(make_key(objects.local_images.image(generator, key_high(key)), event))
 
-    # Storing them.
+    def orbit(self, key: int) -> Iterable[int]:
+        """Return the orbit of a (local state, event) key."""
+        found = {key: None}
+        for each in (queue := [key]):
+            for generator in range(len(self._objects.generators)):
+                image = self.renamed_call(generator, each)
+                if image not in found:
+                    found[image] = None
+                    queue.append(image)
+        return found
 
-    def _store_outcomes(self, results: dict[int, list[int]]) -> None:
-        """Store the words of the outcomes of each event at a local state."""
+    def renamed_words(self, generator: int, words: list[int]) -> list[int]:
+        """Return the words of the renamed outcomes."""
+        objects, renamed = self._objects, words[:1]
+        for after, info, *operations in records_in(words):
+            has_target = not flags_of(info) & NO_STATE
+            renamed += (objects.local_images.image(generator, after) if has_target else after, info)
+            images = (objects.renamed_operation(generator, each) for each in operations)
+            renamed += sorted(images, reverse=True)
+        return renamed
+
+
+class OutcomeTable:
+    """The stored outcomes, by (local state, event) key."""
+
+    def __init__(self, native: NativeTables) -> None:
+        self._native = native
+        self.starts: dict[int, int] = {}  # key -> the position of its header in ``words``
+        self._unpublished: list[int] = []  # interleaved: key + 1, start
+        self._size = 0  # words in use
+
+    @property
+    def words(self) -> NDArray[np.uint32]:
+        """The array of headers and records."""
+        return self._native.c.outcomes
+
+    def store(self, results: dict[int, list[int]]) -> None:
+        """Append the outcomes of each key. The kernel sees them after ``publish``."""
         words = [*chain.from_iterable(results.values())]
-        at, end = self._outcome_words, self._outcome_words + len(words)
-        self._outcome_words = end
-        if end > self.c.outcomes.shape[0]:
-            self.c = self.c._replace(outcomes=larger(self.c.outcomes, end))
-        self.c.outcomes[at:end] = words
-        stored = self.c.outcomes.data  # to read and write a single word takes less time
+        at, end = self._size, self._size + len(words)
+        self._size = end
+        self._native.reserve("outcomes", end)
+        self.words[at:end] = words
+        stored = self.words.data  # a memoryview is faster for single words
         for key, each in results.items():
-            if key in self.starts:  # by a guess
-                stored[at] |= stored[self.starts[key]] & (LIVE | FORGOTTEN)
+            if key in self.starts:  # replaces a speculative entry
+                stored[at] |= stored[self.starts[key]] & (LIVE | ELIMINATED)
             self.starts[key] = at
-            self._untold += (key + 1, at)
+            self._unpublished += (key + 1, at)
             at += len(each)
 
-    def tell_kernel(self) -> None:
-        """Let the kernel know which outcomes have been stored."""
-        while 4 * len(self.starts) > self.c.outcome_map.shape[0]:
-            self.c = self.c._replace(outcome_map=self._doubled(self.c.outcome_map))
-        maps.copy_map(np.array(self._untold, np.uint64), self.c.outcome_map)
-        self._untold.clear()
+    def publish(self) -> None:
+        """Add the keys stored since the last call to the kernel's hash table."""
+        native = self._native
+        while 4 * len(self.starts) > native.c.outcome_map.shape[0]:
+            native.c = native.c._replace(outcome_map=native.doubled(native.c.outcome_map))
+        maps.copy_map(np.array(self._unpublished, np.uint64), native.c.outcome_map)
+        self._unpublished.clear()
 
-    def _stored(self, first: int) -> Iterator[list[int]]:
-        """Yield the words of each outcome of an event."""
+    def _records(self, first: int) -> Iterator[list[int]]:
+        """Yield the records that follow the header at ``first``."""
         at = first + 1
-        for _ in range(outcome_count(int(self.c.outcomes[first]))):
-            end = at + record_size(int(self.c.outcomes[at + 1]))
-            yield self.c.outcomes[at:end].tolist()
+        for _ in range(outcome_count(int(self.words[first]))):
+            end = at + record_size(int(self.words[at + 1]))
+            yield self.words[at:end].tolist()
             at = end
 
+    def restore(self) -> None:
+        """Rebuild ``starts`` from native tables that were loaded from a checkpoint."""
+        keys, starts = self._native.c.outcome_map[::2], self._native.c.outcome_map[1::2]
+        used = keys != 0
+        self.starts = dict(
+            zip((keys[used] - maps.ONE).tolist(), starts[used].tolist(), strict=True)
+        )
+        if self.starts:
+            last = max(self.starts.values())
+            self._size = last + 1 + sum(map(len, self._records(last)))
+
+    def matches(self, key: int, words: list[int]) -> bool:
+        """Whether ``words`` equal the outcomes stored for a key, ignoring the status bits."""
+        start = self.starts[key]
+        saved = self.words[start : start + len(words)].tolist()
+        return bool(saved[1:] == words[1:] and outcome_count(saved[0] ^ words[0]) == 0)
+
     def words_at(self, key: int) -> list[int]:
-        """Return the words that are stored for an event at a local state."""
+        """Return the header and records stored for a key."""
         first = self.starts[key]
-        return [int(self.c.outcomes[first]), *chain.from_iterable(self._stored(first))]
+        return [int(self.words[first]), *chain.from_iterable(self._records(first))]
 
-    def situations(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-        """Count the events at local states that can have an outcome of each kind, at no cost.
+    def coverage(
+        self, objects: Interner, reduction: Reduction
+    ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+        """Count the stored outcomes that a reduced search may skip although they are enabled.
 
-        Returns a count for each kind of step, and one for each bound that cuts it off.
+        These are the outcomes that no budget can disable. Returns a count for each action, and a
+        count of pruned outcomes for each bound.
         """
-        actions = np.zeros(len(self.actions), np.int64)
-        cuts = np.zeros(len(self.model.bounds), np.int64)
-        words = self.c.outcomes
-        may_refuse = np.array([*map(_may_be_refused, self._operations)], np.bool_)
+        actions = np.zeros(len(objects.actions), np.int64)
+        pruned = np.zeros(len(objects.model.bounds), np.int64)
+        words = self.words
+        may_disable = np.array([*map(_may_exceed_budget, objects.operations)], np.bool_)
         at = np.array([*self.starts.values()], np.int64)
         left = outcome_count(words[at])
         at += 1
@@ -223,55 +227,29 @@ class Outcomes(Interned):
             after, info = words[at], words[at + 1]
             flags, count = flags_of(info), operation_count(info)
             first, last = words[at + 2 * (count > 0)], words[at + 1 + count]  # of its operations
-            costs = (count > 0) & (operation_slot(first) == self.budget_slot)
-            costs[costs] = may_refuse[operation_number(first[costs])]
-            sends = (count > 0) & (operation_slot(last) < self.history_slot)
-            is_searched = flags & encoding.LOST == 0 if self.overwriting else sends & self.crowded
+            costs = (count > 0) & (operation_slot(first) == objects.budget_slot)
+            costs[costs] = may_disable[operation_number(first[costs])]
+            sends = (count > 0) & (operation_slot(last) < objects.history_slot)
+            is_searched = (
+                flags & encoding.LOST == 0
+                if reduction.overwrites
+                else sends & reduction.fills_inboxes
+            )
             counted = ~(is_searched | costs)
-            cut = counted & (flags & encoding.PRUNED > 0)
-            np.add.at(cuts, after[cut], 1)
+            is_pruned = counted & (flags & encoding.PRUNED > 0)
+            np.add.at(pruned, after[is_pruned], 1)
             np.add.at(actions, action_of(info[counted & (flags & NO_STATE == 0)]), 1)
             at += 2 + count
-        return actions, cuts
-
-    # Images.
-
-    def renamed_call(self, generator: int, key: int) -> int:
-        """Return the image of an event at a local state."""
-        event = key_low(key)
-        if event != LOCAL_EVENTS:
-            event = self._envelope_images.image(generator, event)
-        return int(make_key(self._local_images.image(generator, key_high(key)), event))
-
-    def orbit(self, key: int) -> Iterable[int]:
-        """Return an event at a local state and all its images."""
-        found = {key: None}
-        for each in (waiting := [key]):
-            for generator in range(len(self.generators)):
-                image = self.renamed_call(generator, each)
-                if image not in found:
-                    found[image] = None
-                    waiting.append(image)
-        return found
-
-    def renamed_words(self, generator: int, words: list[int]) -> list[int]:
-        """Return the words of the renamed outcomes."""
-        renamed = words[:1]
-        for after, info, *operations in outcomes_in(words):
-            leads_on = not flags_of(info) & NO_STATE
-            renamed += (self._local_images.image(generator, after) if leads_on else after, info)
-            images = (self.renamed_operation(generator, each) for each in operations)
-            renamed += sorted(images, reverse=True)
-        return renamed
+        return actions, pruned
 
 
-def _may_be_refused(operation: Iterable[Hashable]) -> bool:
-    """Whether costs may exceed the budgets; a message that is lost might as well never arrive."""
+def _may_exceed_budget(operation: Iterable[Hashable]) -> bool:
+    """Whether costs may exceed a budget. A loss does not count: never delivering is equivalent."""
     return any(not isinstance(cost, FirstStep | Loss) for cost in operation)
 
 
 def has_effect(before: LocalState, outcome: Outcome) -> bool:
-    """Whether an outcome makes a difference that a fault alone would not."""
+    """Whether an outcome has any effect beyond that of its fault, if it has one."""
     if outcome.sent or outcome.seen or outcome.error:
         return True
     if outcome.fault:
@@ -279,8 +257,8 @@ def has_effect(before: LocalState, outcome: Outcome) -> bool:
     return outcome.local != before
 
 
-def outcomes_in(words: list[int]) -> Iterator[list[int]]:
-    """Yield the words of each outcome."""
+def records_in(words: list[int]) -> Iterator[list[int]]:
+    """Yield the record of each outcome."""
     at = 1
     while at < len(words):
         end = at + record_size(words[at + 1])
@@ -289,14 +267,14 @@ def outcomes_in(words: list[int]) -> Iterator[list[int]]:
 
 
 def successors(words: list[int]) -> Iterator[int]:
-    """Yield the local states that outcomes lead to; those beyond a bound are none."""
-    for after, info, *_ in outcomes_in(words):
+    """Yield the next local state of each outcome that is not pruned and does not raise."""
+    for after, info, *_ in records_in(words):
         if not flags_of(info) & NO_STATE:
             yield after
 
 
-def rows(words: list[int]) -> list[Row]:
-    """Return the outcomes of an event, without the kinds of steps, in an order of their own."""
+def normalized(words: list[int]) -> list[tuple[int, ...]]:
+    """Return the records without their actions, sorted, for comparison."""
     return sorted(
-        (after, flags_of(info), *operations) for after, info, *operations in outcomes_in(words)
+        (after, flags_of(info), *operations) for after, info, *operations in records_in(words)
     )

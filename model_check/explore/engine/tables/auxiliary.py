@@ -1,0 +1,119 @@
+"""Operations on the two auxiliary slots of a state: the history variable and the budgets.
+
+The kernel applies operations on inboxes itself. These operations need Python code, such as the
+monitor, so each is evaluated here once and its result is stored in the native tables.
+"""
+
+from paxiom.model_check.explore.engine.kernel import encoding, maps
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    key_high,
+    key_low,
+    make_key,
+    make_operation,
+    make_result,
+    operation_number,
+)
+from paxiom.model_check.explore.engine.tables.evaluations import Evaluations
+from paxiom.model_check.explore.engine.tables.interning import Interner
+from paxiom.model_check.explore.engine.tables.native import NativeTables
+from paxiom.model_check.explore.symmetry import walk
+from paxiom.model_check.semantics.budgets import Budgets
+from paxiom.model_check.semantics.environment import MonitorEvents
+from paxiom.model_check.semantics.global_state import extend_history
+from paxiom.spec.property import Subject
+
+_NONE = int(maps.NONE)
+
+
+class AuxiliarySlots:
+    """Evaluates operations on the history and the budgets, and appends them to ``log``."""
+
+    def __init__(
+        self,
+        native: NativeTables,
+        objects: Interner,
+        evaluations: Evaluations,
+        log: list[tuple[int, int]],
+    ) -> None:
+        self._native, self._objects = native, objects
+        self._evaluations, self._log = evaluations, log
+        self._records: dict[tuple[int, int], int] = {}  # (history, operation) -> next history
+        self._checked = 0  # local states examined by check_idle_steps
+
+    def apply(self, key: int) -> None:
+        """Compute and store the result for a (component, operation) key."""
+        native = self._native
+        g, operation = key_high(key), key_low(key)
+        result = self.result(int(native.c.local[g]), operation)
+        if result != _NONE:
+            result = make_result(
+                native.component(g % native.slots, key_low(result), 0), key_high(result)
+            )
+        while full := maps.put_result(native.c, g, operation, result):
+            native.grow(full)
+
+    def result(self, before: int, operation: int) -> int:
+        """Return the key (flags, next history or budgets); NONE if the budgets are exhausted."""
+        objects = self._objects
+        slot, value = objects.locals[before]
+        if slot == objects.budget_slot:
+            assert isinstance(value, Budgets)
+            left = value.spend(objects.operations[operation])  # type: ignore[arg-type]
+            result = _NONE if left is None else objects.local(slot, left)
+        else:
+            after = self.record(before, operation)
+            pair = int(objects.observation_of[before]), int(objects.observation_of[after])
+            flags = int(encoding.VISIBLE) if pair[0] != pair[1] else 0
+            flags |= (
+                int(encoding.VIOLATION) if self._evaluations.violates(Subject.HISTORY, *pair) else 0
+            )
+            result = make_key(flags, after)
+        self._log.append((make_key(before, operation), result))
+        return result
+
+    def record(self, history: int, operation: int) -> int:
+        """Return the number of the history after the monitor events of an operation."""
+        objects = self._objects
+        slot, records, monitor = objects.history_slot, self._records, objects.model.monitor
+        if (history, operation) in records:
+            return records[history, operation]
+
+        def extend(key: tuple[int, int]) -> int:
+            events: MonitorEvents = objects.operations[key[1]]  # type: ignore[assignment]
+            return objects.local(
+                slot, extend_history(objects.model, objects.locals[key[0]][1], events)
+            )
+
+        for generator, here, after, got in walk(
+            (history, operation),
+            records,
+            extend,
+            lambda generator, each: (
+                objects.local_images.image(generator, each[0]),
+                operation_number(
+                    objects.renamed_operation(generator, make_operation(slot, each[1]))
+                ),
+            ),
+            len(objects.generators),
+        ):
+            expected = objects.local_images.image(generator, after)
+            if expected != got:
+                assert objects.symmetry
+                past, events = objects.locals[here[0]][1], objects.operations[here[1]]
+                objects.symmetry.refuse(
+                    f"{type(monitor).__name__}.record({past!r}, {events!r})",
+                    objects.generators[generator],
+                    expected=objects.locals[expected][1],
+                    got=objects.locals[got][1],
+                )
+        return records[history, operation]
+
+    def check_idle_steps(self) -> None:
+        """For each new history, check the action properties of steps that leave it unchanged."""
+        objects = self._objects
+        for number in range(self._checked, len(objects.locals)):
+            if objects.locals[number][0] == objects.history_slot:
+                observed = int(objects.observation_of[number])
+                violated = self._evaluations.violates(Subject.HISTORY, observed, observed)
+                self._native.c.idle_flags[number] = encoding.VIOLATION if violated else 0
+        self._checked = len(objects.locals)

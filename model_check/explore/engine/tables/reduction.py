@@ -1,0 +1,25 @@
+"""The status of the partial-order reduction, shared by the objects that fill the tables."""
+
+from dataclasses import dataclass
+
+from paxiom.model_check.model.model import Network
+
+
+@dataclass(slots=True)
+class Reduction:
+    """Whether a search is reduced, and whether an assumption of the reduction has failed."""
+
+    network: Network
+    enabled: bool
+    unreduced_reason: str = ""  # why the reduction is unsound for this model, if it is
+    misspeculated: bool = False  # the search must restart
+
+    @property
+    def overwrites(self) -> bool:
+        """Whether a message is lost only when the next one replaces it."""
+        return self.enabled and self.network.overwrites
+
+    @property
+    def fills_inboxes(self) -> bool:
+        """Whether each message occupies capacity forever, which makes every send visible."""
+        return self.enabled and self.network.capacity is not None and not self.overwrites
