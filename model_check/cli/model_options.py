@@ -13,6 +13,8 @@ from paxiom.model_check.targets.search import find
 from paxiom.model_check.view.text.layout import hang
 
 PARAMETER = re.compile(r"``(.+?)``")  # in the prose of a docstring
+SECTION = re.compile(r"^(?:Args|Returns|Raises|Example):$", re.MULTILINE)
+ARGUMENT = re.compile(r"^    (\w+): (.+(?:\n {8}.+)*)", re.MULTILINE)  # an entry under Args
 ENVIRONMENT = (
     "Up to --crashes nodes crash and restart, --crash-stops stop for good, --disk-losses restart without "
     "their disk; up to --byzantine nodes lie from the start. A --lossy network loses up to --drops "
@@ -34,7 +36,8 @@ def model_lines(target: Target, width: int) -> Iterator[Text]:
     yield Text(plain(target.name), "bold")
     options = target.options()
     spelled = {option.field or option.parameter: str(option) for option in options}
-    prose = PARAMETER.sub(lambda name: spelled.get(name[1], name[1]), getdoc(target.source) or "")
+    doc = PARAMETER.sub(lambda name: spelled.get(name[1], name[1]), getdoc(target.source) or "")
+    prose, helps = SECTION.split(doc)[0].strip(), dict(ARGUMENT.findall(doc))
     for paragraph in prose.split("\n\n") if prose else ():
         yield from hang("  ", plain(" ".join(paragraph.split())), width)
         yield Text()
@@ -42,3 +45,5 @@ def model_lines(target: Target, width: int) -> Iterator[Text]:
         yield Text("  It has no options.")
     for option in options:
         yield Text(f"    {plain(option.usage())}")
+        if option.field is None and option.parameter in helps:
+            yield from hang(" " * 8, plain(" ".join(helps[option.parameter].split())), width)

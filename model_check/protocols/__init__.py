@@ -1,6 +1,6 @@
-"""The built-in protocols: one folder each, with its model, its refinement and its bugs.
+"""The built-in protocols: one package each, with its models, refinement mapping and mutants.
 
-A new protocol is listed here; no other file changes.
+To add a protocol, list it here. No other file needs to change.
 """
 
 # The module of each built-in model; it defines a function with the name of the model.

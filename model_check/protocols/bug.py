@@ -1,4 +1,4 @@
-"""Mutants: a protocol without one of its rules, and the bounds that show it."""
+"""Mutants: protocols with one rule removed, and the bounds at which the checker finds them."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
@@ -11,24 +11,31 @@ Mutant = TypeVar("Mutant", bound=type[Any])
 
 
 class UnknownNameError(UserError):
-    """There is no such bug or rule; the message suggests others."""
+    """No mutant or rule has this name. The message suggests close matches."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Bug:
-    """A mutant: a subclass of the protocol that overrides exactly one rule.
+    """A mutant: a subclass of a protocol that overrides exactly one rule.
 
-    ``source`` names a report of the same bug, or the paper that states the rule, if one is known.
-
-    ``found_at`` and ``missed_at`` are arguments of ``model``: the smallest bounds known to show the bug,
-    and smaller ones at which no run shows it. At ``found_at`` the property ``violates`` is violated, by
-    a shortest run of ``length`` steps. If the bug is a configuration, the subclass overrides
-    nothing, and ``wrong`` is the argument of ``model`` that causes it.
-
-    Random tests, ``run(bug.broken(), runs=examples, seed=1)``, find the bug within ``examples``
-    runs, or ``random_miss`` says how many did not, and perhaps why. That is at least three times the
-    most runs needed with any of three seeds, and with or without the constants that Hypothesis
-    takes from the code of packages under development.
+    Attributes:
+        number: The identifier, such as "R05".
+        protocol: The mutant class. The first line of its docstring is the title.
+        model: The function that builds the model.
+        found_at: Arguments of ``model``: the smallest known bounds with a counterexample.
+        missed_at: Smaller bounds, at which an exhaustive search finds none.
+        violates: The property violated at ``found_at``. Empty for a surviving mutant.
+        length: The number of steps of a shortest counterexample.
+        source: A report of the same bug, or the paper that states the rule.
+        wrong: For a misconfiguration, the argument of ``model`` that causes the bug. The class then
+            overrides nothing.
+        note: An outline of the counterexample.
+        slow: Whether the search at ``found_at`` takes more than ten seconds on one core.
+        examples: The number of Hypothesis examples within which random testing with seed 1 finds
+            the bug. It is at least three times the most needed with any of three seeds, with or
+            without the constants that Hypothesis collects from local source code.
+        random_miss: If random testing misses the bug, how many examples were tried, and why they
+            failed if that is known.
     """
 
     number: str
@@ -59,7 +66,7 @@ class Bug:
 
     @property
     def original(self) -> type[Any]:
-        """The protocol with the rule."""
+        """The unmutated protocol class."""
         return self.protocol.__mro__[1]
 
     @property
@@ -69,12 +76,12 @@ class Bug:
         return name
 
     def broken(self) -> Model:
-        """Return the mutant at the smallest bounds that show the bug."""
+        """Return the model of the mutant at the bounds ``found_at``."""
         model = self.model(protocol=self.protocol, **self.wrong, **self.found_at)
         return replace(model, _origin={"bug": self.summary()})
 
     def summary(self) -> dict[str, str]:
-        """Describe the bug and its rule, as a trace file has them."""
+        """Describe the mutant and its rule for a trace file."""
         rule = getattr(self.original, self.rule, None)
         place = place_of(rule if callable(rule) else self.original, ROOT)
         return {
@@ -87,44 +94,49 @@ class Bug:
         }
 
     def too_small(self) -> Model:
-        """Return the mutant at bounds that hide the bug."""
+        """Return the model of the mutant at the bounds ``missed_at``."""
         return self.model(protocol=self.protocol, **self.wrong, **self.missed_at)
 
     def correct(self) -> Model:
-        """Return the protocol with its rule, at the bounds that show the bug."""
+        """Return the model of the unmutated protocol at the bounds ``found_at``."""
         return self.model(protocol=self.original, **self.found_at)
 
 
 class Bugs:
-    """The bugs of a protocol, each a decorated class."""
+    """A registry of the mutants of one model.
+
+    Args:
+        model: The function that builds the model.
+        omitted: Known bugs that have no mutant, each with the reason.
+        **defaults: Fields of :class:`Bug` that most of the mutants share.
+    """
 
     def __init__(
         self, model: Callable[..., Model], omitted: Mapping[str, str] = {}, **defaults: Any
     ) -> None:
-        """``omitted`` says why a known bug has no mutant; ``defaults`` are facts of most bugs."""
         self.model, self.omitted, self.defaults = model, omitted, defaults
         self.listed: list[Bug] = []
-        self.survivors: list[Bug] = []  # harmless deviations
+        self.survivors: list[Bug] = []  # mutants that violate no property
 
-    def add(self, number: str, **facts: Any) -> Callable[[Mutant], Mutant]:
-        """List the decorated class as a bug; ``facts`` are the other fields of :class:`Bug`.
+    def add(self, number: str, **fields: Any) -> Callable[[Mutant], Mutant]:
+        """Register the decorated class as a mutant; ``fields`` are those of :class:`Bug`.
 
-        ``missed_at`` names only the arguments that differ from those in ``found_at``.
+        ``missed_at`` needs only the arguments that differ from ``found_at``.
         """
-        facts = {"found_at": {}, **self.defaults, **facts}
-        facts["missed_at"] = {**facts["found_at"], **facts["missed_at"]}
-        if "random_miss" in facts:
-            facts["examples"] = None
+        fields = {"found_at": {}, **self.defaults, **fields}
+        fields["missed_at"] = {**fields["found_at"], **fields["missed_at"]}
+        if "random_miss" in fields:
+            fields["examples"] = None
 
         def listed(protocol: Mutant) -> Mutant:
-            bug = Bug(number=number, protocol=protocol, model=self.model, **facts)
+            bug = Bug(number=number, protocol=protocol, model=self.model, **fields)
             (self.listed if bug.violates else self.survivors).append(bug)
             return protocol
 
         return listed
 
-    def survivor(self, number: str, **facts: Any) -> Callable[[Mutant], Mutant]:
-        """List the decorated class as a control: within the bounds ``found_at`` it breaks nothing."""
+    def survivor(self, number: str, **fields: Any) -> Callable[[Mutant], Mutant]:
+        """Register a surviving mutant: one that violates no property at ``found_at``."""
         return self.add(
-            number, **{"missed_at": {}, "violates": "", "length": 0, "examples": None, **facts}
+            number, **{"missed_at": {}, "violates": "", "length": 0, "examples": None, **fields}
         )

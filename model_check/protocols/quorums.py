@@ -1,4 +1,4 @@
-"""Quorum systems: from the options of a model, and as relations of a spec."""
+"""Quorum systems, built from a model's arguments and converted to relations of a spec."""
 
 from itertools import combinations
 
@@ -7,7 +7,7 @@ from paxiom.impl.quorum import QuorumPair, QuorumSystem, Threshold, majorities, 
 from paxiom.model_check.model.model import ModelError, require_counts
 from paxiom.spec.logic.structure import Rows
 
-MOST_NODES = 12  # have 4,096 subsets, whose quorums are compared in pairs
+MAX_NODES = 12  # 4,096 subsets; quorums are compared pairwise
 
 Quorums = tuple[frozenset[NodeId], ...]
 
@@ -15,9 +15,10 @@ Quorums = tuple[frozenset[NodeId], ...]
 def phases(
     names: tuple[NodeId, ...], phase1: int | None, phase2: int | None, grid_rows: int | None
 ) -> QuorumPair:
-    """Return the quorums of two phases: majorities, or the rows and columns of a grid.
+    """Return the quorums of both phases: majorities, or the rows and columns of a grid.
 
-    ``phase1`` and ``phase2`` are sizes that replace them, even if quorums no longer intersect.
+    ``phase1`` and ``phase2`` override them with thresholds, even if the quorums then do not
+    intersect.
     """
     usual = majorities(names)
     if grid_rows is not None:
@@ -34,13 +35,13 @@ def phases(
 
 def quorums(nodes: tuple[NodeId, ...], system: QuorumSystem) -> Quorums:
     """Return all quorums of a system, not only the minimal ones."""
-    require_counts("refinement, which enumerates sets of nodes", 1, MOST_NODES, nodes=len(nodes))
+    require_counts("refinement, which enumerates sets of nodes", 1, MAX_NODES, nodes=len(nodes))
     sets = (frozenset(some) for size in range(len(nodes) + 1) for some in combinations(nodes, size))
     return tuple(each for each in sets if system.is_quorum(each))
 
 
 def members(nodes: tuple[NodeId, ...], found: Quorums) -> Rows:
-    """Return which node is in which quorum, both as indexes."""
+    """Return the membership relation, as pairs of a node index and a quorum index."""
     return frozenset(
         (at, place)
         for place, quorum in enumerate(found)

@@ -1,11 +1,11 @@
-"""The common part of the refinements of Paxos and Multi-Paxos: phase 1, and chosen values.
+"""The shared part of the refinement mappings of Paxos and Multi-Paxos.
 
-- ``prepared``: a message of phase 1a was sent.
-- ``promised``, ``left``: a promise was sent; its sender has left all lower rounds. A promise that
-  was persisted, but not sent because of a crash, is no fact: the spec does not need it.
+- ``prepared``: a phase 1a message was sent.
+- ``promised``, ``left``: a promise was sent, so its sender has left all lower rounds. A promise
+  that a crash left persisted but unsent is not recorded: the spec does not need it.
 
-Rounds of the spec are ballots, numbered from 1; 0 is its round ``none``. Its quorums are all
-quorums of the model.
+The spec's rounds are ballots, numbered from 1, with 0 for ``none``. Its quorums are all the quorums
+of the model, not only the minimal ones.
 """
 
 from collections.abc import Callable, Hashable, Mapping
@@ -26,7 +26,7 @@ NONE = 0  # the round that stands for no round
 
 
 class RoundMapping(Monitor):
-    """Records the tuples of the spec's relations."""
+    """Maps phase 1 messages to the spec's relations, and finds the round of a decision."""
 
     def __init__(self, protocol: Paxos | MultiPaxos, number: Callable[[Ballot], int]) -> None:
         self.number, self.phase2 = number, protocol.phase2
@@ -46,9 +46,10 @@ class RoundMapping(Monitor):
         return frozenset({Fact("promised", (node, at)), *left})
 
     def chosen_in(self, facts: Facts, value: Hashable, *place: Hashable) -> int:
-        """Return the lowest round in which a quorum voted for ``value``, or else the last vote's.
+        """Return the lowest round in which a quorum voted for ``value``.
 
-        ``place`` is the index of the log, if there is one.
+        Without such a round, return the highest with any vote for it. ``place`` is the log index,
+        if the protocol has a log.
         """
         voters: dict[int, set[NodeId]] = {}
         for fact in facts:

@@ -1,4 +1,4 @@
-"""The common part of the refinements of ViewChange by Viewstamped Replication and Zab."""
+"""The shared part of the mappings from Viewstamped Replication and Zab to the ViewChange spec."""
 
 from collections.abc import Hashable, Mapping
 

@@ -1,4 +1,4 @@
-"""All mutants, each a protocol without one of its rules."""
+"""The zoo: the mutants of all built-in protocols."""
 
 from collections.abc import Mapping
 from difflib import get_close_matches
@@ -17,14 +17,18 @@ OMITTED: Mapping[str, str] = {
 
 
 def bug(number: str) -> Bug:
-    """Return the bug with this number, in upper or lower case; UnknownNameError suggests others."""
+    """Return the mutant with this number, ignoring case.
+
+    Raises:
+        UnknownNameError: There is no such mutant, it survives, or the bug is omitted.
+    """
     wanted = number.upper()
     for each in BUGS:
         if each.number.upper() == wanted:
             return each
     for each in SURVIVORS:
         if each.number.upper() == wanted:
-            raise UnknownNameError(f"{each.number} is harmless: {each.title}")
+            raise UnknownNameError(f"{each.number} is a surviving mutant: {each.title}")
     if wanted in OMITTED:
         raise UnknownNameError(f"{wanted} is omitted: {OMITTED[wanted]}")
     near = get_close_matches(wanted, [each.number for each in BUGS], n=3, cutoff=0.5)

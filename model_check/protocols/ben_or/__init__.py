@@ -1,1 +1,1 @@
-"""Ben-Or's randomised consensus: its model."""
+"""The model of Ben-Or's randomised consensus."""

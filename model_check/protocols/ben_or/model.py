@@ -15,17 +15,37 @@ def ben_or(
     network: Network = Network(),
     faults: Faults = Faults(),
 ) -> Model:
-    """Ben-Or's protocol among ``nodes``, over the first ``rounds`` rounds.
+    """Ben-Or's randomised binary consensus.
 
-    Inputs and coins may be 0 or 1. A node waits for just over half of the nodes, itself included,
-    because the others may have stopped.
+    Checks agreement, validity and integrity for all inputs and all coin flips. Each node waits for
+    messages from a majority, itself included. Source: Ben-Or, Another Advantage of Free Choice,
+    PODC 1983.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        rounds: Maximum number of rounds.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import ben_or
+        >>> check(ben_or(nodes=2, rounds=1)).verdict.name
+        'HOLDS'
     """
     require_counts("ben-or", 1, MAX_LABELS, nodes=nodes)
     require_counts("ben-or", 1, rounds=rounds)
     names = node_ids(nodes)
 
     def within(node: Node) -> bool:
-        """A node ends the last round, perhaps with a decision, and hears of no later one."""
+        """Allow a node to finish the last round, but not to receive anything in the next."""
         return node.round <= rounds or (node.round == rounds + 1 and node.has_just_begun)
 
     return Model(

@@ -1,1 +1,1 @@
-"""The Byzantine generals: their model and their bugs."""
+"""The Byzantine generals: model and mutants."""

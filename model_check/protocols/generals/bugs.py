@@ -1,4 +1,4 @@
-"""Bugs of the Byzantine generals."""
+"""Mutants of the oral messages algorithm."""
 
 from paxiom.impl.byzantine.generals import Order
 from paxiom.impl.byzantine.oral_messages import General, OralMessages
@@ -17,12 +17,12 @@ bugs = Bugs(
 
 @bugs.add("B01", length=4, examples=20, wrong={"nodes": 3})
 class ThreeGenerals(OralMessages):
-    """Three generals are to bear a traitor."""
+    """Three generals try to tolerate one traitor."""
 
 
 @bugs.add("B02", length=8, examples=1000)
 class TrustsCommander(OralMessages):
-    """A lieutenant obeys what he was told, whatever the others were."""
+    """A lieutenant obeys the commander's order and ignores what the others report."""
 
     def order_of(self, general: General) -> Order:
         return general.told or Order.RETREAT
@@ -30,7 +30,7 @@ class TrustsCommander(OralMessages):
 
 @bugs.add("B03", length=4, examples=12)
 class DoesNotWait(OralMessages):
-    """A lieutenant decides before all have reported, as if a missing report had no value."""
+    """A lieutenant decides before all reports have arrived, and ignores the missing ones."""
 
     def has_heard_all(self, general: General) -> bool:
         return bool(general.reported)

@@ -1,4 +1,4 @@
-"""The Byzantine generals with oral messages, and traitors among them."""
+"""The Byzantine generals with oral messages, in a bounded environment."""
 
 from paxiom.impl.byzantine.oral_messages import OralMessages
 from paxiom.impl.names import MAX_LABELS, node_ids
@@ -14,10 +14,29 @@ def generals(
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(byzantine=1),
 ) -> Model:
-    """OM(1) among ``nodes``; the first commands, and obeys his own order if he is loyal.
+    """The Byzantine generals with oral messages, OM(1).
 
-    So agreement is both conditions of the paper: loyal lieutenants obey the same order, and that of
-    a loyal commander. `paxiom learn generals` has more traitors, and signed messages.
+    The first node is the commander. A loyal commander decides its own order, so agreement covers
+    both interactive consistency conditions. ``paxiom learn generals`` has more traitors, and signed
+    messages. Source: Lamport, Shostak and Pease, The Byzantine Generals Problem, TOPLAS 1982.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of generals, at least 3.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind. Traitors are Byzantine nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import Faults, check
+        >>> from paxiom.protocols import generals
+        >>> check(generals(faults=Faults())).verdict.name
+        'HOLDS'
     """
     require_counts("generals", 3, MAX_LABELS, nodes=nodes)
     names = node_ids(nodes)

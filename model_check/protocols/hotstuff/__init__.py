@@ -1,1 +1,1 @@
-"""HotStuff: its models, its bugs."""
+"""HotStuff: models and mutants."""

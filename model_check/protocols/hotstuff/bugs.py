@@ -16,7 +16,7 @@ bugs = Bugs(hotstuff, violates="state machine safety")
     found_at={"views": 2},
     missed_at={"views": 1},
     source="a classic error",
-    random_miss="not found in 97 runs",
+    random_miss="not found in 97 examples",
 )
 class NeverLocks(HotStuff):
     """A replica never locks on a block."""
@@ -31,10 +31,10 @@ class NeverLocks(HotStuff):
     found_at={"views": 2},
     missed_at={"views": 1},
     source="a classic error",
-    random_miss="not found in 73 runs",
+    random_miss="not found in 73 examples",
 )
 class IgnoresLock(HotStuff):
-    """A replica votes for a block whatever it is locked on."""
+    """A replica votes for a block regardless of its lock."""
 
     def is_safe(self, replica: Replica, block: Block) -> bool:
         return True
@@ -45,10 +45,10 @@ class IgnoresLock(HotStuff):
     length=15,
     found_at=TWO_BLOCKS,
     missed_at={"value_count": 1},
-    random_miss="not found in 82 runs",
+    random_miss="not found in 82 examples",
 )
 class CountsSignatures(HotStuff):
-    """A certificate may have two signatures of one replica."""
+    """A certificate may contain two signatures from the same replica."""
 
     def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
         return len(signers) >= len(self.nodes) - self.tolerates
@@ -60,10 +60,10 @@ class CountsSignatures(HotStuff):
     wrong={"quorum": 2},
     found_at=TWO_BLOCKS,
     missed_at={"value_count": 1},
-    random_miss="not found in 100 runs",
+    random_miss="not found in 100 examples",
 )
 class TooFewSignatures(HotStuff):
-    """A certificate has 2f signatures, of which one may be the only honest one."""
+    """A certificate needs only 2f signatures, so two certificates may share no honest signer."""
 
 
 @bugs.add(
@@ -72,7 +72,7 @@ class TooFewSignatures(HotStuff):
     found_at=TWO_BLOCKS,
     missed_at={"value_count": 1},
     slow=True,
-    random_miss="not found in 96 runs",
+    random_miss="not found in 96 examples",
 )
 class VotesAgain(HotStuff):
     """A replica votes for two blocks in a view."""

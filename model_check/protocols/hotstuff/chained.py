@@ -1,13 +1,14 @@
-"""Chained HotStuff view by view, with leaders that are all faulty.
+"""Chained HotStuff, abstracted to one step per proposal, with a Byzantine leader in every view.
 
-It takes four views to decide a block, and seven to show some mistakes. So the model has one node,
-which stands for all honest replicas; they answer with the handlers of the protocol. Its steps are
-what a faulty leader can achieve in a view, with the signatures of all faulty replicas.
+Deciding a block takes four views, and some bugs need seven, which is too deep to explore message by
+message. The model therefore has a single node that holds all honest replicas and runs the
+protocol's real handlers on them. Its steps are what a Byzantine leader can achieve in one view with
+the signatures of all Byzantine replicas.
 
-Why nothing is lost: a replica votes in one view after the other, and what it votes for depends on
-certificates of earlier views only. So the steps of any run can be sorted by views. A view has one
-certificate at most, for which as few votes as possible are enough: a further one can only raise a
-lock, which keeps a replica from voting later. It is left out unless it comes with a decision.
+The abstraction is sound for safety. A replica votes in increasing views, and its vote depends only
+on certificates of earlier views, so the steps of any behaviour can be sorted by view. A view has at
+most one certificate, and a minimal set of voters suffices for it: an extra vote can only raise a
+lock, which restricts later votes. Extra votes are therefore omitted unless they cause a decision.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -34,7 +35,7 @@ from paxiom.spec.properties.replicated_log import (
 
 @dataclass(frozen=True, slots=True)
 class ChainedState:
-    """The honest replicas, in an order that depends on their states alone, and all certificates."""
+    """The current view, the certified blocks, and the honest replicas in canonical order."""
 
     view: int
     certified: frozenset[Block]
@@ -43,7 +44,7 @@ class ChainedState:
 
 @dataclass(frozen=True, slots=True)
 class ProposeTo:
-    """The leader shows a block to the replicas at these ``places``."""
+    """The leader sends a proposal to the replicas at the indexes ``places``."""
 
     block: Block
     places: tuple[int, ...]
@@ -56,7 +57,7 @@ class Skip:
 
 @dataclass(frozen=True, slots=True)
 class Execute(Effect):
-    """A replica that had ``applied`` that many blocks applies more."""
+    """The effects of one replica, which had already applied ``applied`` blocks."""
 
     applied: int
     effects: tuple[Effect, ...]
@@ -83,14 +84,14 @@ class ExecutionMonitor(LogMonitor):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChainedViews(Protocol[ChainedState, Never]):
-    """The first ``views`` views of a protocol."""
+    """Runs the first ``views`` views of chained HotStuff as a single node."""
 
     protocol: ChainedHotStuff
     views: int
     nodes: tuple[NodeId, ...] = (NodeId("replicas"),)
 
     def start(self, node: NodeId) -> Step[ChainedState]:
-        """Only the first block has a certificate."""
+        """Start with only the genesis block certified."""
         honest = len(self.protocol.nodes) - self.protocol.tolerates
         replica = self.protocol.start(self.protocol.nodes[-1]).state
         return Step(ChainedState(1, frozenset({GENESIS}), (replica,) * honest))
@@ -99,7 +100,7 @@ class ChainedViews(Protocol[ChainedState, Never]):
         """There are no messages."""
 
     def timers(self, state: ChainedState) -> Iterator[ProposeTo | Skip]:
-        """List what the leader can do in this view."""
+        """Enumerate the leader's choices in this view."""
         if state.view > self.views:
             return
         yield Skip()
@@ -108,16 +109,16 @@ class ChainedViews(Protocol[ChainedState, Never]):
             block = Block(state.view, parent=parent)
             steps = {at: on_proposal(self.protocol, state.states[at], block) for at in present}
             voters = [at for at, step in steps.items() if has_voted(step)]
-            shown = [
+            recipients = [
                 *combinations(voters, self.needed),
                 *((at,) for at in steps if decisions(steps[at])),
             ]
-            # Of replicas in the same state, it does not matter which one is shown the block.
-            different = {tuple(state.states[at] for at in places): places for places in shown}
+            # Replicas in the same state are interchangeable.
+            different = {tuple(state.states[at] for at in places): places for places in recipients}
             yield from (ProposeTo(block, places) for places in different.values())
 
     def fire(self, state: ChainedState, timer: Hashable) -> Step[ChainedState]:
-        """Show a block to some replicas; a certificate or nothing ends the view."""
+        """Deliver a proposal to some replicas. The view ends with a certificate, or is skipped."""
         if not isinstance(timer, ProposeTo):
             return Step(self.next_view(state))
         steps = [on_proposal(self.protocol, state.states[at], timer.block) for at in timer.places]
@@ -135,13 +136,13 @@ class ChainedViews(Protocol[ChainedState, Never]):
 
     @property
     def needed(self) -> int:
-        """How many honest votes complete a certificate, together with all faulty ones."""
+        """The number of honest votes that form a certificate together with all Byzantine votes."""
         nodes, faulty = self.protocol.nodes, self.protocol.tolerates
         counts = range(len(nodes) - faulty + 1)
         return next(each for each in counts if self.protocol.is_certificate(nodes[: each + faulty]))
 
     def next_view(self, state: ChainedState) -> ChainedState:
-        """Those who have not voted give up."""
+        """Advance the view. Replicas that have not voted time out."""
         states = (
             self.protocol.give_up(each).state if each.view == state.view else each
             for each in state.states
@@ -151,24 +152,24 @@ class ChainedViews(Protocol[ChainedState, Never]):
 
 @cache
 def on_proposal(protocol: ChainedHotStuff, replica: Replica, block: Block) -> Step[Replica]:
-    """Return what a replica does with a proposal."""
+    """Return a replica's step on receiving a proposal."""
     step = protocol.receive(replica, protocol.leader(block.view), Proposal(block))
     assert step is not None
     return Step(replace(step.state, prepared=GENESIS), step.effects)  # only honest leaders need it
 
 
 def has_voted(step: Step[Replica]) -> bool:
-    """Whether a replica has answered with a vote."""
+    """Return whether the step sends a vote."""
     return any(isinstance(each, Send) and isinstance(each.message, Vote) for each in step.effects)
 
 
 def decisions(step: Step[Replica]) -> list[Effect]:
-    """Return what a replica has decided."""
+    """Return the Apply effects of the step."""
     return [each for each in step.effects if isinstance(each, Apply)]
 
 
 def in_order(replicas: Iterable[Replica]) -> tuple[Replica, ...]:
-    """Sort replicas by what they know."""
+    """Sort replicas by view, lock and decision, to canonicalise the state."""
 
     def known(replica: Replica) -> tuple[int | tuple[int, ...], ...]:
         blocks = (replica.locked, replica.decided)
@@ -180,9 +181,27 @@ def in_order(replicas: Iterable[Replica]) -> tuple[Replica, ...]:
 def hotstuff_chained(
     *, protocol: type[ChainedHotStuff] = ChainedHotStuff, nodes: int = 4, views: int = 5
 ) -> Model:
-    """Chained HotStuff among ``nodes``, over the first ``views`` views.
+    """Chained HotStuff with Byzantine leaders.
 
-    As many nodes are faulty as the protocol tolerates, and they lead all views.
+    Checks state machine safety. As many replicas are Byzantine as the protocol tolerates, and they
+    lead every view. Source: Yin et al., HotStuff, PODC 2019, section 5.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        views: Maximum number of views.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import hotstuff_chained
+        >>> check(hotstuff_chained(views=4)).verdict.name
+        'HOLDS'
     """
     require_counts("hotstuff-chained", 1, MAX_LABELS, nodes=nodes)
     require_counts("hotstuff-chained", 1, views=views)
@@ -193,16 +212,35 @@ def hotstuff_chained(
         protocol=ChainedViews(protocol=replicas, views=views),
         properties=(state_machine_safety, applied_in_order, some_commit),
         monitor=ExecutionMonitor(),
-        assumptions=(f"{replicas.tolerates} of {nodes} replicas are faulty, and lead every view",),
+        assumptions=(
+            f"{replicas.tolerates} of {nodes} replicas are Byzantine and lead every view",
+        ),
     )
 
 
 def hotstuff_two_phase(
     *, protocol: type[TwoPhaseHotStuff] = TwoPhaseHotStuff, nodes: int = 4, views: int = 5
 ) -> Model:
-    """Chained HotStuff with two phases among ``nodes``, over the first ``views`` views.
+    """Chained HotStuff with a two-chain commit rule.
 
-    As many nodes are faulty as the protocol tolerates, and they lead all views.
+    The environment and the properties are those of hotstuff-chained.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        views: Maximum number of views.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import hotstuff_two_phase
+        >>> check(hotstuff_two_phase(views=3)).verdict.name
+        'HOLDS'
     """
     return replace(
         hotstuff_chained(protocol=protocol, nodes=nodes, views=views), name="hotstuff-two-phase"

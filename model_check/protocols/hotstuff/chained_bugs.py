@@ -1,4 +1,4 @@
-"""Mutants of chained HotStuff, and harmless deviations from its rules."""
+"""Mutants of chained HotStuff."""
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Replica
@@ -8,22 +8,26 @@ from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained
 SEVEN = {"length": 8, "found_at": {"views": 7}, "missed_at": {"views": 6}, "slow": True}
 PUBLISHED = "Locked view and 3-chains, hackmd.io, on HotStuff-rs"
 TAKING_TURNS = (
-    "Two branches grow by turns. The leader of the last view shows a block on each of them to "
-    "another replica."
+    "Two branches grow alternately. The last leader equivocates: it sends a block on each branch "
+    "to a different replica."
 )
 
 bugs = Bugs(hotstuff_chained, violates="state machine safety")
 
 
-@bugs.add("B13", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, random_miss="not found in 338 runs")
+@bugs.add(
+    "B13", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, random_miss="not found in 338 examples"
+)
 class IgnoresGaps(ChainedHotStuff):
-    """A block is decided by three certificates of any views."""
+    """Three chained certificates decide a block even if their views are not consecutive."""
 
     def may_commit(self, chain: tuple[Block, ...]) -> bool:
         return True
 
 
-@bugs.add("B13b", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, random_miss="not found in 246 runs")
+@bugs.add(
+    "B13b", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, random_miss="not found in 246 examples"
+)
 class IgnoresLaterGap(ChainedHotStuff):
     """Views may be skipped between the second and the third certificate."""
 
@@ -31,7 +35,7 @@ class IgnoresLaterGap(ChainedHotStuff):
         return super().may_commit(chain[:2])
 
 
-@bugs.add("B13c", **SEVEN, note=TAKING_TURNS, random_miss="not found in 193 runs")
+@bugs.add("B13c", **SEVEN, note=TAKING_TURNS, random_miss="not found in 193 examples")
 class IgnoresEarlierGap(ChainedHotStuff):
     """Views may be skipped between the first and the second certificate."""
 
@@ -45,10 +49,10 @@ class IgnoresEarlierGap(ChainedHotStuff):
     found_at={"views": 5},
     missed_at={"views": 4},
     note=TAKING_TURNS,
-    random_miss="found after 44 runs with one seed, not in 261 with another",
+    random_miss="found after 44 examples with one seed, not in 261 with another",
 )
 class IgnoresOnlyGap(TwoPhaseHotStuff):
-    """With two phases, a block is decided by two certificates of any views."""
+    """With two phases, two certificates decide a block even if their views are not consecutive."""
 
     def may_commit(self, chain: tuple[Block, ...]) -> bool:
         return True
@@ -56,7 +60,7 @@ class IgnoresOnlyGap(TwoPhaseHotStuff):
 
 @bugs.survivor("HSC1", found_at={"views": 5}, source="HS Algorithm 1")
 class RejectsOwnBranch(ChainedHotStuff):
-    """A replica with a lock votes only for blocks on a later certificate."""
+    """A locked replica votes only for blocks with a certificate higher than its lock."""
 
     def extends_lock(self, replica: Replica, block: Block) -> bool:
         return replica.locked == GENESIS
@@ -64,7 +68,7 @@ class RejectsOwnBranch(ChainedHotStuff):
 
 @bugs.survivor("HSC2", found_at={"views": 5}, source="HS Algorithm 1, for liveness only")
 class NeverUnlocks(ChainedHotStuff):
-    """A replica never votes for a branch without the block that it is locked on."""
+    """A replica never votes for a branch that does not extend its locked block."""
 
     def is_above_lock(self, replica: Replica, block: Block) -> bool:
         return False

@@ -1,12 +1,11 @@
-"""HotStuff view by view, with honest leaders that take turns: whether it decides in the end.
+"""Liveness of basic HotStuff, abstracted to one step per view, with honest leaders in rotation.
 
-The model has one node, which stands for all honest replicas; they answer with the handlers of the
-protocol, and enter each view together. Faulty replicas are quick to report that they know of no
-block, so that the leader need not hear from everybody, and slow to vote. They complete a
-certificate when the view is almost over, and some replicas give up before they see it.
+The model has a single node that holds all honest replicas and runs the protocol's real handlers on
+them. They enter each view together. Byzantine replicas promptly send a NewView that reports no
+block, so the leader can reach a quorum without hearing from every honest replica. They also delay
+their votes, completing a certificate so late that some replicas time out before they receive it.
 
-In the first views, all votes are late. Then the network is calm: honest replicas hear from each
-other in time.
+Before GST all votes are late. After GST, messages between honest replicas arrive in time.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -34,9 +33,9 @@ from paxiom.spec.property import Subject, always_eventually
 
 @dataclass(frozen=True, slots=True)
 class ViewState:
-    """The honest replicas at the start of ``view``; the network is calm after ``wild`` views.
+    """The honest replicas at the start of ``view``, with ``views_before_gst`` views until GST.
 
-    They are named after their turns: n1 leads this view, n2 the next one.
+    Replicas are renamed in each view by their turn to lead: n1 leads this view, and n2 the next.
     """
 
     view: Round
@@ -45,15 +44,16 @@ class ViewState:
 
     @property
     def blocks(self) -> int:
-        """The length of the longest branch that one of them knows to be prepared."""
+        """The length of the longest prepared branch at any honest replica."""
         return max(len(each.prepared.branch) for each in self.states)
 
 
 @dataclass(frozen=True, slots=True)
 class ViewSchedule:
-    """How a view goes: the leader proposes once it has ``heard`` from a quorum.
+    """The schedule of one view. The leader proposes after NewView messages from ``heard``.
 
-    If votes are late, each other honest replica has ``seen`` so many certificates when it gives up.
+    If votes are late, ``seen`` gives the number of certificates that each other honest replica
+    receives before it times out.
     """
 
     number: Round
@@ -63,7 +63,7 @@ class ViewSchedule:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BasicViews(Protocol[ViewState, Never]):
-    """The views of a protocol, of which the first ``wild`` are not calm."""
+    """Runs basic HotStuff as a single node. GST occurs after ``views_before_gst`` views."""
 
     protocol: HotStuff
     views_before_gst: int
@@ -80,15 +80,15 @@ class BasicViews(Protocol[ViewState, Never]):
         """There are no messages between views."""
 
     def timers(self, state: ViewState) -> Iterable[ViewSchedule]:
-        """List how the view may go, until a block is decided; of views that end alike, take one."""
+        """Enumerate one schedule per distinct outcome of the view, until a block is decided."""
         if has_decided(state):
             return ()
         return {run_view(self.protocol, state, each): each for each in self.views(state)}.values()
 
     def views(self, state: ViewState) -> Iterator[ViewSchedule]:
-        """List what the leader may hear first; if votes are late, also who may see how much.
+        """Enumerate the leader's NewView quorums and, if votes are late, each replica's timeout.
 
-        A replica that sees all certificates decides, so late views are only listed up to there.
+        A replica that receives every certificate decides, so late schedules stop one short of that.
         """
         protocol, known = self.protocol, prepared(state)
         nodes, phase, certificates = protocol.nodes, Phase.PREPARE, 1
@@ -109,7 +109,7 @@ class BasicViews(Protocol[ViewState, Never]):
                     yield ViewSchedule(state.view, heard, seen)
 
     def fire(self, state: ViewState, timer: Hashable) -> Step[ViewState]:
-        """Go through a view."""
+        """Run one view."""
         assert isinstance(timer, ViewSchedule)
         after = run_view(self.protocol, state, timer)
         assert after is not None, f"{timer} is not possible"
@@ -123,13 +123,13 @@ def prepared(state: ViewState) -> dict[NodeId, Block]:
 
 @cache
 def run_view(protocol: HotStuff, before: ViewState, view: ViewSchedule) -> ViewState | None:
-    """Take the messages of a view through the handlers; None if votes are late and must not be."""
+    """Run one view through the handlers. Return None if a timely schedule needs late votes."""
     replicas = {each.id: each for each in before.states}
     leader, *others = replicas
     seen = dict(zip(others, view.seen, strict=False))
     late, certificates = bool(before.views_before_gst), 0
 
-    def answer(to: NodeId, source: NodeId, message: Message) -> Message | None:
+    def deliver(to: NodeId, source: NodeId, message: Message) -> Message | None:
         step = protocol.receive(replicas[to], source, message)
         if step is None:
             return None
@@ -137,29 +137,31 @@ def run_view(protocol: HotStuff, before: ViewState, view: ViewSchedule) -> ViewS
         sent: list[Any] = [each.message for each in step.effects if isinstance(each, Send)]
         return sent[0] if sent else None
 
-    def shown(messages: Iterable[tuple[NodeId, Message]]) -> Message | None:
-        """Return what the leader shows to all once it has these messages."""
-        answers = [answer(leader, source, message) for source, message in messages]
-        return next(filter(None, answers), None)
+    def broadcast(messages: Iterable[tuple[NodeId, Message]]) -> Message | None:
+        """Deliver messages to the leader, and return what it then broadcasts."""
+        responses = [deliver(leader, source, message) for source, message in messages]
+        return next(filter(None, responses), None)
 
     known = prepared(before)
     reports = ((each, NewView(view.number, known.get(each, GENESIS))) for each in view.heard)
-    message = shown(reports)
+    message = broadcast(reports)
     while message:
         present = [
             each for each in replicas if not late or seen.get(each, certificates) >= certificates
         ]
-        votes = [(each, vote) for each in present if (vote := answer(each, leader, message))]
-        message = shown(votes)
+        votes = [(each, vote) for each in present if (vote := deliver(each, leader, message))]
+        message = broadcast(votes)
         if votes and not message:
             late = True
-            message = shown((each, votes[0][1]) for each in protocol.nodes if each not in replicas)
+            message = broadcast(
+                (each, votes[0][1]) for each in protocol.nodes if each not in replicas
+            )
         certificates += 1
     return None if late and not view.seen else after_view(protocol, before, [*replicas.values()])
 
 
 def after_view(protocol: HotStuff, before: ViewState, replicas: list[Replica]) -> ViewState:
-    """Enter the next view, unless a block is decided; its leader becomes the first one."""
+    """Enter the next view unless a block is decided, and rotate its leader to the front."""
     held = {block for each in replicas for block in (each.prepared, each.locked)}
     first, *others = (
         each if each.decided != GENESIS else protocol.give_up(each).state for each in replicas
@@ -174,7 +176,7 @@ def after_view(protocol: HotStuff, before: ViewState, replicas: list[Replica]) -
 
 
 def pruned(block: Block, held: AbstractSet[Block]) -> Block:
-    """Leave out of a branch the blocks that no replica will ask for again."""
+    """Remove the ancestors of a block that no replica holds as prepared or locked."""
     if block.parent is None:
         return block
     below = next((each for each in reversed(block.parent.branch) if each in held), GENESIS)
@@ -182,7 +184,7 @@ def pruned(block: Block, held: AbstractSet[Block]) -> Block:
 
 
 def has_decided(replicas: ViewState) -> bool:
-    """Return the part of the replicas that properties observe."""
+    """Return whether an honest replica has decided. Properties observe only this."""
     return any(each.decided != GENESIS for each in replicas.states)
 
 
@@ -195,10 +197,28 @@ def a_block_is_decided(decided: bool) -> bool:  # noqa: FBT001
 def hotstuff_liveness(
     *, protocol: type[HotStuff] = HotStuff, nodes: int = 4, views_before_gst: int = 1
 ) -> Model:
-    """Basic HotStuff among ``nodes`` until a block is decided, over any number of views.
+    """Liveness of basic HotStuff over unbounded views.
 
-    After ``wild`` views the network is calm. As many replicas are faulty as the protocol tolerates;
-    the others lead in turn.
+    Checks that a block is decided after GST. One step of the model is one view. As many replicas
+    are Byzantine as the protocol tolerates, and the honest ones lead in rotation. Source: Yin et
+    al., HotStuff, PODC 2019, section 4.4.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        views_before_gst: Number of initial views in which all votes are late.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import hotstuff_liveness
+        >>> check(hotstuff_liveness(views_before_gst=0)).verdict.name
+        'HOLDS'
     """
     require_counts("hotstuff-liveness", 1, MAX_LABELS, nodes=nodes)
     require_counts("hotstuff-liveness", 0, views_before_gst=views_before_gst)
@@ -212,8 +232,8 @@ def hotstuff_liveness(
         observe=has_decided,
         rounds=UnboundedRounds(current=lambda each: each.view, choices=(ViewSchedule,)),
         assumptions=(
-            f"{replicas.tolerates} of {nodes} replicas are faulty; the others lead in turn",
-            f"views before the network is calm: {views_before_gst}; then only faulty replicas vote late",
+            f"{replicas.tolerates} of {nodes} replicas are Byzantine; the others lead in turn",
+            f"views before GST: {views_before_gst}; then only Byzantine replicas vote late",
             "all honest replicas enter a view together, over any number of views",
         ),
     )

@@ -1,4 +1,4 @@
-"""Bugs of HotStuff that cost liveness: no block need ever be decided on a calm network."""
+"""Mutants of HotStuff that violate liveness: even after GST, no block may ever be decided."""
 
 from paxiom.impl.byzantine.hotstuff import HotStuff, Phase
 from paxiom.model_check.protocols.bug import Bugs
@@ -15,12 +15,12 @@ bugs = Bugs(hotstuff_liveness)
     missed_at={"views_before_gst": 0},
     source="HS 4.4, Livelessness with two-phases",
     note=(
-        "Only the leader sees its certificate, and locks. The next leader need not hear from it, "
-        "and proposes what it must refuse; again the votes suffice too late. So it goes on."
+        "Only the leader receives its certificate, and locks. The next leader does not hear from "
+        "it and proposes a block that it must reject. The certificate is late again, and so on."
     ),
 )
 class TwoPhases(HotStuff):
-    """A replica locks on a block as soon as it is prepared, which nobody else may know."""
+    """A replica locks on a block as soon as it is prepared, before a quorum knows of that."""
 
     def phase_after(self, phase: Phase) -> Phase:
         return Phase.COMMIT if phase is Phase.PREPARE else HotStuff.phase_after(self, phase)

@@ -29,11 +29,31 @@ def hotstuff(
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(byzantine=1),
 ) -> Model:
-    """Basic HotStuff among ``nodes``, over the first ``views`` views.
+    """Basic HotStuff with a Byzantine replica.
 
-    The first node leads them all. If it is faulty, it does whatever faulty leaders of some views
-    and honest ones of others could do. It may propose ``value_count`` blocks on top of each, in
-    every view. ``quorum`` is the number of votes in a certificate (default: enough).
+    Checks state machine safety. The first node leads every view: a Byzantine leader can imitate any
+    sequence of honest and Byzantine leaders. Source: Yin et al., HotStuff, PODC 2019.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        views: Maximum number of views.
+        value_count: Number of distinct blocks that a leader may propose per parent and view.
+        quorum: Number of votes in a quorum certificate (default: 2f+1 of 3f+1).
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import Faults, check
+        >>> from paxiom.protocols import hotstuff
+        >>> check(hotstuff(nodes=2, views=1, faults=Faults())).verdict.name
+        'HOLDS'
     """
     require_counts("hotstuff", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("hotstuff", 1, views=views)

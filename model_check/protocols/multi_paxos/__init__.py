@@ -1,1 +1,1 @@
-"""Multi-Paxos: its models, its facts for refinement, its bugs."""
+"""Multi-Paxos: models, refinement mapping and mutants."""

@@ -1,6 +1,6 @@
 """Mutants of Multi-Paxos.
 
-Many are the bugs of Paxos in every slot.
+Many are the per-slot counterparts of the Paxos mutants.
 """
 
 from collections.abc import Hashable
@@ -26,7 +26,7 @@ from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
 
 Votes = frozenset[Vote]
 ONE_SLOT = {"slots": 1, "value_count": 2}
-# Two nodes: both must vote, and either can lead alone. That is a smaller search.
+# A smaller state space: either node is a phase 1 quorum, and phase 2 needs both.
 TWO_NODES = {"nodes": 2, "phase1": 1, **ONE_SLOT}
 CRASH, DISK_LOSS, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
 CLASSIC = "a classic error"
@@ -34,7 +34,7 @@ LOST = "leader has what is applied"
 GAP = "leader leaves no gap"
 TWO_SLOTS = {"slots": 2, "requests": 2}
 P14 = "Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504"
-TWO_VOTES = "some nodes must miss votes in two slots that others cast; not found in 180 runs"
+TWO_VOTES = "some nodes must miss votes in two slots that others cast; not found in 180 examples"
 
 bugs = Bugs(multi_paxos, violates="state machine safety", examples=350)
 
@@ -56,7 +56,7 @@ class ProposesOnlyNoops(MultiPaxos):
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
     source=P14,
-    random_miss="found after 67 runs with one seed, not in 60 with another",
+    random_miss="found after 67 examples with one seed, not in 60 with another",
 )
 class LeavesGaps(MultiPaxos):
     """A new leader proposes only in slots with reported votes, and leaves gaps."""
@@ -105,7 +105,7 @@ class MergesByPosition(MultiPaxos):
     found_at={**ONE_SLOT, "ballots": 1, "requests": 2, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="as P08",
-    random_miss="a ballot must be used before and after a crash; not found in 180 runs",
+    random_miss="a ballot must be used before and after a crash; not found in 180 examples",
 )
 class ForgetsBallots(MultiPaxos):
     """A leader forgets its ballots in a crash, and reuses one."""
@@ -145,7 +145,7 @@ class ReportsOneVote(MultiPaxos):
     found_at={"slots": 1, "leaders": 2, "ballots": 3},
     missed_at={"ballots": 2},
     source="as P09",
-    random_miss="found after 92 runs with one seed, not in 60 with another",
+    random_miss="found after 92 examples with one seed, not in 60 with another",
 )
 class CountsOldPromises(MultiPaxos):
     """A candidate counts promises for an earlier ballot."""
@@ -160,7 +160,7 @@ class CountsOldPromises(MultiPaxos):
     length=17,
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
-    random_miss="found after 6 runs with one seed, not in 60 with another",
+    random_miss="found after 6 examples with one seed, not in 60 with another",
 )
 class PreparesAfterLastDecision(MultiPaxos):
     """A candidate prepares only slots after the last decided one, not the gaps before it."""
@@ -176,7 +176,7 @@ class PreparesAfterLastDecision(MultiPaxos):
     found_at={**ONE_SLOT, "leaders": 2, "ballots": 3},
     missed_at={"ballots": 2},
     source="as P02",
-    random_miss="votes of two ballots must be reported to the same candidate; not found in 180 runs",
+    random_miss="one candidate must receive votes of two ballots; not found in 180 examples",
 )
 class AdoptsLowestVote(MultiPaxos):
     """A new leader adopts the command of the lowest vote reported in a slot."""
@@ -220,7 +220,7 @@ class VotesDespitePromise(MultiPaxos):
     found_at={**TWO_NODES, "ballots": 3},
     missed_at={"ballots": 2},
     source="as P04",
-    random_miss="a node must vote in a lower ballot after a higher one; not found in 180 runs",
+    random_miss="a node must vote in a lower ballot after a higher one; not found in 180 examples",
 )
 class VotesWithoutPromising(MultiPaxos):
     """An acceptor that votes does not raise its promise."""
@@ -234,7 +234,7 @@ class VotesWithoutPromising(MultiPaxos):
     length=21,
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
-    random_miss="found after 6 runs with one seed, not in 60 with another",
+    random_miss="found after 6 examples with one seed, not in 60 with another",
 )
 class KeepsLastVoteOnly(MultiPaxos):
     """An acceptor keeps only its last vote, of any slot."""
@@ -266,7 +266,7 @@ class CountsVotesAcrossSlots(MultiPaxos):
     found_at={**TWO_NODES, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="as P05",
-    random_miss="found after 10 runs with one seed, not in 300 with another",
+    random_miss="found after 10 examples with one seed, not in 300 with another",
 )
 class ForgetsPromises(MultiPaxos):
     """An acceptor does not persist its promise."""
@@ -334,7 +334,7 @@ class CountsNonAcceptors(MultiPaxos):
 
 @bugs.survivor("MPC1", found_at={"slots": 1}, source="ours")
 class NeverStepsDown(MultiPaxos):
-    """A leader ignores higher ballots: its proposals no longer get a quorum."""
+    """A leader ignores higher ballots, so its proposals no longer reach a quorum."""
 
     def steps_down(self, server: Server, ballot: Ballot) -> bool:
         return False
@@ -350,7 +350,7 @@ class NoWindow(MultiPaxos):
 
 @bugs.survivor("MPC3", found_at={"slots": 1, "requests": 2}, source="ours")
 class ReusesBallots(MultiPaxos):
-    """A leader always uses the same ballot: acceptors promise it once, so it may get stuck."""
+    """A leader always uses the same ballot. Acceptors promise it only once, so it may stall."""
 
     def next_ballot(self, server: Server) -> Ballot:
         return Ballot(1, server.id)

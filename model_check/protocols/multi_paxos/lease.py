@@ -1,4 +1,4 @@
-"""Multi-Paxos whose leaders read under leases, in a bounded environment with clocks."""
+"""Multi-Paxos with leader leases, in a bounded environment with clocks."""
 
 from dataclasses import replace
 
@@ -39,10 +39,41 @@ def multi_paxos_lease(
     faults: Faults = Faults(),
     refinement: bool = False,
 ) -> Model:
-    """Multi-Paxos with leases of ``term`` ticks, which leaders hold for ``margin`` ticks less.
+    """Multi-Paxos with local reads under leader leases.
 
-    Clocks are at most ``skew`` ticks apart. Each leader receives up to ``requests`` client
-    requests, to read or write one of ``value_count`` values. Otherwise it is like multi-paxos.
+    Extends multi-paxos with clocks, and checks that reads and writes are linearizable. Source:
+    Chandra et al., Paxos Made Live, section 5.2.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        lease_ticks: Duration of a lease at the node that grants it, in clock ticks.
+        margin: The leader gives up its lease this many ticks early, to allow for clock skew.
+        skew: Maximum difference between two clocks, in ticks.
+        nodes: Number of nodes.
+        leaders: Number of nodes that may lead (default: one per ballot).
+        ballots: Maximum number of ballots.
+        slots: Maximum number of log slots.
+        value_count: Number of distinct values that clients propose.
+        requests: Maximum number of reads and writes per leader.
+        phase1: Size of a phase 1 quorum (default: a majority).
+        phase2: Size of a phase 2 quorum (default: a majority).
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import Network, check
+        >>> from paxiom.protocols import multi_paxos_lease
+        >>> model = multi_paxos_lease(nodes=2, network=Network(capacity=1))
+        >>> check(model).verdict.name
+        'HOLDS'
     """
     require_counts("multi-paxos-lease", 1, lease_ticks=lease_ticks, skew=skew)
     require_counts("multi-paxos-lease", 0, lease_ticks - 1, margin=margin)

@@ -1,4 +1,4 @@
-"""Bugs of leases in Multi-Paxos; of most there is no published report."""
+"""Mutants of leader leases in Multi-Paxos. Most have no published report."""
 
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import Accept, MultiPaxos, Server
@@ -12,7 +12,7 @@ from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 PML = "Chandra et al., Paxos Made Live, section 5.2"
 TWO_WAIT = Network(capacity=2)
 
-# With one ballot there are no other leaders whose writes a reader could miss.
+# With one ballot there is no second leader whose writes a read could miss.
 bugs = Bugs(multi_paxos_lease, violates="linearizability", missed_at={"ballots": 1})
 
 
@@ -26,7 +26,7 @@ class PromisesDespiteGrant(LeasedMultiPaxos):
 
 @bugs.add("P17b", length=18, found_at={"faults": Faults(crashes=1)}, source=PML)
 class ForgetsGrants(LeasedMultiPaxos):
-    """A restarted acceptor promises at once, though a lease that it granted may still be held."""
+    """A restarted acceptor promises at once, although a lease that it granted may be live."""
 
     def grant_after_restart(self) -> Grant | None:
         return None
@@ -34,7 +34,7 @@ class ForgetsGrants(LeasedMultiPaxos):
 
 @bugs.add("LS01", length=23, source=PML)
 class NoMargin(LeasedMultiPaxos):
-    """A leader holds its lease for the whole time granted, but by its own clock."""
+    """A leader uses its lease for the full duration, with no margin for clock skew."""
 
     def lease_duration(self) -> int:
         return self.lease_ticks
@@ -42,7 +42,7 @@ class NoMargin(LeasedMultiPaxos):
 
 @bugs.add("LS02", length=23)
 class CountsLeaseFromResponse(LeasedMultiPaxos):
-    """A leader counts its lease from the last answer, not from its request."""
+    """A leader starts its lease when the last grant arrives, not when it sent the request."""
 
     def remaining_lease(self, server: LeasedServer, slot: int) -> int:
         return self.lease_duration()
@@ -74,12 +74,12 @@ class ReadsBeforeCatchingUp(LeasedMultiPaxos):
 
 @bugs.add("LS06", length=21, wrong={"skew": 2}, source=PML)
 class ClocksDriftFurther(LeasedMultiPaxos):
-    """Clocks are further apart than the margin allows."""
+    """Clock skew exceeds what the margin allows for."""
 
 
 @bugs.survivor("LSC1", found_at={"network": TWO_WAIT}, source=PML)
 class IgnoresOtherLeaders(LeasedMultiPaxos):
-    """While its grant lasts, an acceptor does not vote for other leaders either, as in PML."""
+    """During a grant, an acceptor also rejects other leaders' proposals, as in Paxos Made Live."""
 
     def on_accept(self, server: Server, accept: Accept) -> Step[Server] | None:
         grant = leased(server).grant

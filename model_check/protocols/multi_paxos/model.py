@@ -25,7 +25,7 @@ from paxiom.spec.property import DOWN, Down
 
 
 def replica(server: Server) -> spec.MultiPaxosReplica | Down:
-    """Return the part of a node that properties observe; without its disk it counts as down."""
+    """Return the part of a node that properties observe. After disk loss it counts as down."""
     if isinstance(server.role, Retired):
         return DOWN
     decided = frozenset((vote.slot, vote.command) for vote in server.decided)
@@ -37,7 +37,7 @@ def replica(server: Server) -> spec.MultiPaxosReplica | Down:
 
 
 def last_round(server: Server) -> int:
-    """Return the round above which a node picks its next ballot."""
+    """Return the highest round that a node has used or promised."""
     known = (server.stable.used, server.acceptor.promised)
     return max((ballot.round for ballot in known if ballot), default=0)
 
@@ -62,13 +62,43 @@ def multi_paxos(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """Multi-Paxos among ``nodes``, over the first ``ballots`` ballots and ``slots`` slots.
+    """Multi-Paxos: a replicated log with a stable leader.
 
-    The first ``leaders`` nodes (default: as many as there are ballots) may lead, and receive up to
-    ``requests`` client requests each, for one of ``value_count`` values. A leader proposes in at
-    most ``window`` undecided slots. The first ``learners`` nodes learn of all votes; without
-    learners, the leader announces decisions. With ``calm``, check also that a leader has its
-    proposals applied once the network is calm. Ballots, quorums and ``refinement`` are as in paxos.
+    Checks state machine safety and invariants of each slot. Ballots are numbered as in paxos.
+    Source: Lamport, Paxos Made Simple, section 3.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        leaders: Number of nodes that may lead (default: one per ballot).
+        ballots: Maximum number of ballots.
+        slots: Maximum number of log slots.
+        value_count: Number of distinct values that clients propose.
+        requests: Maximum number of client requests per leader.
+        window: Maximum number of undecided slots in which a leader proposes.
+        learners: Number of nodes that receive all votes. With 0, the leader announces decisions.
+        acceptors: Only this many nodes count towards quorums (default: all).
+        phase1: Size of a phase 1 quorum (default: a majority).
+        phase2: Size of a phase 2 quorum (default: a majority).
+        grid_rows: Arrange the acceptors in a grid with this many rows. Phase 1 quorums are rows,
+            and phase 2 quorums are columns.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check that, after GST, a leader's proposals are applied.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import multi_paxos
+        >>> check(multi_paxos(nodes=2, ballots=1, slots=1)).verdict.name
+        'HOLDS'
     """
     require_counts("multi-paxos", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("multi-paxos", 1, ballots=ballots, slots=slots, requests=requests, window=window)

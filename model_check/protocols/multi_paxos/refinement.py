@@ -1,8 +1,9 @@
-"""Multi-Paxos refines FlexibleMultiPaxos: messages, persisted votes and applied commands are facts.
+"""The refinement mapping from Multi-Paxos to the FlexibleMultiPaxos spec.
 
-As in ``protocols.paxos.refinement``, for each slot; slots are the spec's indexes, and a no-op is one of
-its values. ``prepared``, ``promised`` and ``left`` cover all slots. A ``decision`` is announced or
-applied. A step may propose in several slots, or apply several: that is as many actions in a row.
+It applies the mapping of Paxos to each slot. Slots are the spec's indexes, and the no-op is one of
+its values. ``prepared``, ``promised`` and ``left`` cover all slots at once. A ``decision`` is
+recorded when it is announced or applied. A step that proposes in or applies several slots maps to
+one action per slot.
 """
 
 from collections.abc import Hashable
@@ -31,7 +32,7 @@ from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 
 
 class MultiPaxosMapping(RoundMapping):
-    """Records the tuples of the spec's relations."""
+    """Maps the effects of Multi-Paxos to tuples of the spec's relations."""
 
     def watches(self, event: MonitorEvent) -> bool:
         """Watch messages, persisted votes, applied commands and replies."""
@@ -44,7 +45,7 @@ class MultiPaxosMapping(RoundMapping):
                 return False
 
     def record(self, history: Hashable, event: MonitorEvent) -> Facts:
-        """Add new facts."""
+        """Add the facts that the event establishes."""
         assert isinstance(history, frozenset)
         assert isinstance(event, Emitted)
         node, number = event.node, self.number
@@ -62,7 +63,7 @@ class MultiPaxosMapping(RoundMapping):
             case Send(_, Decided(Vote(slot, _, command))) | Apply(slot, command):
                 at = self.chosen_in(history, command, slot)
                 return history | {Fact("decision", (slot, at, command))}
-            case Reply(value) if value is not None:  # None: a write is done, or nothing to read
+            case Reply(value) if value is not None:  # None: a write, or a read of no value
                 decided = {fact.terms[-1] for fact in history if fact.relation == "decision"}
                 return history if value in decided else history | unknown(event.effect)
             case _:

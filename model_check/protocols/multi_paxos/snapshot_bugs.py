@@ -1,4 +1,4 @@
-"""Bugs of snapshots in Multi-Paxos; there are no published reports."""
+"""Mutants of snapshots in Multi-Paxos. None has a published report."""
 
 from paxiom.impl.multi_paxos import Prepare
 from paxiom.impl.multi_paxos.snapshots import CompactedServer, Snapshot, SnapshotPaxos
@@ -16,7 +16,7 @@ bugs = Bugs(multi_paxos_snapshots)
     missed_at={"value_count": 1},
 )
 class PromisesWithoutVotes(SnapshotPaxos):
-    """A node promises though it has forgotten votes that the candidate asks for."""
+    """A node promises although it has compacted votes that the candidate asks for."""
 
     def has_all_votes(self, server: CompactedServer, prepare: Prepare) -> bool:
         return True
@@ -30,7 +30,7 @@ class PromisesWithoutVotes(SnapshotPaxos):
     missed_at={"slots": 1},
 )
 class ForgetsBeyondGap(SnapshotPaxos):
-    """A node forgets all decided slots, though one before them is still open."""
+    """A node compacts all decided slots, although an earlier slot is still undecided."""
 
     def may_forget(self, server: CompactedServer) -> int:
         return max((vote.slot for vote in server.decided), default=server.applied)
@@ -44,7 +44,7 @@ class ForgetsBeyondGap(SnapshotPaxos):
     missed_at={"slots": 1},
 )
 class InstallsOldSnapshot(SnapshotPaxos):
-    """A node installs every snapshot, and goes back to it."""
+    """A node installs a stale snapshot, which rolls back its state."""
 
     def is_needed(self, server: CompactedServer, snapshot: Snapshot) -> bool:
         return True

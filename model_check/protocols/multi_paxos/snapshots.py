@@ -1,7 +1,8 @@
 """Multi-Paxos with snapshots, in a bounded environment.
 
-The service keeps the commands of all slots. So a snapshot has what it replaces, and a node is seen
-with all decisions that it ever knew: all properties of Multi-Paxos apply.
+The state machine records the command of every slot, so the compacted decisions can be recovered
+from a snapshot. Properties observe a node with those decisions restored, which lets all properties
+of Multi-Paxos apply unchanged.
 """
 
 from collections.abc import Hashable
@@ -28,10 +29,10 @@ from paxiom.spec.property import Down
 
 
 class SlotRecorder(Replicated):
-    """A service to which the commands of all slots are applied, also no-ops."""
+    """Applies the command of every slot to the service, including no-ops."""
 
     def command(self, entry: Hashable) -> Hashable:
-        """Return the command, as something that is not None."""
+        """Wrap the command in a tuple, so that a no-op is not skipped as None."""
         return (entry,)
 
 
@@ -63,9 +64,35 @@ def multi_paxos_snapshots(
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(),
 ) -> Model:
-    """Multi-Paxos whose nodes may take a snapshot once they have applied ``every`` more slots.
+    """Multi-Paxos with snapshots and log compaction.
 
-    Otherwise it is like multi-paxos.
+    Checks the properties of multi-paxos, and that each state machine reflects exactly the applied
+    slots.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        leaders: Number of nodes that may lead (default: one per ballot).
+        ballots: Maximum number of ballots.
+        slots: Maximum number of log slots.
+        snapshot_every: Number of newly applied slots after which a node may take a snapshot.
+        value_count: Number of distinct values that clients propose.
+        requests: Maximum number of client requests per leader.
+        window: Maximum number of undecided slots in which a leader proposes.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import multi_paxos_snapshots
+        >>> check(multi_paxos_snapshots(nodes=2, ballots=1)).verdict.name
+        'HOLDS'
     """
     require_counts("multi-paxos-snapshots", 1, snapshot_every=snapshot_every)
     plain = multi_paxos(

@@ -29,9 +29,36 @@ def multi_paxos_witness(
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(),
 ) -> Model:
-    """Multi-Paxos in which the last ``witnesses`` nodes vote but store no data, and never lead.
+    """Multi-Paxos with witnesses, which vote but store no data.
 
-    Otherwise it is like multi-paxos.
+    Checks the properties of multi-paxos. The witnesses are the last nodes.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        witnesses: Number of nodes that are witnesses: they vote, but store no commands and never
+            lead.
+        leaders: Number of nodes that may lead (default: one per ballot).
+        ballots: Maximum number of ballots.
+        slots: Maximum number of log slots.
+        value_count: Number of distinct values that clients propose.
+        requests: Maximum number of client requests per leader.
+        phase1: Size of a phase 1 quorum (default: a majority).
+        phase2: Size of a phase 2 quorum (default: a majority).
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import multi_paxos_witness
+        >>> check(multi_paxos_witness(nodes=2)).verdict.name
+        'HOLDS'
     """
     require_counts("multi-paxos-witness", 0, nodes - 1, witnesses=witnesses)
     data = nodes - witnesses

@@ -1,4 +1,4 @@
-"""Bugs of witnesses in Multi-Paxos; there are no published reports."""
+"""Mutants of witnesses in Multi-Paxos. None has a published report."""
 
 from collections.abc import Hashable
 
@@ -15,9 +15,9 @@ bugs = Bugs(multi_paxos_witness)
 
 @bugs.add("WN01", violates=SAFETY, length=19, found_at={"nodes": 3}, missed_at={"nodes": 4})
 class CountsWitnessAsData(WitnessedMultiPaxos):
-    """A leader does not wait for commands that only witnesses have voted for.
+    """A leader does not wait to learn commands that only witnesses have reported votes for.
 
-    This is harmless if any two quorums share a data node, as with three of these and one witness.
+    This is safe if any two quorums share a data node, as with three data nodes and one witness.
     """
 
     def knows_commands(self, candidate: Candidate) -> bool:

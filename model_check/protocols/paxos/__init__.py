@@ -1,1 +1,1 @@
-"""Paxos: its model, its facts for refinement, its bugs."""
+"""Paxos: models, refinement mapping and mutants."""

@@ -1,8 +1,8 @@
 """Mutants of Paxos.
 
-The notes derive the lengths by hand. A ballot that decides takes nine steps with three acceptors: a
-request, two prepares, two promises, two accepts and two votes counted. A ballot that only leaves a
-vote takes six: it stops after its first accept.
+The notes derive the counterexample lengths by hand. With three acceptors, a ballot that decides
+takes nine steps: a request and the delivery of two prepares, two promises, two accepts and two
+votes. A ballot that only leaves one vote behind stops after its first accept, at six steps.
 """
 
 from paxiom.impl.ballots import Ballot
@@ -20,8 +20,9 @@ bugs = Bugs(
     paxos,
     violates="agreement",
     omitted={
-        "P10": "With one ballot for promise and vote, reported votes cannot be ordered, and the "
-        "choice depends on the iteration order of a set: it is not a function of the state.",
+        "P10": "If an acceptor keeps one ballot for both promise and vote, reported votes cannot "
+        "be ordered. The choice then depends on set iteration order, so the handler is not "
+        "deterministic.",
         "P18": "Needs EPaxos, with dependencies between commands.",
     },
 )
@@ -141,7 +142,8 @@ class RejoinsEmpty(Paxos):
     found_at={"ballots": 1, "requests": 2, "faults": CRASH, "network": DUPLICATING},
     missed_at={"faults": NO_FAULT},
     source="phxpaxos#145",
-    note="A ballot decides; a crash, a recovery; the ballot again, without prepares (9 + 2 + 7).",
+    note="A ballot decides; a crash and a recovery; the same ballot decides again, reusing the "
+    "old promises (9 + 2 + 7).",
 )
 class ReusesBallots(Paxos):
     """A proposer forgets its ballots in a crash, and reuses one.
@@ -190,7 +192,7 @@ class CountsVotesAcrossBallots(Paxos):
     found_at={"nodes": 2, "acceptors": 1},
     missed_at={"acceptors": 2},
     source="n2paxos, found by Specula (specula-org/specula-case-studies)",
-    note="Two ballots decide with one promise and one vote each; one vote is of a non-acceptor.",
+    note="Two ballots decide with one promise and one vote each; one vote is from a non-acceptor.",
 )
 class CountsNonAcceptors(Paxos):
     """A learner counts votes of nodes that are not acceptors."""
@@ -207,7 +209,7 @@ class CountsNonAcceptors(Paxos):
     found_at={"ballots": 2},
     missed_at={"ballots": 1},
     source="Whittaker et al. 2021, of DPaxos",
-    note="Two ballots decide, each with one prepare and one promise less.",
+    note="Two ballots decide, each with one prepare and one promise fewer than usual.",
 )
 class DisjointQuorums(Paxos):
     """Quorums of the two phases need not intersect."""

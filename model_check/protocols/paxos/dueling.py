@@ -1,4 +1,4 @@
-"""Rival proposers in Paxos, over any number of ballots: they may interrupt each other for ever."""
+"""Dueling proposers in Paxos, with unbounded ballots: they can preempt each other forever."""
 
 from dataclasses import dataclass, replace
 
@@ -10,7 +10,7 @@ from paxiom.spec.property import Subject, leads_to
 
 @dataclass(frozen=True, slots=True)
 class DuelProgress:
-    """What is observed of a node."""
+    """The part of a node that the liveness property observes."""
 
     has_proposed: bool
     has_voted: bool
@@ -27,7 +27,7 @@ def has_voted(server: Server) -> bool:
 
 
 def last_round(server: Server) -> int:
-    """Return the round above which a proposer picks its next ballot, or in which it does."""
+    """Return the highest round that a node has used or promised."""
     promised = server.acceptor.promised if server.acceptor else None
     return max((ballot.round for ballot in (server.used, promised) if ballot), default=0)
 
@@ -41,10 +41,29 @@ def an_acceptor_votes(nodes: tuple[DuelProgress, ...]) -> bool:
 def paxos_dueling(
     *, protocol: type[Paxos] = Paxos, nodes: int = 2, max_round_gap: int = 1
 ) -> Model:
-    """Paxos among ``nodes``, of which two propose, until one votes, over any number of ballots.
+    """Dueling proposers in Paxos: a livelock.
 
-    It may take for ever, if each proposer prepares a higher ballot before the other one has its
-    votes: a leader must be elected to prevent that (PMS §2.4). Rounds are at most ``apart``.
+    Two proposers can preempt each other forever, each preparing a higher ballot before the other's
+    proposal is accepted. The expected result is a lasso. Electing a leader prevents it (Lamport,
+    Paxos Made Simple, section 2.4).
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        max_round_gap: Maximum difference between the rounds of two nodes. Rounds are otherwise
+            unbounded.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import paxos_dueling
+        >>> check(paxos_dueling()).verdict.name
+        'VIOLATED'
     """
     return replace(
         paxos(protocol=protocol, nodes=nodes, value_count=1, network=Network()),

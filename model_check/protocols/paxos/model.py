@@ -30,7 +30,7 @@ from paxiom.spec.properties.consensus import (
 
 
 def last_round(server: Server) -> int:
-    """Return the round above which a proposer picks its next ballot."""
+    """Return the highest round that a node has used or promised."""
     promised = server.acceptor.promised if server.acceptor else None
     return max((ballot.round for ballot in (server.used, promised) if ballot), default=0)
 
@@ -58,18 +58,43 @@ def paxos(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """Single-decree Paxos among ``nodes``, over the first ``ballots`` ballots.
+    """Single-decree Paxos, with flexible quorums.
 
-    The first ``proposers`` nodes (default: as many as there are ballots) may retry, and receive up
-    to ``requests`` client requests each, for one of ``value_count`` values. With P proposers, the
-    i-th proposer's ballot in round r is number (r - 1) * P + i. The first ``learners`` nodes learn
-    of all votes; without learners, the proposer of a ballot learns its outcome.
+    Checks agreement, validity, integrity and irrevocability. With P proposers, the ballot of the
+    i-th proposer in round r has the number (r - 1) * P + i. Proposers, learners and acceptors are
+    counted from the first node. Source: Lamport, Paxos Made Simple.
 
-    Only the first ``acceptors`` nodes (default: all) count towards quorums. ``phase1`` and
-    ``phase2`` are quorum sizes (default: majorities). With ``rows``, the acceptors form a grid: a
-    quorum of phase 1 is a row, and one of phase 2 a column. With ``calm``, check also that nodes
-    decide once the network is calm. With ``refinement``, check instead that every step is a
-    step of the spec that is proved for any number of nodes.
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        ballots: Maximum number of ballots.
+        proposers: Number of nodes that may propose (default: one per ballot).
+        value_count: Number of distinct values that clients propose.
+        requests: Maximum number of client requests per proposer.
+        learners: Number of nodes that receive all votes. With 0, each proposer learns the outcome
+            of its own ballots.
+        acceptors: Only this many nodes count towards quorums (default: all).
+        phase1: Size of a phase 1 quorum (default: a majority).
+        phase2: Size of a phase 2 quorum (default: a majority).
+        grid_rows: Arrange the acceptors in a grid with this many rows. Phase 1 quorums are rows,
+            and phase 2 quorums are columns.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check termination after GST.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import paxos
+        >>> check(paxos(nodes=2, ballots=1)).verdict.name
+        'HOLDS'
     """
     require_counts("paxos", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("paxos", 1, ballots=ballots, requests=requests)
@@ -114,9 +139,9 @@ def paxos(
         return model
     assert isinstance(model.protocol, Paxos)
 
-    # A node that exceeds the bound and fails in the same step is not cut off: each fault may admit
-    # one more ballot, of at most the next round. The engine also checks steps with one fault more
-    # than allowed before it discards them.
+    # A step that exceeds the bound is not pruned if the node fails during it, so each fault can
+    # admit one more ballot, of at most the next round. The engine also checks steps that exceed
+    # the fault budget by one before it prunes them.
     count = sum(faults.limits.values())
     rounds = ballots + (len(ranked) * (count + 1) if count else 0)
     return refined(

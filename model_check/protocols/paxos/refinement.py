@@ -1,13 +1,13 @@
-"""Paxos refines FlexiblePaxos: messages, persisted votes and decisions are facts of the spec.
+"""The refinement mapping from Paxos to the FlexiblePaxos spec.
 
 - ``prepared``, ``promised``, ``left``: see :mod:`~paxiom.model_check.protocols.rounds`.
-- ``proposal``: a message of phase 2a was sent.
-- ``vote``: a vote was persisted, so that it may be reported, or sent.
-- ``decision``: a learner decides a value, in the lowest ballot in which a quorum has voted for it,
-  or else in the highest in which anybody has.
+- ``proposal``: a phase 2a message was sent.
+- ``vote``: a vote was sent, or persisted so that a promise may report it.
+- ``decision``: a learner decided a value. Its round is the lowest ballot in which a quorum voted
+  for the value or, failing that, the highest in which any acceptor did.
 
-A promise reports only the last vote, while the spec reads all votes of the quorum; the guards of
-``propose`` make both equivalent.
+A promise reports only the last vote, whereas the spec reads all votes of the quorum. The guards of
+``propose`` make the two equivalent.
 """
 
 from collections.abc import Hashable
@@ -25,7 +25,7 @@ from paxiom.spec.abstract.paxos import FlexiblePaxos
 
 
 class PaxosMapping(RoundMapping):
-    """Records the tuples of the spec's relations."""
+    """Maps the effects of Paxos to tuples of the spec's relations."""
 
     def watches(self, event: MonitorEvent) -> bool:
         """Watch messages, persisted votes and decisions."""
@@ -38,7 +38,7 @@ class PaxosMapping(RoundMapping):
                 return False
 
     def record(self, history: Hashable, event: MonitorEvent) -> Facts:
-        """Add new facts."""
+        """Add the facts that the event establishes."""
         assert isinstance(history, frozenset)
         assert isinstance(event, Emitted)
         node, number = event.node, self.number

@@ -1,1 +1,1 @@
-"""PBFT: its model, its facts for refinement, its bugs."""
+"""PBFT: model, refinement mapping and mutants."""

@@ -1,4 +1,4 @@
-"""Bugs of PBFT: each safety rule removed, with the fewest views that show it."""
+"""Mutants of PBFT, one for each safety rule, at the fewest views that expose them."""
 
 from typing import Any
 
@@ -26,7 +26,7 @@ DISAGREE = "state machine safety"
 ONE_VIEW: dict[str, Any] = {"found_at": {"views": 1}, "missed_at": {"requests": 1}}
 TWO_VIEWS: dict[str, Any] = {"found_at": {"views": 2}, "missed_at": {"views": 1}}
 TWO_SLOTS: dict[str, Any] = {"found_at": {"views": 1, "slots": 2}, "missed_at": {"slots": 1}}
-# No replica needs to lie for these.
+# These need no Byzantine replica.
 THREE_VIEWS: dict[str, Any] = {
     "found_at": {"views": 3, "faults": Faults()},
     "missed_at": {"views": 2},
@@ -38,7 +38,7 @@ bugs = Bugs(pbft, violates=DISAGREE)
 
 @bugs.add("B04", length=5, examples=600, wrong={"nodes": 3}, **ONE_VIEW)
 class TooFewReplicas(Pbft):
-    """Three replicas are to bear a faulty one."""
+    """Three replicas try to tolerate one Byzantine fault."""
 
 
 @bugs.add("PB1", length=5, examples=600, wrong={"quorum": 2}, **ONE_VIEW)
@@ -48,15 +48,15 @@ class SmallQuorums(Pbft):
 
 @bugs.add("B05", length=11, examples=600, **ONE_VIEW)
 class CountsAnyCommit(Pbft):
-    """A replica counts COMMITs before a proposal is prepared, and whatever their digest."""
+    """A replica counts COMMITs before a proposal is prepared, and regardless of their digest."""
 
     def counts_commit(self, entry: Entry, commit: Commit) -> bool:
         return True
 
 
-@bugs.add("PB20", length=19, random_miss="not found in 42 runs", **TWO_VIEWS)
+@bugs.add("PB20", length=19, random_miss="not found in 42 examples", **TWO_VIEWS)
 class CountsAnyPrepare(Pbft):
-    """A replica counts PREPAREs whatever their digest."""
+    """A replica counts PREPAREs regardless of their digest."""
 
     def counts_prepare(self, entry: Entry, prepare: Prepare) -> bool:
         return True
@@ -64,29 +64,29 @@ class CountsAnyPrepare(Pbft):
 
 @bugs.add("PB2", length=14, examples=1000, **TWO_VIEWS)
 class PreparedTooEarly(Pbft):
-    """One PREPARE too few makes a proposal prepared."""
+    """A proposal becomes prepared with one PREPARE too few."""
 
     def is_prepared(self, entry: Entry) -> bool:
         return self.weak.is_quorum(entry.prepares | {self.primary(entry.view)})
 
 
-@bugs.add("PB3", length=19, random_miss="not found in 34 runs", **TWO_VIEWS)
+@bugs.add("PB3", length=19, random_miss="not found in 34 examples", **TWO_VIEWS)
 class CountsThePrimaryTwice(Pbft):
-    """The primary's PREPARE counts, besides its proposal."""
+    """The primary is counted twice: for its PRE-PREPARE and for a PREPARE."""
 
     def is_prepared(self, entry: Entry) -> bool:
         return self.weak.is_quorum(entry.prepares)
 
 
-@bugs.add("PB4", length=14, random_miss="not found in 64 runs", **TWO_VIEWS)
+@bugs.add("PB4", length=14, random_miss="not found in 64 examples", **TWO_VIEWS)
 class CommittedTooEarly(Pbft):
-    """One COMMIT too few makes a request committed."""
+    """A request becomes committed with one COMMIT too few."""
 
     def is_committed(self, entry: Entry) -> bool:
         return self.weak.is_quorum(entry.commits)
 
 
-@bugs.add("PB5", length=17, random_miss="not found in 64 runs", **TWO_VIEWS)
+@bugs.add("PB5", length=17, random_miss="not found in 64 examples", **TWO_VIEWS)
 class StartsWithFewReports(Pbft):
     """A view starts with the reports of 2f replicas."""
 
@@ -94,7 +94,7 @@ class StartsWithFewReports(Pbft):
         return self.weak.is_quorum(senders)
 
 
-@bugs.add("PB19", length=18, random_miss="not found in 35 runs", **TWO_VIEWS)
+@bugs.add("PB19", length=18, random_miss="not found in 35 examples", **TWO_VIEWS)
 class SkipsCertificateValidation(Pbft):
     """Certificates are not checked: one signer may sign several times."""
 
@@ -102,9 +102,9 @@ class SkipsCertificateValidation(Pbft):
         return True
 
 
-@bugs.add("PB6", length=18, random_miss="not found in 24 runs", **TWO_VIEWS)
+@bugs.add("PB6", length=18, random_miss="not found in 24 examples", **TWO_VIEWS)
 class SkipsNewViewValidation(Pbft):
-    """Backups accept the proposals of a new view without computing them again."""
+    """Backups accept the proposals of a NEW-VIEW without recomputing them."""
 
     def is_valid_new_view(self, message: NewView) -> bool:
         return True
@@ -113,17 +113,17 @@ class SkipsNewViewValidation(Pbft):
 @bugs.add(
     "B07",
     length=17,
-    random_miss="found after 11 runs with one seed, not in 48 with another",
+    random_miss="found after 11 examples with one seed, not in 48 with another",
     **TWO_VIEWS,
 )
 class IgnoresCertificates(Pbft):
-    """A new view begins with null requests, whatever is prepared."""
+    """A new view starts with null requests, ignoring the prepared certificates."""
 
     def choose(self, reported: Reported) -> Proposal:
         return None
 
 
-@bugs.add("PB7", length=19, random_miss="not found in 38 runs", **TWO_VIEWS)
+@bugs.add("PB7", length=19, random_miss="not found in 38 examples", **TWO_VIEWS)
 class StaysInTheView(Pbft):
     """A replica that has left a view still sends COMMIT in it."""
 
@@ -139,7 +139,7 @@ class AcceptsTwoProposals(Pbft):
         return True
 
 
-@bugs.add("B06", length=35, random_miss="not found in 69 runs", **THREE_VIEWS)
+@bugs.add("B06", length=35, random_miss="not found in 69 examples", **THREE_VIEWS)
 class ChoosesTheLowestView(Pbft):
     """A new view proposes what was prepared in the earliest view."""
 
@@ -147,7 +147,7 @@ class ChoosesTheLowestView(Pbft):
         return min(reported, key=lambda each: (each[1].view, each[0]))[1].request
 
 
-@bugs.add("PB9", length=28, random_miss="not found in 75 runs", **THREE_VIEWS)
+@bugs.add("PB9", length=28, random_miss="not found in 75 examples", **THREE_VIEWS)
 class ForgetsEarlierViews(Pbft):
     """A replica reports only what was prepared in the view that it leaves."""
 
@@ -157,7 +157,7 @@ class ForgetsEarlierViews(Pbft):
 
 @bugs.add("PB12", violates="executed once", length=13, examples=100, **TWO_SLOTS)
 class ExecutesAgain(Pbft):
-    """A request that is agreed on twice is executed twice."""
+    """A request that is committed in two slots is executed twice."""
 
     def is_new(self, replica: Replica, request: Request) -> bool:
         return True
@@ -188,7 +188,7 @@ class TrustsOneCheckpoint(Pbft):
 
 @bugs.survivor("PB10", found_at={"views": 2})
 class IgnoresDigestsOfCommits(Pbft):
-    """A COMMIT counts whatever its digest, once the proposal is prepared."""
+    """Once a proposal is prepared, a COMMIT counts regardless of its digest."""
 
     def counts_commit(self, entry: Entry, commit: Commit) -> bool:
         return entry.phase is Phase.PREPARED
@@ -196,7 +196,7 @@ class IgnoresDigestsOfCommits(Pbft):
 
 @bugs.survivor("PB11", found_at={"views": 2})
 class ExecutesUnprepared(Pbft):
-    """A replica executes what 2f+1 others have committed, though it is not prepared here."""
+    """A replica executes a request with 2f+1 COMMITs although it has not prepared it."""
 
     def counts_commit(self, entry: Entry, commit: Commit) -> bool:
         return commit.request == entry.request
@@ -212,7 +212,7 @@ class HasNoWindow(Pbft):
 
 @bugs.survivor("PB16", found_at={"views": 2})
 class NeverSuspects(Pbft):
-    """No timer runs: a faulty primary is never replaced."""
+    """There is no view change timer, so a Byzantine primary is never replaced."""
 
     def suspects(self, replica: Replica) -> bool:
         return False
@@ -228,7 +228,7 @@ class NeverJoinsViewChange(Pbft):
 
 @bugs.survivor("PB18", found_at={"views": 2})
 class LeavesGaps(Pbft):
-    """A new view proposes nothing where nothing is prepared, so that later slots wait for ever."""
+    """A new view does not fill gaps with null requests, so later slots wait forever."""
 
     def fill_gap(self) -> frozenset[Proposal]:
         return frozenset()

@@ -43,8 +43,8 @@ DONE = {  # the phase in which a replica no longer needs a message about a slot
 }
 
 
-def is_late(replica: Replica, message: Message) -> bool:
-    """Whether a replica that ignores a message always will."""
+def is_stale(replica: Replica, message: Message) -> bool:
+    """Return whether a message is stale: a replica that ignores it now always will."""
     match message:
         case Checkpoint():
             return message.slot <= replica.stable.slot
@@ -71,16 +71,40 @@ def pbft(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """PBFT among ``nodes``, over the first ``views`` views and ``slots`` slots.
+    """PBFT with view changes and checkpoints.
 
-    As many clients as there are ``requests`` have each sent one to all replicas. ``quorum`` is the
-    size of a certificate (default: 2f+1 of 3f+1). A checkpoint is taken after every ``interval``
-    slots. Any replica may lie, or only the one with the number ``liar``. With ``calm``, nobody
-    lies; check also that a client gets its result once the network is calm.
+    Checks the safety of the replicated log with a Byzantine replica. Source: Castro and Liskov,
+    Practical Byzantine Fault Tolerance, OSDI 1999.
 
-    With ``refinement``, check instead that every step is a step of the spec that is proved for any
-    number of nodes. The spec fixes who is honest, so there is one ``liar`` then: by default the
-    primary of the last view, which can lie about all views.
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        views: Maximum number of views.
+        slots: Maximum number of log slots.
+        requests: Number of clients. Each sends one request to all replicas.
+        quorum: Size of a certificate (default: 2f+1 of 3f+1).
+        interval: Number of slots between checkpoints.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        byzantine_node: Number of the only replica that may be Byzantine, from 1 (default: any).
+            Refinement needs a fixed one, by default the primary of the last view, which can
+            misreport every view.
+        liveness: Also check that a client receives its result after GST. No replica is Byzantine
+            then.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import Faults, check
+        >>> from paxiom.protocols import pbft
+        >>> check(pbft(nodes=2, views=1, requests=1, faults=Faults())).verdict.name
+        'HOLDS'
     """
     require_counts("pbft", 1, MAX_LABELS, nodes=nodes, requests=requests)
     require_counts("pbft", 1, nodes, quorum=quorum, byzantine_node=byzantine_node)
@@ -92,9 +116,9 @@ def pbft(
     if refinement and faults.byzantine:
         byzantine_node = byzantine_node or (views - 1) % nodes + 1
     only = names[byzantine_node - 1] if byzantine_node else None
-    scope = (f"only {only} may lie; --byzantine-node chooses another",) if only else ()
+    scope = (f"only {only} may be Byzantine; --byzantine-node chooses another",) if only else ()
     if liveness:
-        faults, scope = replace(faults, byzantine=0), ("no replica lies",)
+        faults, scope = replace(faults, byzantine=0), ("no replica is Byzantine",)
     rotation = protocol(
         nodes=names,
         quorum=pair.first if quorum is None else Threshold(names, quorum),
@@ -140,13 +164,13 @@ def pbft(
                 current=lambda replica: replica.view,
                 max_gap=views + 1,
                 period=nodes,
-                is_stale=is_late,
+                is_stale=is_stale,
                 backoff=True,
             ),
         )
     if not refinement:
         return model
     honest = frozenset(names) - {only}
-    # A step beyond the bounds is checked before it is cut off.
+    # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
     found = refinement_of(rotation, honest, commands, views + 1, slots + 1)
     return refined(model, PbftMapping(honest), found)

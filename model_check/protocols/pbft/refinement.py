@@ -1,12 +1,12 @@
-"""PBFT refines its spec: the messages and executions of honest replicas are facts.
+"""The refinement mapping from PBFT to its spec, over the effects of honest replicas.
 
-- ``left``: VIEW-CHANGE is sent.
-- ``prepare``: PREPARE is sent. The primary sends none: PRE-PREPARE and NEW-VIEW are its votes.
-- ``commit``: COMMIT is sent.
-- ``decision``: a request is executed. Only executed requests get a reply.
+- ``left``: a VIEW-CHANGE is sent.
+- ``prepare``: a PREPARE is sent. The primary votes by PRE-PREPARE and NEW-VIEW instead.
+- ``commit``: a COMMIT is sent.
+- ``decision``: a request is executed. Only executed requests may get a reply.
 
-The spec fixes who is honest, so only one given replica may lie. Nothing that it does is recorded,
-even in runs in which it follows the protocol.
+The spec fixes the set of honest replicas, so only one designated replica may be Byzantine. Its
+effects are never recorded, even in behaviours in which it follows the protocol.
 """
 
 from collections.abc import Hashable
@@ -30,7 +30,7 @@ from paxiom.spec.abstract import pbft as spec
 
 
 class PbftMapping(Monitor):
-    """Records the tuples of the spec's relations, which cover ``honest`` replicas only."""
+    """Maps the effects of the ``honest`` replicas to tuples of the spec's relations."""
 
     def __init__(self, honest: frozenset[NodeId]) -> None:
         self.honest = honest
@@ -50,7 +50,7 @@ class PbftMapping(Monitor):
                 return False
 
     def record(self, history: Hashable, event: MonitorEvent) -> Facts:
-        """Add new facts."""
+        """Add the facts that the event establishes."""
         assert isinstance(history, frozenset)
         facts, node = history, event.node
         if node not in self.honest:

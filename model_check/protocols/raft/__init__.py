@@ -1,1 +1,1 @@
-"""Raft: its model, its facts for refinement, its bugs."""
+"""Raft: models, refinement mappings and mutants."""

@@ -1,4 +1,4 @@
-"""Elections in Raft, over any number of terms: votes may be split again and again."""
+"""Raft elections with unbounded terms: split votes can repeat forever."""
 
 from dataclasses import replace
 
@@ -9,10 +9,28 @@ from paxiom.spec.properties.replicated_log import somebody_leads
 
 
 def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_round_gap: int = 1) -> Model:
-    """Raft among ``nodes`` servers until one is elected, over any number of terms.
+    """Repeated split votes in Raft: a livelock.
 
-    It may take for ever, if all timeouts expire together each time: random ones make that
-    improbable (RAFT §5.2). The terms of two servers are at most ``apart``.
+    If election timeouts keep expiring together, no leader is ever elected. The expected result is a
+    lasso. Randomised timeouts make it improbable (RAFT §5.2).
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        max_round_gap: Maximum difference between the terms of two servers. Terms are otherwise
+            unbounded.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_elections
+        >>> check(raft_elections(nodes=2)).verdict.name
+        'VIOLATED'
     """
     return replace(
         raft(protocol=protocol, nodes=nodes, network=Network()),

@@ -39,7 +39,7 @@ def observe_entry(entry: Entry) -> spec.Entry:
 
 
 def replica(server: Server) -> spec.RaftReplica | Down:
-    """Return the part of a server that properties observe; without its disk it counts as down."""
+    """Return the part of a server that properties observe. After disk loss it counts as down."""
     if isinstance(server.role, Retired):
         return DOWN
     log = tuple(map(observe_entry, server.log))
@@ -50,7 +50,7 @@ def replica(server: Server) -> spec.RaftReplica | Down:
 
 
 def with_more(seen: spec.RaftReplica | Down, kind: type[Observed], **more: Any) -> Observed | Down:
-    """Return what properties observe of a server as another ``kind``, with more fields."""
+    """Convert the observation of a server to the subclass ``kind``, adding fields."""
     if isinstance(seen, Down):
         return seen
     return kind(**{each.name: getattr(seen, each.name) for each in fields(seen)} | more)
@@ -71,13 +71,38 @@ def raft(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """Raft among ``nodes`` servers, with at most ``terms`` terms and ``log`` log entries.
+    """Raft: leader election and log replication.
 
-    With ``noop``, leaders start with an entry of their own, so that logs fill without clients. Each
-    server may receive up to ``requests`` client requests, for one of ``value_count`` values. A
-    message carries at most ``batch`` entries. With ``calm``, check also that a leader commits its
-    log once the network is calm. With ``refinement``, check instead that every step is
-    a step of the spec that is proved for any number of servers.
+    Checks Raft's safety properties (RAFT Figure 3) and invariants of the commit, match and next
+    indexes. Source: Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm,
+    2014.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        value_count: Number of distinct values that clients propose.
+        requests: Maximum number of client requests per node.
+        batch: Maximum number of entries per AppendEntries message.
+        noop: A new leader appends a no-op, so logs grow even without clients.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check that, after GST, a leader commits its log and is not deposed.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft
+        >>> check(raft(nodes=2, terms=1, max_log=1)).verdict.name
+        'HOLDS'
     """
     require_counts("raft", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("raft", 1, terms=terms, batch=batch)
@@ -113,7 +138,7 @@ def raft(
     if not refinement:
         return model
     assert isinstance(model.protocol, Raft)
-    # A step beyond the bounds is checked before it is cut off.
+    # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
     return refined(
         model,
         RaftMapping(model.protocol),

@@ -1,4 +1,4 @@
-"""Raft in a partitioned network, which cuts the leader off from most servers."""
+"""Raft in a network partition that separates the leader from the majority."""
 
 from dataclasses import dataclass, replace
 from functools import partial
@@ -29,10 +29,10 @@ from paxiom.spec.properties.replicated_log import applied_in_order, state_machin
 
 @dataclass(frozen=True, kw_only=True)
 class PreElectedRaft(WitnessedRaft):
-    """Raft in which everybody has elected the first server, before anything else happens."""
+    """Raft that starts with the first server already elected."""
 
     def start(self, node: NodeId) -> Step[Server]:
-        """Lead term 1, or follow."""
+        """Start as the leader or a follower of term 1."""
         first = self.nodes[0]
         server = self.state(node, Stable(term=1, vote=first), Follower(first))
         step = self.become_leader(server) if node == first else Step(server)
@@ -48,10 +48,31 @@ def raft_partition(
     terms: int = 2,
     liveness: bool = False,
 ) -> Model:
-    """Raft whose leader and ``apart`` - 1 others are cut off from the rest.
+    """Raft in a network partition that isolates the leader.
 
-    Each server may receive one client request. The last ``witnesses`` vote but store no commands,
-    and never lead. With ``calm``, the partition heals at some time.
+    The first server starts as the leader of term 1, on the side without a majority. Each server may
+    receive one client request. Checks that the two sides never commit conflicting entries.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        partition_size: Number of servers on the leader's side, at most half.
+        witnesses: Number of nodes that are witnesses: they vote, but store no commands and never
+            lead.
+        terms: Maximum number of terms.
+        liveness: Heal the partition at GST, and also check that the logs converge.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_partition
+        >>> check(raft_partition(nodes=3, partition_size=1)).verdict.name
+        'HOLDS'
     """
     require_counts("raft-partition", 2, nodes=nodes)
     require_counts("raft-partition", 1, nodes // 2, partition_size=partition_size)

@@ -1,4 +1,4 @@
-"""Raft after the loss of a majority: a server that is left goes on alone."""
+"""Raft after the loss of quorum: a surviving server forces a new cluster."""
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
@@ -27,29 +27,29 @@ from paxiom.spec.properties.replicated_log import (
 
 @dataclass(frozen=True, slots=True)
 class ForceNewCluster:
-    """What an operator asks of a server that is left: see :meth:`Membership.alone`."""
+    """An operator's request that a surviving server restart as a single-member cluster."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class RecoveringRaft(Membership):
-    """Raft in which the servers ``lost`` do nothing, and others may be told to go on alone."""
+    """Raft in which the ``lost`` servers never act, and the others accept ForceNewCluster."""
 
     lost: frozenset[NodeId]
 
     # Rules.
 
     def may_force_new_cluster(self, server: Server) -> bool:
-        """Refuse this while a majority answers (etcd calls it force-new-cluster)."""
+        """Force a new cluster only if quorum is lost (etcd's force-new-cluster)."""
         return not self.quorum.is_quorum(set(self.nodes) - self.lost)
 
     # Events.
 
     def timers(self, state: Server) -> Iterable[Hashable]:
-        """What is lost does nothing."""
+        """A lost server has no timers."""
         return () if state.id in self.lost else super().timers(state)
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
-        """What is lost receives nothing."""
+        """A lost server receives no messages."""
         return None if state.id in self.lost else super().receive(state, source, message)
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
@@ -71,9 +71,31 @@ def raft_recovery(
     max_log: int = 2,
     network: Network = Network(delivery=Delivery.DUPLICATING),
 ) -> Model:
-    """Raft whose last ``lost`` servers are lost, and whose first is told to go on alone.
+    """Raft after the loss of quorum: forcing a new cluster.
 
-    What others had may be gone, but there must be one history. Otherwise it is like raft.
+    An operator asks the first server to restart as a single-member cluster, like etcd's
+    force-new-cluster. Entries that only the lost servers stored may be lost, but state machines
+    must not diverge.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        lost: Number of servers that are permanently lost.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        network: Delivery guarantees, message loss and capacity.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_recovery
+        >>> check(raft_recovery()).verdict.name
+        'HOLDS'
     """
     require_counts("raft-recovery", 0, nodes - 1, lost=lost)
     plain = raft_membership(

@@ -1,24 +1,24 @@
-"""Raft refines its spec: persisted state, votes, leaders and applied entries are facts of the spec.
+"""The refinement mapping from Raft to its spec.
 
-- ``seen``, ``left``, ``vote``, ``log``: the persisted state; also a vote or acknowledgement that is
-  sent before it is persisted.
-- ``stood``: a new vote for oneself is persisted, with the log before that.
-- ``leader``, ``term_log``, ``filled``: a node leads. Or it persists an entry that the log of its
-  term lacks: only the leader can have created it, even if it crashes before it announces itself.
-- ``acked``: an acknowledgement is sent, for the log of the term up to its index; or a leader
-  persists its own entry.
-- ``commit_index``: a node applies an entry beyond the commit indexes of its own and lower terms.
-  The commit index of its term is then the next one that a quorum has acknowledged, or else the
-  index of the entry.
-- ``applied``: a node applies an entry, by the commit index of the highest term, up to its own, that
-  covers it.
+- ``seen``, ``left``, ``vote``, ``log``: the persisted state. A vote or acknowledgement that is sent
+  before it is persisted also counts.
+- ``stood``: a candidate persists a new vote for itself. The fact includes the end of its log.
+- ``leader``, ``term_log``, ``filled``: a node becomes leader, or persists an entry that is not yet
+  in the log of the entry's term. Only the leader can have created that entry, even if it crashes
+  before it announces itself.
+- ``acked``: a follower acknowledges a prefix of the term's log, or a leader persists its own entry.
+- ``commit_index``: a node applies an entry beyond the commit indexes of its own and all lower
+  terms. The commit index of its term advances to the next entry of that term that a quorum has
+  acknowledged or, failing that, to the applied entry.
+- ``applied``: a node applies an entry. The fact names the highest term, up to the node's own, whose
+  commit index covers it.
 
-RequestVote and AppendEntries are no facts: they repeat persisted state, and a wrong one leads to a
-step that the spec does not allow. (To record them would also break the symmetry of nodes, because a
-leader sends to its peers in some order.)
+RequestVote and AppendEntries are not recorded. They repeat persisted state, and a wrong one leads
+to a step that the spec does not allow. Recording them would also break node symmetry, because a
+leader sends to its peers in a fixed order.
 
-Terms and indexes of the spec are those of Raft, with 0 for ``term_0`` and ``index_0``. Its values
-are commands, and None for a no-op.
+The spec's terms and indexes are Raft's, with 0 for ``term_0`` and ``index_0``. Its values are
+commands, with None for a no-op.
 """
 
 from collections.abc import Hashable, Iterator
@@ -39,7 +39,7 @@ Numbered = dict[int, Entry]  # a log, by index
 
 
 class RaftMappingBase(Monitor):
-    """Watches the steps that specs of Raft speak of."""
+    """Selects the events that the refinement mappings of Raft record."""
 
     def watches(self, event: MonitorEvent) -> bool:
         """Watch persisted state, votes, acknowledgements, leaders and applied entries."""
@@ -57,7 +57,7 @@ class RaftMappingBase(Monitor):
 
 
 class RaftMapping(RaftMappingBase):
-    """Records the tuples of the spec's relations."""
+    """Maps the effects of Raft to tuples of the spec's relations."""
 
     def __init__(self, protocol: Raft) -> None:
         self.nodes, self.quorum = protocol.nodes, protocol.quorum
@@ -67,7 +67,7 @@ class RaftMapping(RaftMappingBase):
         return frozenset(Fact("seen", (node, 0)) for node in self.nodes)
 
     def record(self, history: Hashable, event: MonitorEvent) -> Facts:
-        """Add new facts; a log may also lose entries."""
+        """Add the facts that the event establishes, and retract those of truncated entries."""
         assert isinstance(history, frozenset)
         assert isinstance(event, Emitted)
         facts, node = history, event.node
@@ -88,7 +88,7 @@ class RaftMapping(RaftMappingBase):
                 return facts
 
     def stored(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
-        """Persist term, vote and log; an entry that is in no log yet was created by its leader."""
+        """Record the persisted term, vote and log. A new entry was created by its leader."""
         vote, before = Fact("vote", (node, stable.term, stable.vote)), log_of(facts, node)
         if stable.vote == node and vote not in facts:
             facts |= {stood(node, stable.term, before)}
@@ -105,7 +105,7 @@ class RaftMapping(RaftMappingBase):
         }
 
     def committed(self, facts: Facts, term: int, index: int) -> Facts:
-        """Advance the commit index of ``term`` to cover ``index``, unless it is known to."""
+        """Advance the commit index of ``term`` to ``index``, unless that is already committed."""
         if self.committing(facts, term, index) is not None:
             return facts
         own = [at for at, entry in log_of_term(facts, term).items() if entry.term == term]
@@ -125,7 +125,7 @@ class RaftMapping(RaftMappingBase):
         )
 
     def applied(self, facts: Facts, node: NodeId, index: int, entry: Entry, term: int) -> Facts:
-        """Record an applied entry, and by which commit index it is committed."""
+        """Record an applied entry, with the term whose commit index covers it."""
         by = self.committing(facts, term, index)
         return facts | {Fact("applied", (node, by, index, *entry_terms(entry)))}
 
@@ -180,7 +180,7 @@ def _log(facts: Facts, relation: str, of: Hashable) -> Numbered:
 
 
 def commit_indexes(facts: Facts) -> Iterator[tuple[int, int]]:
-    """Return the terms with a commit index, and these."""
+    """Yield a (term, commit index) pair for each term that has one."""
     for each in facts:
         match each:
             case Fact("commit_index", (int(term), int(index))):
@@ -190,7 +190,7 @@ def commit_indexes(facts: Facts) -> Iterator[tuple[int, int]]:
 
 
 def entry_terms(entry: Entry) -> tuple[int, Hashable]:
-    """Return an entry as the relations have it."""
+    """Return an entry as arguments of a relation."""
     return entry.term, entry.command
 
 

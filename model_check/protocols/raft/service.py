@@ -1,4 +1,4 @@
-"""A service of one's own, replicated by Raft, in a bounded environment."""
+"""A model of a user's service, replicated by Raft."""
 
 from collections.abc import Hashable, Sequence
 from dataclasses import replace
@@ -17,18 +17,40 @@ from paxiom.spec.property import Property
 
 
 def state_of(node: Replica) -> Any:
-    """Return the state of the service, which is what its properties are about."""
+    """Return the state of the service, which the user's properties observe."""
     return node.machine.machine
 
 
 def replicated(
     service: Service, operations: Sequence[Hashable], *properties: Property, **bounds: Any
 ) -> Model:
-    """Return a model of ``service`` on Raft, whose clients call one of the ``operations`` each.
+    """Return a model of ``service`` replicated by Raft, with one client per operation.
 
-    Any server may get a request, also twice. Clients must see what the service alone would have
-    answered; ``properties`` say more about its state. ``bounds`` are arguments of
-    :func:`~paxiom.model_check.protocols.raft.model.raft`.
+    Any server may receive any request, and requests may be retried. The model checks that the
+    responses are linearizable with respect to ``service``.
+
+    Args:
+        service: The state machine, with ``initial`` and ``apply(state, operation)``.
+        operations: The operations that clients call concurrently.
+        *properties: Further properties, which observe the state of the service.
+        **bounds: Arguments of :func:`paxiom.protocols.raft`. By default the log has room for each
+            operation once, and leaders append no no-op.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: A bound is out of range.
+
+    Example:
+        >>> from paxiom import check, replicated
+        >>> class Counter:
+        ...     initial = 0
+        ...
+        ...     def apply(self, state, amount):
+        ...         return state + amount, state
+        >>> check(replicated(Counter(), [1, 2], nodes=2, terms=1)).verdict.name
+        'HOLDS'
     """
     plain = raft(**{"max_log": len(operations), "noop": False, **bounds})
     calls = [(Client(f"c{number}"), each) for number, each in enumerate(operations, 1)]

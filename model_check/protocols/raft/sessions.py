@@ -1,4 +1,4 @@
-"""A service with sessions on Raft, in a bounded environment whose clients repeat requests."""
+"""A service with client sessions on Raft, in a bounded environment where clients retry."""
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
@@ -31,14 +31,14 @@ from paxiom.spec.property import DOWN, Down
 
 @dataclass(frozen=True, slots=True)
 class Preloaded:
-    """A service that has applied some ``operations`` before the first step."""
+    """A service whose initial state already has ``operations`` applied."""
 
     service: Service
     operations: tuple[Hashable, ...]
 
     @property
     def initial(self) -> Any:
-        """The state after them."""
+        """The state after ``operations``."""
         first = self.service.initial
         return reduce(lambda state, each: self.apply(state, each)[0], self.operations, first)
 
@@ -48,7 +48,7 @@ class Preloaded:
 
 
 def observe_replica(node: Replica) -> spec.ServiceReplica | Down:
-    """Return the part of a copy that properties observe."""
+    """Return the part of a replica that properties observe."""
     server, table = node.server, node.machine
     assert isinstance(server, Server)
     assert isinstance(table, Table)
@@ -79,12 +79,39 @@ def raft_sessions(
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(),
 ) -> Model:
-    """Raft with a service, whose ``clients`` make up to ``calls`` calls each.
+    """Raft with client sessions that deduplicate requests.
 
-    Each server may receive up to ``requests`` of their requests, in any order: a client may send a
-    request again, to any server, or give it up and make its next call. The clock may say up to
-    ``times`` times that time has passed, and all sessions that were not used since then expire.
-    With ``snapshots``, a server may take one at any time. Otherwise it is like raft.
+    Checks linearizability and at-most-once execution. A client may retry a request at any server,
+    or abandon it and make its next call. Source: Ongaro's thesis, section 6.3.
+
+    Args:
+        protocol: The class of the sessions. Pass a subclass of it, or of ``Replicated``, to check a
+            mutant.
+        nodes: Number of nodes.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        clients: Number of clients.
+        calls: Maximum number of calls per client.
+        session_expiries: Number of times that the clock may advance. Each time, all sessions that
+            were idle since the previous time expire.
+        requests: Maximum number of client requests per node.
+        batch: Maximum number of entries per AppendEntries message.
+        noop: A new leader appends a no-op, so logs grow even without clients.
+        snapshots: Let servers take snapshots.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_sessions
+        >>> check(raft_sessions(nodes=1, terms=1, requests=2)).verdict.name
+        'HOLDS'
     """
     require_counts("raft-sessions", 1, clients=clients, calls=calls, requests=requests)
     require_counts("raft-sessions", 0, session_expiries=session_expiries)

@@ -1,1 +1,1 @@
-"""The register: its model and its bugs."""
+"""The quorum register: model and mutants."""

@@ -1,4 +1,4 @@
-"""A register kept by quorums, in a bounded environment."""
+"""A quorum register in a bounded environment."""
 
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.register import QuorumRegister
@@ -23,13 +23,37 @@ def register(
     network: Network = Network(),
     crash_stops: int = 0,
 ) -> Model:
-    """A register among ``nodes``, linearizable for all clients.
+    """An atomic register replicated by quorums (ABD).
 
-    The first ``clients`` nodes (default: all) receive up to ``requests`` requests each, to read or
-    to write one of ``value_count`` values; only the first ``writers`` nodes may write. ``query``
-    and ``store`` are the quorum sizes of the two phases of a call (default: majorities). With
-    ``rows``, the nodes form a grid: calls query a row and store on a column. At most ``crash_stops``
-    nodes stop.
+    Checks linearizability. Every operation queries a read quorum, then stores on a write quorum if
+    necessary. Source: Attiya, Bar-Noy and Dolev, Sharing Memory Robustly in Message-Passing
+    Systems, JACM 1995.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        clients: Number of nodes that receive requests (default: all).
+        writers: Number of nodes that accept writes (default: all).
+        value_count: Number of distinct values that clients write.
+        requests: Maximum number of client requests per node.
+        read_quorum: Size of a quorum in the query phase (default: a majority).
+        write_quorum: Size of a quorum in the store phase (default: a majority).
+        grid_rows: Arrange the nodes in a grid with this many rows. Read quorums are rows, and write
+            quorums are columns.
+        network: Delivery guarantees, message loss and capacity.
+        crash_stops: Maximum number of nodes that crash and never restart.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import register
+        >>> check(register(nodes=2, clients=1, requests=2)).verdict.name
+        'HOLDS'
     """
     require_counts("register", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("register", 1, requests=requests)

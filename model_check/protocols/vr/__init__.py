@@ -1,1 +1,1 @@
-"""Viewstamped Replication: its model, its facts for refinement, its bugs."""
+"""Viewstamped Replication: model, refinement mapping and mutants."""

@@ -1,6 +1,6 @@
 """Mutants of Viewstamped Replication.
 
-VR1 and VR2 are what the paper itself says.
+VR1 and VR2 are bugs of the protocol as published.
 """
 
 from dataclasses import replace
@@ -30,7 +30,7 @@ TWICE = Network(delivery=Delivery.DUPLICATING)
 IN_ORDER = Network(delivery=Delivery.FIFO, capacity=2)
 CRASH, TWO_CRASHES, NO_FAULT = Faults(crashes=1), Faults(crashes=2), Faults()
 LOST_DISK, TWO_LOST_DISKS = Faults(disk_losses=1), Faults(disk_losses=2)
-# The run of VR2 needs six different messages to a node.
+# The counterexample of VR2 needs six distinct messages in flight to one node.
 SIX = {"views": 2, "network": Network(delivery=Delivery.DUPLICATING, capacity=6)}
 TWO_COMMANDS = {"clients": 2, "requests": 2}
 LACKING, DURABLE = "leader completeness", "durability"
@@ -38,13 +38,15 @@ VANLIGHTLY = "VRR 5.2; Vanlightly, VR Revisited, part 3 (2022), and vsr-tlaplus"
 LIKE_IT = "VRR 4.2, step 3; kimberlite.dev describes a similar one"
 DISC17 = "VRR 4.3; Michael, Ports, Sharma, Szekeres, DISC 2017"
 ONE_AFTER_THE_OTHER = (
-    "A replica leaves the view, crashes and recovers into it; another one then leaves it, crashes, "
-    "and recovers from the first. The messages that both sent before still count."
+    "A replica starts a view change, crashes and recovers into the old view. A second one does the "
+    "same, recovering from the first. Their view change messages from before the crashes count."
 )
 
 bugs = Bugs(
     vr,
-    omitted={"VR5": "Costs only liveness: if all have crashed, nobody has a log to recover from."},
+    omitted={
+        "VR5": "Affects only liveness: if all replicas crash, none has a log to recover from."
+    },
 )
 
 
@@ -55,8 +57,9 @@ bugs = Bugs(
     found_at={"views": 3},
     missed_at={"views": 2},
     source=VANLIGHTLY,
-    note="A request is committed, but one of the two replicas that have it does not know. It "
-    "learns of the next view, truncates its log, and now has a log of the latest view.",
+    note="A request is committed, but one of the two replicas that store it does not know that. "
+    "It learns of the next view and truncates its log, which now counts as a log of the latest "
+    "view.",
 )
 class TruncatesWhileCatchingUp(ViewstampedReplication):
     """A replica that learns of a later view removes requests not known to be committed."""
@@ -108,7 +111,7 @@ class RecoversIntoEarlierView(ViewstampedReplication):
     note="An isolated primary has two requests; the next view commits another one.",
 )
 class StartsWithLongestLog(ViewstampedReplication):
-    """A view starts with the longest log, whatever view it is from."""
+    """A view starts with the longest log, regardless of its last normal view."""
 
     def log_of_new_view(self, logs: Logs) -> Log:
         return max(logs, key=lambda of: (len(of[1].log), of[1].normal, of[0]))[1].log
@@ -147,10 +150,10 @@ class RecoversFromAnyPrimary(ViewstampedReplication):
     found_at={"views": 1, "faults": TWO_CRASHES},
     missed_at={"faults": CRASH},
     source="VRR 4.3, step 3",
-    note="Its log was empty at the first recovery, whose answers arrive again.",
+    note="The log was empty at the first recovery, whose responses are delivered again.",
 )
 class CountsOldResponses(ViewstampedReplication):
-    """A recovering replica ignores nonces, and counts answers to earlier recoveries."""
+    """A recovering replica ignores nonces, and counts responses to earlier recoveries."""
 
     def is_current_response(self, replica: Replica, response: RecoveryResponse) -> bool:
         return True
@@ -180,7 +183,7 @@ class ReusesNonce(ViewstampedReplication):
     source="VRR 4.3, step 3",
 )
 class RecoversFromOneResponse(ViewstampedReplication):
-    """A replica recovers from the first primary that answers."""
+    """A replica recovers from the first primary that responds."""
 
     def may_rejoin(self, answers: Answers) -> bool:
         return True
@@ -256,7 +259,7 @@ class StartsWithOneLog(ViewstampedReplication):
     missed_at={"clients": 1},
 )
 class SendsStateOfAnyView(ViewstampedReplication):
-    """A replica answers state transfer during a view change."""
+    """A replica serves a state transfer during a view change."""
 
     def may_send_state(self, replica: Replica, view: int) -> bool:
         return True
@@ -299,7 +302,7 @@ class RestartsWithEmptyLog(ViewstampedReplication):
     missed_at={"views": 1},
 )
 class RespondsDuringViewChange(ViewstampedReplication):
-    """A replica answers a recovering one during a view change."""
+    """A replica responds to a recovery request during a view change."""
 
     def may_answer_recovery(self, replica: Replica) -> bool:
         return True
@@ -339,7 +342,7 @@ class PreparesInOldViews(ViewstampedReplication):
     "VRC1",
     found_at={"views": 2},
     source="ours",
-    note="As VRR 8.2 says: if the view is on disk, one round of messages is enough.",
+    note="As VRR 8.2 states, one round of messages suffices if the view is persisted.",
 )
 class SendsLogAtOnce(ViewstampedReplication):
     """A replica sends DoViewChange without waiting for f others to leave the view."""
@@ -352,8 +355,8 @@ class SendsLogAtOnce(ViewstampedReplication):
     "VRC2",
     found_at={"views": 4, "nodes": 2},
     source="ours",
-    note="With three nodes, two that had a request in one view are a quorum, so it is not lost. "
-    "With five it may be, once the first primary leads again in the sixth view.",
+    note="With three replicas, two that stored a request in one view are a quorum, so it is not "
+    "lost. With five it may be, once the first primary leads again in the sixth view.",
 )
 class CountsOldAcks(ViewstampedReplication):
     """A primary counts PrepareOk messages of an earlier view that it led."""

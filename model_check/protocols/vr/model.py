@@ -44,13 +44,35 @@ def vr(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """Viewstamped Replication among ``nodes``, over the first ``views`` views.
+    """Viewstamped Replication with view changes and recovery.
 
-    There are ``clients`` clients with ``operations`` operations each. Each node may receive up to
-    ``requests`` requests for any of these; only the primary accepts them. With ``calm``, check
-    also that a primary commits its log once the network is calm. With ``refinement``, check instead
-    that every step is a step of the spec that is proved for any number of nodes, in which no
-    replica recovers.
+    Checks the safety of the replicated log. Any replica may receive a request, but only the primary
+    accepts it. Source: Liskov and Cowling, Viewstamped Replication Revisited, 2012.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        views: Maximum number of views.
+        clients: Number of clients.
+        operations: Number of operations per client.
+        requests: Maximum number of client requests per node.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check that, after GST, a primary commits its log.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes. The spec has no recovery, so crashes are rejected.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range, or two are incompatible.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import vr
+        >>> check(vr(nodes=2, views=1)).verdict.name
+        'HOLDS'
     """
     require_counts("vr", 1, MAX_LABELS, nodes=nodes, clients=clients, operations=operations)
     require_counts("vr", 1, views=views, requests=requests)
@@ -62,7 +84,7 @@ def vr(
     rotation = protocol(nodes=names, quorum=majority(names))
 
     def observe_replica(replica: Replica) -> spec.VrReplica | Down:
-        """Return the part of a replica that properties observe; without a log it counts as down."""
+        """Return the part of a replica that properties observe. Without a log it is down."""
         if isinstance(replica.status, Recovering | Retired):
             return DOWN
         return spec.VrReplica(
@@ -101,7 +123,7 @@ def vr(
     if faults.crashes:
         raise ModelError("vr: the spec has no recovery: check the refinement without crashes")
     if nodes == 1:
-        raise ModelError("vr: the refinement is read off messages: give it 2 or more nodes")
-    # A step beyond the bounds is checked before it is cut off.
+        raise ModelError("vr: the refinement mapping needs messages: give it 2 or more nodes")
+    # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
     log = requests * min(nodes, views) + 1
     return refined(model, VrMapping(rotation), refinement_of(rotation, commands, views + 1, log))

@@ -1,15 +1,15 @@
-"""Viewstamped Replication refines ViewChange: persisted views and messages are facts of the spec.
+"""The refinement mapping from Viewstamped Replication to the ViewChange spec.
 
 - ``seen``, ``left``: a later view is persisted.
-- ``started``, ``inherited``: StartView is sent, with the log that the view starts with.
-- ``normal``: the primary sends StartView; others receive it, or the state of a view.
+- ``started``, ``inherited``: StartView is sent, with the initial log of the view.
+- ``normal``: the primary sends StartView, or a backup receives StartView or NewState.
 - ``entry``, ``filled``: Prepare is sent.
-- ``acked``: the prefix of the view's log that a replica has: the primary sends Prepare; others send
-  PrepareOk, or receive the state.
-- ``committed``: a replica executes a request that is not known to be committed in its view or an
-  earlier one. It must be an ``entry``, and only committed requests get a reply.
+- ``acked``: the prefix of the view's log that a replica stores. It grows when the primary sends
+  Prepare, and when a backup sends PrepareOk or receives NewState.
+- ``committed``: a replica executes a request that is not yet recorded as committed in its view or
+  an earlier one. The request must be an ``entry``, and only committed requests may get a reply.
 
-The spec forgets nothing, so this holds only in models in which no replica recovers from a crash.
+Replicas in the spec never lose state, so the mapping holds only in models without crash recovery.
 """
 
 from collections.abc import Hashable
@@ -40,7 +40,7 @@ from paxiom.model_check.refinement.refinement import Refinement
 
 
 class VrMapping(Monitor):
-    """Records the tuples of the spec's relations."""
+    """Maps the events of Viewstamped Replication to tuples of the spec's relations."""
 
     def __init__(self, protocol: ViewstampedReplication) -> None:
         self.nodes = protocol.nodes
@@ -62,7 +62,7 @@ class VrMapping(Monitor):
                 return False
 
     def record(self, history: Hashable, event: MonitorEvent) -> Facts:
-        """Add new facts."""
+        """Add the facts that the event establishes."""
         assert isinstance(history, frozenset)
         facts, node = history, event.node
         match event:
@@ -83,7 +83,7 @@ class VrMapping(Monitor):
                 entry = Fact("entry", (view, index, request))
                 return facts | {entry} | (frozenset() if known else committed(view, index))
             case Emitted(effect=Reply(request) as reply):
-                return facts if is_answerable(facts, request) else facts | unknown(reply)
+                return facts if is_committed_request(facts, request) else facts | unknown(reply)
             case _:
                 return facts
 
@@ -98,7 +98,7 @@ def is_committed(facts: Facts, view: int, index: int) -> bool:
     return any(Fact("committed", (each, index)) in facts for each in range(view + 1))
 
 
-def is_answerable(facts: Facts, request: Hashable) -> bool:
+def is_committed_request(facts: Facts, request: Hashable) -> bool:
     """Return whether a request is committed at some index."""
     places = (each.terms for each in facts if each.relation == "entry")
     return any(

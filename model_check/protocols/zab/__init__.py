@@ -1,1 +1,1 @@
-"""Zab: its models, its facts for refinement, its bugs."""
+"""Zab: model, refinement mapping and mutants."""

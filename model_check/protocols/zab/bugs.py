@@ -1,4 +1,4 @@
-"""Mutants of Zab: bugs of ZooKeeper, gaps in the paper, and (ZB...) its other rules."""
+"""Mutants of Zab. Z01 to Z10 reproduce ZooKeeper bugs and gaps in the paper; ZB* remove rules."""
 
 from dataclasses import replace
 from typing import Any
@@ -37,9 +37,9 @@ bugs = Bugs(
     zab,
     violates="durability",
     omitted={
-        "Z06": "ZOOKEEPER-4925 needs leaders that send a DIFF; here they send whole histories.",
-        "Z07": "ZOOKEEPER-3642 needs leaders that send a SNAP; here they send whole histories.",
-        "Z08": "ZOOKEEPER-5094 needs leaders that send a TRUNC; here they send whole histories.",
+        "Z06": "ZOOKEEPER-4925 needs leaders that send a DIFF; here they send full histories.",
+        "Z07": "ZOOKEEPER-3642 needs leaders that send a SNAP; here they send full histories.",
+        "Z08": "ZOOKEEPER-5094 needs leaders that send a TRUNC; here they send full histories.",
         "Z11": "Needs fast leader election, which is left out here (SandTable, ZooKeeper#1).",
     },
 )
@@ -69,7 +69,7 @@ class AcknowledgesBeforeWriting(Zab):
     source="ZOOKEEPER-2845",
 )
 class DeliversPending(Zab):
-    """A node that loses its leader delivers its whole history, committed or not."""
+    """A node that loses its leader delivers its full history, committed or not."""
 
     def delivered_without_leader(self, server: Server) -> int:
         return len(server.history)
@@ -100,7 +100,7 @@ class WritesEpochFirst(Zab):
     source="ZOOKEEPER-4646; ZOOKEEPER-4685",
 )
 class RespondsBeforePersisting(Zab):
-    """A node answers before it persists its state."""
+    """A node responds before it persists its state."""
 
     def order_effects(
         self, durable: tuple[Persist, ...], others: tuple[Effect, ...]
@@ -144,7 +144,7 @@ class ProposesOnlyToSynced(Zab):
     source=f"{ISSUES}, issue 3",
 )
 class CommitsFullHistory(Zab):
-    """A leader tells a late follower that the whole history it was sent is committed."""
+    """A leader commits, at a follower that joins late, the full history that it sent there."""
 
     def commit_on_joining(self, server: Server, acked: Zxid) -> Zxid:
         return acked
@@ -294,7 +294,7 @@ class CommitsAlone(Zab):
     "ZB14", length=21, found_at={**ONE_EPOCH, "nodes": 4, "requests": 2}, missed_at={"nodes": 3}
 )
 class DeliversFullHistory(Zab):
-    """A follower delivers its whole history on any commit."""
+    """A follower delivers its full history on any commit."""
 
     def index_to_deliver(self, history: History, zxid: Zxid) -> int:
         return len(history)
@@ -354,7 +354,7 @@ class ReorderingChannels(Zab):
     source="ZooKeeper up to 3.3.3 (Medeiros 2012; ZOOKEEPER-3608)",
 )
 class ComparesZxids(Zab):
-    """A leader chooses the history with the last zxid, whatever epoch it is from."""
+    """A leader chooses the history with the highest zxid, ignoring the current epochs."""
 
     def recency(self, report: Report) -> tuple[int, Zxid]:
         return 0, super().recency(report)[1]
@@ -362,7 +362,7 @@ class ComparesZxids(Zab):
 
 @bugs.survivor("ZBC1", found_at=ONE_ELECTION, source="ours")
 class FollowsAnyLeader(Zab):
-    """A follower accepts messages from any leader: its promised epoch has only one."""
+    """A follower accepts messages from any leader. Its promised epoch has only one leader."""
 
     def follows(self, server: Server, source: NodeId) -> bool:
         return isinstance(server.role, Follower)
@@ -370,7 +370,7 @@ class FollowsAnyLeader(Zab):
 
 @bugs.survivor("ZBC2", found_at=ONE_ELECTION, source="ours")
 class PicksEpochAlone(Zab):
-    """A leader proposes an epoch without a quorum: nodes that have promised it do not follow."""
+    """A leader picks an epoch without a quorum. Nodes that have already promised it reject it."""
 
     def may_pick_epoch(self, named: Named) -> bool:
         return True

@@ -32,7 +32,7 @@ def observe_transaction(transaction: Transaction) -> spec.Transaction:
 
 
 def replica(server: Server) -> spec.ZabReplica | Down:
-    """Return the part of a node that properties observe; without its disk it counts as down."""
+    """Return the part of a node that properties observe. After disk loss it counts as down."""
     if isinstance(server.role, Retired):
         return DOWN
     stable = server.stable
@@ -60,13 +60,37 @@ def zab(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """Zab among ``nodes``, over the first ``epochs`` epochs.
+    """Zab, the atomic broadcast protocol of ZooKeeper.
 
-    The oracle names one of the first ``leaders`` nodes to each node, up to ``elections`` times
-    after each start. Each leader may receive up to ``requests`` client requests, for one of
-    ``value_count`` values. With ``calm``, check also that an epoch begins once the network is
-    calm and the oracle names the first node to all. With ``refinement``, check
-    instead that every step is a step of the spec that is proved for any number of nodes.
+    Checks the safety of the replicated log, and primary order. Leader election is an oracle that
+    may name a different leader to each node. Source: Junqueira, Reed and Serafini, Zab, DSN 2011.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        leaders: Number of nodes that the oracle may name.
+        epochs: Maximum number of epochs.
+        elections: Maximum number of times that a node consults the oracle after each start.
+        requests: Maximum number of client requests per leader.
+        value_count: Number of distinct values that clients propose.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check that an epoch begins after GST, when the oracle always names the first
+            node.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import zab
+        >>> check(zab(nodes=2, leaders=1, epochs=1, elections=1)).verdict.name
+        'HOLDS'
     """
     require_counts("zab", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("zab", 1, epochs=epochs, elections=elections, requests=requests)
@@ -109,8 +133,8 @@ def zab(
     if not refinement:
         return model
     assert isinstance(model.protocol, Zab)
-    # The views of an epoch are ordered, so their leaders are not interchangeable. A step beyond the
-    # bounds is checked before it is cut off.
+    # The views of an epoch are ordered, so their leaders are not symmetric. The spec needs one more
+    # epoch, because a step that exceeds a bound is checked before it is pruned.
     return refined(
         replace(model, symmetry=(names[leaders:], commands)),
         ZabMapping(model.protocol),

@@ -1,18 +1,18 @@
-"""Zab refines ViewChange: persisted state and delivered transactions are facts of the spec.
+"""The refinement mapping from Zab to the ViewChange spec.
 
-A view is an epoch with one of its possible leaders; at most one view of an epoch starts. View 0 is
-epoch 0, in which all nodes start. Values are transactions.
+A view is a pair of an epoch and one of its possible leaders, and at most one view of each epoch
+starts. All nodes begin in epoch 0, which is view 0. The spec's values are transactions.
 
-- ``seen``, ``left``: an epoch is promised. Until a view of the epoch starts, this counts for the
-  first of its views.
-- ``started``, ``inherited``: the first node that persists having joined an epoch leads it, and the
-  view starts with its history. Nodes that have promised the epoch have then seen that view.
-- ``normal``: a node persists that it has joined an epoch.
-- ``entry``, ``filled``, ``acked``: the persisted history of a node that has joined. Only the leader
-  adds to it, but the others must have the same, so it is also the log of the view.
-- ``committed``: a transaction, and all before it, is delivered in the epoch of the node.
+- ``seen``, ``left``: an epoch is promised. Until a view of that epoch starts, the promise counts
+  for its first view.
+- ``started``, ``inherited``: the first node to persist an epoch as current is its leader, and the
+  view starts with that node's history. Nodes that promised the epoch have then seen this view.
+- ``normal``: a node persists an epoch as current.
+- ``entry``, ``filled``, ``acked``: the persisted history of a node that has joined the epoch. Only
+  the leader extends it and followers must match it, so it is also the log of the view.
+- ``committed``: a node delivers a transaction, which commits it and its prefix in the node's epoch.
 
-If a disk loses something, the fact is withdrawn, which no action of the spec allows.
+If persisted state is lost, its facts are retracted, which no action of the spec allows.
 """
 
 from collections.abc import Hashable, Mapping
@@ -36,10 +36,10 @@ from paxiom.model_check.refinement.refinement import Refinement
 
 
 class ZabMapping(Monitor):
-    """Records the tuples of the spec's relations."""
+    """Maps the effects of Zab to tuples of the spec's relations."""
 
     def __init__(self, protocol: Zab) -> None:
-        """Number views as the leaders of ``protocol`` are, epoch by epoch."""
+        """Number the views by epoch, then by the leader's position in ``protocol.leaders``."""
         self.nodes, self.leaders = protocol.nodes, protocol.leaders or protocol.nodes
 
     def initial(self) -> Facts:
@@ -55,7 +55,7 @@ class ZabMapping(Monitor):
                 return False
 
     def record(self, history: Hashable, event: MonitorEvent) -> Facts:
-        """Add new facts."""
+        """Add the facts that the event establishes."""
         assert isinstance(history, frozenset)
         assert isinstance(event, Emitted)
         facts = history
@@ -74,17 +74,17 @@ class ZabMapping(Monitor):
         return (epoch - 1) * len(self.leaders) + 1 if epoch else 0
 
     def started_view(self, facts: Facts, epoch: int) -> int | None:
-        """Return the view of an epoch that has started, or None."""
+        """Return the started view of an epoch, or None."""
         views = range(self.first_view(epoch), self.first_view(epoch + 1))
         return next((view for view in views if Fact("started", (view,)) in facts), None)
 
     def view(self, facts: Facts, epoch: int) -> int:
-        """Return the view of an epoch that has started, or its first."""
+        """Return the started view of an epoch, or else its first view."""
         found = self.started_view(facts, epoch)
         return self.first_view(epoch) if found is None else found
 
     def stored(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
-        """Add the facts of persisted state, and withdraw those that it no longer has."""
+        """Add the facts of a persisted state, and retract those that it no longer supports."""
         facts |= moved(node, self.view(facts, stable.promised))
         entries = dict(enumerate(stable.history, 1))
         if stable.current and self.started_view(facts, stable.current) is None:

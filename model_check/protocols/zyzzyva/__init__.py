@@ -1,1 +1,1 @@
-"""Zyzzyva: its model and its bugs."""
+"""Zyzzyva: model and mutants."""

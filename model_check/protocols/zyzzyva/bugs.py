@@ -1,4 +1,4 @@
-"""Bugs of Zyzzyva: B09 and B09b are in the published protocol; the others remove a rule."""
+"""Mutants of Zyzzyva. B09 and B09b are bugs of the published protocol."""
 
 from paxiom.impl.byzantine.zyzzyva import (
     Certificate,
@@ -24,13 +24,13 @@ bugs = Bugs(zyzzyva, violates="one request completes")
     "B09",
     length=28,
     source=PAPER,
-    note="A faulty replica keeps a certificate to itself. In the next view, another "
-    "request completes with all answers. Then the old certificate is reported.",
-    random_miss="not found in 61 runs",
+    note="A Byzantine replica withholds a commit certificate. In the next view, another request "
+    "completes on the fast path. Then the replica reports the old certificate.",
+    random_miss="not found in 61 examples",
     **THREE_VIEWS,
 )
 class PrefersCertificates(Zyzzyva):
-    """A certificate goes before what f+1 replicas executed in a later view."""
+    """A commit certificate takes precedence over what f+1 replicas executed in a later view."""
 
     def is_outdated(self, certificate: Certificate, order: OrderRequest) -> bool:
         return False
@@ -40,13 +40,13 @@ class PrefersCertificates(Zyzzyva):
     "B09b",
     length=29,
     source=PAPER,
-    note="As B09, but the other request completes with a certificate, too. All histories are "
-    "equally long in the first slot, so that the older one may be taken.",
-    random_miss="not found in 59 runs",
+    note="As B09, but the other request also completes with a commit certificate. With one slot "
+    "all histories have the same length, so the older certificate may win.",
+    random_miss="not found in 59 examples",
     **THREE_VIEWS,
 )
 class PrefersLongHistories(Zyzzyva):
-    """Of two certificates, that of the longer history is taken, not that of the later view."""
+    """A view change prefers the certificate with the longer history, not the later view."""
 
     def best_certificate(self, certificates: Certificates) -> Certificate | None:
         oldest = min(certificates, key=lambda each: (each[1].view, each[0]), default=None)
@@ -63,15 +63,15 @@ class ExecutesTwice(Zyzzyva):
         return order.view == replica.view
 
 
-@bugs.add("ZY2", length=16, random_miss="not found in 85 runs", **TWO_VIEWS)
+@bugs.add("ZY2", length=16, random_miss="not found in 85 examples", **TWO_VIEWS)
 class SmallCertificates(Zyzzyva):
-    """A certificate consists of f+1 answers."""
+    """A commit certificate needs only f+1 responses."""
 
     def is_certificate(self, equal: frozenset[NodeId]) -> bool:
         return self.weak.is_quorum(equal)
 
 
-@bugs.add("ZY3", length=13, random_miss="not found in 84 runs", **TWO_VIEWS)
+@bugs.add("ZY3", length=13, random_miss="not found in 84 examples", **TWO_VIEWS)
 class StartsWithFewReports(Zyzzyva):
     """A view starts with the reports of f+1 replicas."""
 
@@ -79,9 +79,9 @@ class StartsWithFewReports(Zyzzyva):
         return self.weak.is_quorum({node for node, _ in reports})
 
 
-@bugs.add("ZY4", length=16, random_miss="not found in 51 runs", **TWO_VIEWS)
+@bugs.add("ZY4", length=16, random_miss="not found in 51 examples", **TWO_VIEWS)
 class KeepsOnlyCertified(Zyzzyva):
-    """A view starts without what was executed but not certified."""
+    """A view change drops requests that were executed speculatively but have no certificate."""
 
     def common_order(self, orders: Orders) -> OrderRequest | None:
         return None

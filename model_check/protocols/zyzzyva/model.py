@@ -1,4 +1,4 @@
-"""Zyzzyva's agreement on the first request, with a Byzantine node."""
+"""Zyzzyva's agreement on the first slot, in a bounded environment with a Byzantine replica."""
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
@@ -24,9 +24,9 @@ from paxiom.spec.property import Explanation, Subject, always, reachable
 
 @dataclass(frozen=True, slots=True)
 class ClientKnowledge:
-    """What clients know: answers of honest nodes, and the one that completed each request.
+    """The responses that clients have from honest replicas, and those that completed a request.
 
-    It is assumed that so many ``byzantine`` nodes answer whatever is missing.
+    ``byzantine`` further replicas are assumed to supply any matching response that is missing.
     """
 
     byzantine: int
@@ -35,28 +35,28 @@ class ClientKnowledge:
 
 
 def subject(answer: SpecResponse | LocalCommit) -> SpecResponse | Certificate:
-    """Return what has the view and the request."""
+    """Return the part of a response that names the view and the request."""
     return answer.certificate if isinstance(answer, LocalCommit) else answer
 
 
 class Clients(Monitor):
-    """Complete requests with equal answers of all nodes, or acknowledgements of a quorum."""
+    """Completes a request on matching responses from all replicas, or a quorum of local commits."""
 
     def __init__(self, nodes: int, quorum: int, byzantine: int) -> None:
-        """Take their numbers."""
+        """Take the number of replicas, the quorum size and the number of Byzantine replicas."""
         self.byzantine = byzantine
         self.enough = {SpecResponse: nodes - byzantine, LocalCommit: quorum - byzantine}
 
     def initial(self) -> ClientKnowledge:
-        """Return no answers."""
+        """Return the state before any response."""
         return ClientKnowledge(self.byzantine)
 
     def watches(self, event: MonitorEvent) -> bool:
-        """Watch what clients are told."""
+        """Watch responses to clients."""
         return isinstance(event, Emitted) and isinstance(event.effect, Reply)
 
     def record(self, history: Hashable, event: MonitorEvent) -> ClientKnowledge:
-        """Count an answer, unless its request has completed."""
+        """Count a response, unless its request has completed."""
         assert isinstance(history, ClientKnowledge)
         match event:
             case Emitted(node, Reply(SpecResponse() | LocalCommit() as answer)):
@@ -65,17 +65,17 @@ class Clients(Monitor):
                 return history
 
     def count(
-        self, told: ClientKnowledge, node: NodeId, answer: SpecResponse | LocalCommit
+        self, known: ClientKnowledge, node: NodeId, answer: SpecResponse | LocalCommit
     ) -> ClientKnowledge:
-        """Add an answer; when they are enough, forget those for the same request."""
+        """Add a response. If it completes its request, discard the others for that request."""
         request = subject(answer).request
-        if request in {subject(each).request for each in told.completed}:
-            return told
-        answers = told.answers | {(node, answer)}
+        if request in {subject(each).request for each in known.completed}:
+            return known
+        answers = known.answers | {(node, answer)}
         if sum(each == answer for _, each in answers) < self.enough[type(answer)]:
-            return replace(told, answers=answers)
+            return replace(known, answers=answers)
         others = frozenset(each for each in answers if subject(each[1]).request != request)
-        return ClientKnowledge(told.byzantine, others, told.completed | {answer})
+        return ClientKnowledge(known.byzantine, others, known.completed | {answer})
 
 
 # --- properties -------------------------------------------------------------------------------
@@ -84,43 +84,43 @@ Honest = tuple[bool | None, ...]  # None for a Byzantine node
 
 
 def is_honest(replica: Replica) -> bool:
-    """Show nothing of a node but that it is honest."""
+    """Observe only that a replica is honest."""
     return isinstance(replica, Replica)
 
 
-def completed(honest: Honest, told: ClientKnowledge) -> frozenset[SpecResponse | LocalCommit]:
-    """Return what has completed, unless fewer nodes are Byzantine than was assumed.
+def completed(honest: Honest, known: ClientKnowledge) -> frozenset[SpecResponse | LocalCommit]:
+    """Return the completed requests, or none if fewer replicas are Byzantine than assumed.
 
-    Nothing is missed: a node that behaves may as well be called Byzantine.
+    This loses no counterexample, because a Byzantine replica may also follow the protocol.
     """
-    return told.completed if honest.count(None) >= told.byzantine else frozenset()
+    return known.completed if honest.count(None) >= known.byzantine else frozenset()
 
 
-def _completions(nodes: tuple[NodeId, ...], honest: Honest, told: ClientKnowledge) -> Explanation:
-    found = sorted(completed(honest, told), key=lambda each: subject(each).view)
-    sentences = (f"{subject(each).request} in view {subject(each).view}" for each in found)
-    lying = ", ".join(node for node, shown in zip(nodes, honest, strict=True) if shown is None)
+def _completions(nodes: tuple[NodeId, ...], honest: Honest, known: ClientKnowledge) -> Explanation:
+    found = sorted(completed(honest, known), key=lambda each: subject(each).view)
+    completions = (f"{subject(each).request} in view {subject(each).view}" for each in found)
+    byzantine = ", ".join(node for node, shown in zip(nodes, honest, strict=True) if shown is None)
     return Explanation(
-        f"Completed: {', '.join(sentences)}. Byzantine: {lying or 'none'}.", (*found,)
+        f"Completed: {', '.join(completions)}. Byzantine: {byzantine or 'none'}.", (*found,)
     )
 
 
 @always(Subject.ALL, explain=_completions)
-def one_request_completes(honest: Honest, told: ClientKnowledge) -> bool:
+def one_request_completes(honest: Honest, known: ClientKnowledge) -> bool:
     """No two requests complete in the same slot."""
-    return len(completed(honest, told)) <= 1
+    return len(completed(honest, known)) <= 1
 
 
 @reachable(Subject.ALL)
-def fast_path_completes(honest: Honest, told: ClientKnowledge) -> bool:
-    """A request completes with the answers of all nodes."""
-    return any(isinstance(each, SpecResponse) for each in completed(honest, told))
+def fast_path_completes(honest: Honest, known: ClientKnowledge) -> bool:
+    """A request completes with matching responses from all replicas."""
+    return any(isinstance(each, SpecResponse) for each in completed(honest, known))
 
 
 @reachable(Subject.ALL)
-def slow_path_completes(honest: Honest, told: ClientKnowledge) -> bool:
+def slow_path_completes(honest: Honest, known: ClientKnowledge) -> bool:
     """A request completes with a commit certificate."""
-    return any(isinstance(each, LocalCommit) for each in completed(honest, told))
+    return any(isinstance(each, LocalCommit) for each in completed(honest, known))
 
 
 def zyzzyva(
@@ -132,9 +132,30 @@ def zyzzyva(
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(byzantine=1),
 ) -> Model:
-    """Zyzzyva among ``nodes``, over the first ``views`` views.
+    """Zyzzyva: speculative Byzantine agreement on one slot.
 
-    Clients send ``requests`` requests, which compete for the first slot.
+    Checks that at most one request completes. The view change includes a fix for the bugs that
+    Abraham et al. found (arXiv 1712.01367). Source: Kotla et al., Zyzzyva, SOSP 2007.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        views: Maximum number of views.
+        requests: Number of requests that compete for the slot.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import Faults, check
+        >>> from paxiom.protocols import zyzzyva
+        >>> check(zyzzyva(nodes=2, views=1, faults=Faults())).verdict.name
+        'HOLDS'
     """
     require_counts("zyzzyva", 1, MAX_LABELS, nodes=nodes, requests=requests)
     require_counts("zyzzyva", 1, views=views)
@@ -152,7 +173,7 @@ def zyzzyva(
         properties=(
             one_request_completes,
             fast_path_completes,
-            # With fewer than four nodes, a certificate takes all answers.
+            # With fewer than four nodes, a certificate needs every response.
             *((slow_path_completes,) if faulty else ()),
         ),
         network=network,

@@ -1,8 +1,8 @@
 """Mutants of Raft in elections and in persisting votes.
 
-The notes derive the lengths by hand, except for messages that must be lost to make room for others.
-An election takes three steps with three nodes: the candidate's timeout, one vote cast, and the same
-vote counted.
+The notes derive the counterexample lengths by hand, listing separately the messages that must be
+lost to stay within the network's capacity. With three nodes, an election takes three steps: the
+candidate times out, one server votes, and the candidate counts that vote.
 """
 
 from dataclasses import replace
@@ -25,7 +25,7 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.model import raft
 
 CRASH, NO_FAULT = Faults(crashes=1), Faults()
-# At most one message waits for a node, so that three terms can be exhausted; others must be lost.
+# At most one message in flight to each node, which makes three terms small enough to explore.
 ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 # Only elections: no entry is ever created.
 ONE_TERM = {"nodes": 3, "terms": 1, "max_log": 0, "noop": False}
@@ -34,7 +34,7 @@ TWO_TERMS = {**ONE_TERM, "terms": 2}
 SPECULA = "found by Specula, specula-org/specula-case-studies"
 TWO_ELECTIONS = (
     "it takes two elections in one term, but without a bound on terms every timeout starts a new "
-    "one; not found in 316 runs"
+    "one; not found in 316 examples"
 )
 TWO_IN_A_TERM = "An election whose winner crashes in its last step, a recovery, another election."
 
@@ -43,9 +43,9 @@ bugs = Bugs(
     violates="election safety",
     examples=350,
     omitted={
-        "R06": "Orders logs by the leader's name before the index. Here a term has one leader, so "
-        "its name adds nothing. In openraft a term may have several; its maintainers answered that "
-        "the bug cannot happen there either (databendlabs/openraft#1722).",
+        "R06": "Orders logs by leader ID before the index. Here a term has one leader, so the ID "
+        "adds nothing. In openraft a term may have several, but its maintainers replied that the "
+        "bug cannot occur there either (databendlabs/openraft#1722).",
     },
 )
 
@@ -63,7 +63,7 @@ def without_vote(server: Server) -> Server:
     missed_at={"terms": 2},
     source="sile/noraft#22; liferaft#8",
     note="Two elections, an entry committed, the first leader again (6 + 2 + 4, five losses).",
-    random_miss="it takes three terms, each with logs of a certain shape; not found in 316 runs",
+    random_miss="it takes three terms with particular logs; not found in 316 examples",
 )
 class ComparesLengthsOnly(Raft):
     """A voter compares only the lengths of the logs, not the terms of their last entries."""
@@ -79,7 +79,7 @@ class ComparesLengthsOnly(Raft):
     found_at={"nodes": 3, "terms": 2, "max_log": 2, "requests": 1, "network": ONE_AT_A_TIME},
     missed_at={"max_log": 1},
     source="a classic error, the opposite of R03",
-    note="Only a client's entry is a second one of the same term. Ten steps, and five losses.",
+    note="A second entry in the same term needs a client request. Ten steps, and five losses.",
 )
 class ComparesLastTermsOnly(Raft):
     """A voter compares only the terms of the last entries, not the lengths of the logs."""
@@ -142,9 +142,9 @@ class ForgetsTerm(Raft):
     found_at={**TWO_TERMS, "faults": CRASH, "network": ONE_AT_A_TIME},
     missed_at={"terms": 1},
     source=f"sofastack/sofa-jraft#1241; baidu/braft: two files for term and vote ({SPECULA})",
-    note="An election; a voter times out and rejects the leader's heartbeat, which tells the "
-    "leader of the new term; it crashes between the two writes and recovers with its old term "
-    "and no vote; another election (3 + 3 + 1 + 3, five losses). R09b is harmless.",
+    note="An election; a voter times out and rejects the leader's heartbeat, so the leader learns "
+    "the new term; it crashes between the two writes and recovers with its old term and no vote; "
+    "another election (3 + 3 + 1 + 3, five losses). The opposite order, R09b, is safe.",
     random_miss=TWO_ELECTIONS,
 )
 class WritesVoteThenTerm(Raft):
@@ -184,7 +184,7 @@ class WritesTermThenVote(Raft):
     examples=1500,
 )
 class ClearsVoteForLeader(Raft):
-    """A server that hears from the leader of its term clears its vote."""
+    """A server clears its vote on a message from the leader of its term."""
 
     def follow(self, server: Server, leader: NodeId) -> Server:
         return without_vote(super().follow(server, leader))
@@ -192,9 +192,9 @@ class ClearsVoteForLeader(Raft):
 
 @bugs.survivor("CCF5891", found_at=TWO_TERMS, source="microsoft/CCF#5891")
 class FormerCandidateVotes(Raft):
-    """A candidate that hears from the leader of its term clears its vote for itself.
+    """A candidate clears its vote for itself on a message from the leader of its term.
 
-    It may then vote again, but its first vote elected nobody.
+    It may then vote again, which is safe because its first vote elected nobody.
     """
 
     def follow(self, server: Server, leader: NodeId) -> Server:
@@ -214,8 +214,8 @@ class FormerCandidateVotes(Raft):
 class CountsOldVotes(Raft):
     """A candidate counts votes from earlier terms.
 
-    So does a server that requests votes one after the other and then leads without checking its
-    term again.
+    The same happens in a server that requests votes sequentially and becomes leader without
+    rechecking its term.
     """
 
     def is_current_vote(self, server: Server, vote: RequestVoteResponse) -> bool:
@@ -228,14 +228,14 @@ class CountsOldVotes(Raft):
     found_at={**ONE_TERM, "nodes": 4},
     missed_at={"nodes": 3},
     source="microsoft/coyote-samples#8",
-    note="Two elections in which one vote is counted twice (4 + 4). With three nodes one vote is "
-    "enough, so that a second one never counts.",
-    random_miss="as R07; not found in 307 runs, but after 170 within the bounds (bounded=True)",
+    note="Two elections in which one vote is counted twice (4 + 4). With three nodes one vote "
+    "already wins, so a duplicate never matters.",
+    random_miss="as R07; not found in 307 examples, but after 170 within the bounds (bounded=True)",
 )
 class CountsVotesTwice(Raft):
-    """A candidate counts a duplicated vote twice, as a counter would.
+    """A candidate counts a duplicated vote twice, as an integer counter would.
 
-    Here votes are a set, so a vote that arrives again counts as another node's if that decides the
+    Votes are a set here, so the mutant credits the duplicate to another node if that wins the
     election.
     """
 
@@ -260,7 +260,7 @@ class CountsVotesTwice(Raft):
     random_miss=TWO_ELECTIONS,
 )
 class RespondsBeforePersisting(Raft):
-    """A server answers before it persists its state."""
+    """A server responds before it persists its state."""
 
     def order_effects(
         self, durable: tuple[Persist, ...], others: tuple[Effect, ...]
@@ -275,7 +275,7 @@ class RespondsBeforePersisting(Raft):
     found_at=LIVENESS,
     missed_at={"nodes": 2},
     source="goraft#53; adjoint-io/raft#121; sile/noraft#24",
-    random_miss="random runs end",
+    random_miss="a liveness bug, and random traces are finite",
 )
 class StaysCandidate(Raft):
     """A candidate ignores the leader of its own term, until it times out and starts another."""
@@ -295,7 +295,7 @@ class StaysCandidate(Raft):
     found_at=LIVENESS,
     missed_at={"nodes": 2},
     source="sile/noraft#24",
-    random_miss="random runs end",
+    random_miss="a liveness bug, and random traces are finite",
 )
 class FollowsItsVote(Raft):
     """A server ignores the leader of its term if it has voted for another."""

@@ -1,4 +1,4 @@
-"""Mutants that take several extensions of Raft."""
+"""Mutants that need several extensions of Raft together."""
 
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.full import FullRaft
@@ -18,10 +18,10 @@ bugs = Bugs(raft_full)
     found_at={**SWAP, "terms": 1, "max_log": 3, "faults": Faults(crashes=1)},
     missed_at={"max_log": 2},
     source="async-raft#133; moby/swarmkit#238; databendlabs/openraft#1808",
-    note="A server that was replaced restarts, and takes itself for the only one.",
+    note="A server that was replaced restarts, and believes that it is the only member.",
 )
 class SnapshotWithoutMembers(FullRaft):
-    """A snapshot does not contain the members."""
+    """A snapshot does not contain the configuration."""
 
     def members_for_snapshot(self, server: Server) -> Configuration | None:
         return None
@@ -34,10 +34,10 @@ class SnapshotWithoutMembers(FullRaft):
     found_at={"nodes": 2, "terms": 1, "max_log": 2},
     missed_at={"max_log": 1},
     source="canonical/raft#250; ClickHouse/ClickHouse#105784",
-    note="If the entry with these members is replaced by another, the snapshot stays.",
+    note="If the configuration entry is overwritten later, the snapshot still contains it.",
 )
 class SnapshotWithLatestMembers(FullRaft):
-    """A snapshot contains members that are not committed yet."""
+    """A snapshot contains a configuration that is not yet committed."""
 
     def members_for_snapshot(self, server: Server) -> Configuration | None:
         return self.members_of(server)

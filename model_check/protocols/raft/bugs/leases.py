@@ -1,4 +1,4 @@
-"""Mutants of leases in Raft: a leader reads though there is a later one."""
+"""Mutants of leader leases in Raft: a deposed leader serves a stale read."""
 
 from typing import Any
 
@@ -11,21 +11,21 @@ from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 
-# With one term there are no other leaders whose writes a reader could miss. Clocks do not matter to
-# a transfer: they stand still.
+# Clocks are irrelevant to a transfer, so they do not advance.
 TRANSFER: dict[str, Any] = {"requests": 3, "skew": None}
 
+# With one term there is no second leader whose writes a read could miss.
 bugs = Bugs(raft_leases, violates="linearizability", missed_at={"terms": 1})
 
 
 @bugs.add("V16", length=25, wrong={"skew": 2}, source="tikv/tikv#964; etcd-io/etcd#8450")
 class ClocksDriftFurther(LeaseRaft):
-    """Clocks are further apart than the margin allows."""
+    """Clock skew exceeds what the margin allows for."""
 
 
 @bugs.add("V16b", length=27, source="Ongaro's thesis, section 6.4.1")
 class NoMargin(LeaseRaft):
-    """A leader holds its lease for the whole time granted, but by its own clock."""
+    """A leader uses its lease for the full duration, with no margin for clock skew."""
 
     def lease_duration(self) -> int:
         return self.lease_ticks
@@ -33,7 +33,7 @@ class NoMargin(LeaseRaft):
 
 @bugs.add("V17", length=16, source="etcd-io/raft#166; sofastack/sofa-jraft#34")
 class LeaseLastsUntilItStepsDown(LeaseRaft):
-    """A leader reads as long as it leads: it may notice too late that nobody hears it."""
+    """A leader serves reads until it steps down, which may be too late in a partition."""
 
     def holds_lease(self, server: LeaseServer) -> bool:
         return isinstance(server.role, Leader)
@@ -57,7 +57,7 @@ class CampaignsDespiteGrant(LeaseRaft):
 
 @bugs.add("V17d", length=22, found_at={"faults": Faults(crashes=1)})
 class ForgetsGrant(LeaseRaft):
-    """A restarted server votes at once, though a lease that it granted may still be held."""
+    """A restarted server votes at once, although a lease that it granted may be live."""
 
     def grant_after_restart(self) -> int:
         return 0
@@ -67,7 +67,7 @@ class ForgetsGrant(LeaseRaft):
     "V18", length=27, found_at=TRANSFER, source="etcd-io/etcd#12704; databendlabs/openraft#1747"
 )
 class ReadsDuringTransfer(LeaseTransferRaft):
-    """A leader reads under its lease though it has told another server to take over."""
+    """A leader serves reads under its lease after it has sent TimeoutNow."""
 
     def holds_lease(self, server: LeaseServer) -> bool:
         return LeaseRaft.holds_lease(self, server)
@@ -75,7 +75,7 @@ class ReadsDuringTransfer(LeaseTransferRaft):
 
 @bugs.add("V18b", length=28, found_at=TRANSFER, source="tikv/raft-rs#234; etcd-io/raft#99")
 class ResumesAfterTimeoutNow(LeaseTransferRaft):
-    """A leader whose successor has not been heard of resumes, and reads; the message was late."""
+    """A leader aborts a transfer and serves reads, although its TimeoutNow is still in flight."""
 
     def may_resume(self, server: TransferServer) -> bool:
         return True

@@ -1,7 +1,8 @@
 """Mutants of Raft in replication, commitment and persisting logs.
 
-The notes derive the lengths by hand. An election takes three steps: a timeout, a vote cast, and the
-same vote counted. An entry is stored in one step, and committed in another when the answer arrives.
+The notes derive the counterexample lengths by hand. An election takes three steps: a timeout, a
+vote cast, and that vote counted. Storing an entry takes one step, and committing it on the response
+takes another.
 """
 
 from collections.abc import Hashable
@@ -41,21 +42,23 @@ STALE_TAIL = {"nodes": 3, "terms": 2, "max_log": 1, "network": ONE_AT_A_TIME}
 SHORT_MESSAGES = {"nodes": 3, "terms": 1, "max_log": 2, "requests": 1, "batch": 1}
 AGAIN = {"nodes": 2, "terms": 3, "max_log": 2}
 FAR_BEHIND = {**AGAIN, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
-BETWEEN_EFFECTS = "a node must crash between two effects of a certain step; not found in 103 runs"
-ALONE = "No other property breaks within these bounds."
+BETWEEN_EFFECTS = (
+    "a node must crash between two effects of a certain step; not found in 103 examples"
+)
+ALONE = "No other property is violated within these bounds."
 
 bugs = Bugs(
     raft,
     examples=350,
     omitted={
-        "R28": "Costs only liveness: a leader that should step down stays; it has no lease here.",
-        "R30": "Half of it is R29; the rest needs reads and a commit index on disk.",
+        "R28": "Affects only liveness: a leader fails to step down, and it has no lease here.",
+        "R30": "One half is R29; the other needs reads and a persisted commit index.",
     },
 )
 
 
 def resumed(protocol: Raft, node: NodeId, stable: Stable, left: Log) -> Server:
-    """Lead again with the log that is ``left`` if ``node``, one of two, was the leader.
+    """Resume as leader with the log ``left``, if ``node`` was the leader of a two-node cluster.
 
     With two nodes, a vote for itself and an entry of its term mean that it was elected.
     """
@@ -65,8 +68,8 @@ def resumed(protocol: Raft, node: NodeId, stable: Stable, left: Log) -> Server:
     return Server(node, replace(stable, log=left), Leader(frozenset(peers)))
 
 
-def is_answer(effect: Effect) -> bool:
-    """Return whether ``effect`` answers a leader."""
+def is_response(effect: Effect) -> bool:
+    """Return whether ``effect`` sends an AppendEntriesResponse."""
     return isinstance(effect, Send) and isinstance(effect.message, AppendEntriesResponse)
 
 
@@ -77,9 +80,9 @@ def is_answer(effect: Effect) -> bool:
     found_at={**FIGURE_8, "terms": 4},
     missed_at={"terms": 3},
     source="logcabin#44; PySyncObj#169; async-raft#108; canonical/raft#220; nats-server#7955",
-    note="18 steps, and 8 that only make room for messages. With longer messages the new leader's "
-    "no-op travels with the old entry, and then committing both is right.",
-    random_miss="it takes 26 steps over four terms in a certain order; not found in 316 runs",
+    note="18 steps, and 8 that only keep the network within its capacity. With larger batches the "
+    "new leader's no-op travels with the old entry, and committing both is then correct.",
+    random_miss="it takes 26 steps over four terms in a certain order; not found in 316 examples",
 )
 class CommitsOldTerms(Raft):
     """A leader commits entries of earlier terms by counting replicas (RAFT Figure 8)."""
@@ -95,14 +98,14 @@ class CommitsOldTerms(Raft):
     found_at={**ONE_ENTRY, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="a classic error",
-    note="An election; an answer and a crash; a commit; a recovery (3 + 3). R13 is about votes.",
+    note="An election; a response and a crash; a commit; a recovery (3 + 3). R13 is about votes.",
     random_miss=BETWEEN_EFFECTS,
 )
 class AcknowledgesBeforePersisting(Raft):
     """A follower acknowledges entries before it persists them."""
 
     def order_effects(self, durable: Effects, others: Effects) -> Effects:
-        return (*sorted((*durable, *others), key=lambda each: not is_answer(each)),)
+        return (*sorted((*durable, *others), key=lambda each: not is_response(each)),)
 
 
 @bugs.add(
@@ -112,12 +115,12 @@ class AcknowledgesBeforePersisting(Raft):
     found_at={"nodes": 2, "terms": 2, "max_log": 2, "liveness": True},
     missed_at={"terms": 1},
     source="zhebrak/raftos#30",
-    note="The second leader has an entry of the first, which it may only commit together with its "
-    "own. It stops there, and sends heartbeats for ever.",
-    random_miss="random runs end",
+    note="The second leader has an entry of the first, which it may commit only together with its "
+    "own. It stops at that entry, and sends heartbeats forever.",
+    random_miss="a liveness bug, and random traces are finite",
 )
 class StopsAtOldTerms(Raft):
-    """A leader looking for entries to commit stops at the first one that it may not commit."""
+    """A leader stops advancing its commit index at the first entry of an earlier term."""
 
     def advance_commit_index(self, server: Server) -> Server:
         assert isinstance(server.role, Leader)
@@ -141,8 +144,8 @@ class ResumesLeading(Raft):
     found_at=RESTART,
     missed_at={"faults": NO_FAULT},
     source="KAFKA-10527 (apache/kafka#9348)",
-    note="An election, an entry stored; a crash, a recovery, a request (3 + 1 + 3). To resume with "
-    "the whole log is harmless: R14b.",
+    note="An election, an entry stored; a crash, a recovery, a request (3 + 1 + 3). Resuming with "
+    "an intact log is safe: see R14b.",
 )
 class ResumesWithoutTail(Raft):
     """A leader that restarts without the end of its log continues to lead its term."""
@@ -209,7 +212,7 @@ class EmptyHeartbeats(Raft):
     source="copycat#265; scylladb#9965; rabbitmq/ra#508; etcd#1203",
     note="Needs empty heartbeats. If they carry the entries that a peer is missing, stale entries "
     "are deleted before anything after them is committed.",
-    random_miss="a heartbeat must reach a stale log before a rejection does; not found in 103 runs",
+    random_miss="a heartbeat must reach a stale log first; not found in 103 examples",
 )
 class CommitsToEndOfLog(EmptyHeartbeats):
     """A follower commits up to the end of its log, not up to the last new entry."""
@@ -261,7 +264,7 @@ class CommitDecreases(Raft):
     note=ALONE,
 )
 class MatchDecreases(Raft):
-    """A late answer decreases a peer's match index."""
+    """A late response decreases a peer's match index."""
 
     def after_success(self, peer: Peer, index: int) -> Peer:
         return replace(peer, match=index, next=max(peer.next, index + 1))
@@ -277,7 +280,7 @@ class MatchDecreases(Raft):
     note=f"An election, an entry stored and committed. {ALONE}",
 )
 class NextStaysBehind(Raft):
-    """An answer increases a peer's match index, but not its next index."""
+    """A response increases a peer's match index, but not its next index."""
 
     def after_success(self, peer: Peer, index: int) -> Peer:
         return replace(peer, match=max(peer.match, index))
@@ -293,7 +296,7 @@ class NextStaysBehind(Raft):
     note="Hidden by leaders that start with a no-op: their first message deletes stale entries.",
 )
 class AcknowledgesFullLog(Raft):
-    """A follower acknowledges its whole log, not only what the message covers."""
+    """A follower acknowledges its entire log, not only what the message covers."""
 
     def acknowledged_index(self, log: Log, append: AppendEntries) -> int:
         return len(log)
@@ -306,7 +309,7 @@ class AcknowledgesFullLog(Raft):
     found_at=AGAIN,
     missed_at={"terms": 2},
     source="microsoft/CCF#5927, #5991",
-    note=f"{ALONE} Resent entries do harm together with R18.",
+    note=f"{ALONE} Combined with R18, the resent entries cause data loss.",
 )
 class RejectionRewinds(Raft):
     """A late rejection decreases a peer's next index to its match index."""
@@ -366,7 +369,7 @@ class AcceptsGapWhenEmpty(Raft):
     random_miss=BETWEEN_EFFECTS,
 )
 class AppliesBeforePersisting(Raft):
-    """A server applies entries, and answers clients, before it persists them."""
+    """A server applies entries and responds to clients before it persists them."""
 
     def order_effects(self, durable: Effects, others: Effects) -> Effects:
         return (*sorted((*durable, *others), key=lambda each: not isinstance(each, Apply)),)

@@ -17,16 +17,17 @@ LOST = "committed entries stay"
 bugs = Bugs(
     raft_membership,
     omitted={
-        "J08": "etcd-io/etcd#12359: no leader can be elected, as members count only once they are "
-        "applied. That is the rule which J06 removes.",
-        "J10": "etcd-io/raft, commit bd3c759: a leader proposes again and again to leave joint "
-        "consensus. Here it uses latest configuration, which has that entry at once.",
-        "J11": "etcd-io/etcd#10563: of two servers the leader leaves, and the other never learns "
-        "that it may go on alone. Here members count once they are in the log.",
-        "J13": "camunda/camunda#63163: a server restarts with old members, which it had stored "
-        "apart from the log. Here they are in the log.",
-        "J15": "Jepsen's tests of RethinkDB: a server that was cut off is given other members "
-        "outside the log. Here there is no such way.",
+        "J08": "etcd-io/etcd#12359: no leader can be elected, because a configuration takes "
+        "effect only when it is applied. J06 makes the same change.",
+        "J10": "etcd-io/raft, commit bd3c759: a leader repeatedly proposes to leave joint "
+        "consensus. Here it uses the configuration in its log, which has that entry at once.",
+        "J11": "etcd-io/etcd#10563: the leader of two servers removes itself, and the other never "
+        "learns that it is the only voter. Here a configuration takes effect once it is in the "
+        "log.",
+        "J13": "camunda/camunda#63163: a server restarts with a stale configuration, stored "
+        "separately from the log. Here the configuration is in the log.",
+        "J15": "Jepsen's tests of RethinkDB: a partitioned server is reconfigured outside the "
+        "log. Here that is not possible.",
     },
 )
 
@@ -42,7 +43,7 @@ bugs = Bugs(
     slow=True,
 )
 class ChangesMembersAtOnce(Membership):
-    """A leader changes the members before anything of its own term is committed."""
+    """A leader changes the configuration before it has committed an entry of its own term."""
 
     def has_committed(self, server: Server) -> bool:
         return True
@@ -87,7 +88,7 @@ class SwitchesAtOnce(Membership):
     source="microsoft/CCF#3948",
 )
 class CountsTheUnion(Membership):
-    """Joint consensus needs one majority of all voters, old and new, in place of two."""
+    """Joint consensus uses one majority of the old and new voters together, not one of each."""
 
     def quorum_of(self, server: Server) -> QuorumSystem:
         members = self.members_of(server)
@@ -120,7 +121,7 @@ class CountsNonVoters(Membership):
     source="etcd-io/etcd#7280; etcd-io/etcd#11284",
 )
 class UsesAppliedConfiguration(Membership):
-    """A server goes by the members that it has applied, not by those in its log."""
+    """A server uses the last applied configuration, not the latest one in its log."""
 
     def members_of(self, server: Server) -> Configuration:
         return self.settled_members(server)
@@ -140,10 +141,10 @@ class UsesAppliedConfiguration(Membership):
     },
     missed_at={"faults": Faults()},
     source="etcd-io/etcd#10998",
-    note="Of three servers and a new one, one stops: the new one has to vote.",
+    note="One of three servers crashes permanently after a fourth is added, whose vote is needed.",
 )
 class NewServerDoesNotVote(Membership):
-    """A server does not vote before it knows that it may, though the candidate does."""
+    """A server does not vote until its own log shows that it is a voter."""
 
     def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         return self.may_campaign(server) and super().may_grant_vote(server, candidate, request)
@@ -158,7 +159,7 @@ class NewServerDoesNotVote(Membership):
     source="etcd-io/etcd#12136",
 )
 class StaysInInheritedJointConsensus(Membership):
-    """A new leader does not end the joint consensus that another has begun."""
+    """A new leader does not leave a joint configuration that an earlier leader entered."""
 
     def may_leave_joint(self, server: Server) -> bool:
         changes = [each for each in server.log if isinstance(each.command, Configuration)]
@@ -174,7 +175,7 @@ class StaysInInheritedJointConsensus(Membership):
     source="microsoft/CCF#5919; Ongaro's thesis, Figure 4.6",
 )
 class StopsCampaigningEarly(Membership):
-    """A server stands for no election once its removal is in its log, though not committed."""
+    """A server stops campaigning once its removal is in its log, before that is committed."""
 
     def may_campaign(self, server: Server) -> bool:
         return server.id in self.members_of(server).voters
@@ -189,7 +190,7 @@ class StopsCampaigningEarly(Membership):
     source="braft, found by Specula (CA-6); RAFT, section 6",
 )
 class DropsRemovedPeers(Membership):
-    """A removed server hears nothing more, so that it stands for elections."""
+    """A leader stops replicating to a removed server at once, so that server keeps campaigning."""
 
     def peers_of(self, server: Server) -> tuple[NodeId, ...]:
         return tuple(sorted(self.members_of(server).present - {server.id}))
@@ -218,7 +219,7 @@ class LeavesJointConsensusEarly(Membership):
     source="etcd-io/etcd#11038",
 )
 class RemovedLeaderStays(Membership):
-    """A leader that was removed goes on leading."""
+    """A leader that has been removed does not step down."""
 
     def is_out(self, server: Server) -> bool:
         return False

@@ -1,4 +1,4 @@
-"""Split brain in Raft: what goes wrong in a partition without majorities, or without terms."""
+"""Split brain in Raft: a partition without majority quorums, or without term checks."""
 
 from paxiom.impl.raft import AppendEntries, Peer, Server
 from paxiom.model_check.protocols.bug import Bugs
@@ -19,7 +19,7 @@ class CommitsAlone(PreElectedRaft):
 
 @bugs.add("SB2", violates="commits agree", length=10, found_at={**SMALL, "liveness": True})
 class ObeysOldLeader(PreElectedRaft):
-    """A server accepts entries from the leader of an earlier term, once it hears it again."""
+    """A server accepts entries from the leader of an earlier term after the partition heals."""
 
     def is_current_leader(self, server: Server, append: AppendEntries) -> bool:
         return True

@@ -1,4 +1,4 @@
-"""Mutants of pre-vote and check-quorum in Raft: no leader, or none that stays."""
+"""Mutants of PreVote and CheckQuorum in Raft: no leader is elected, or none is stable."""
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
@@ -16,10 +16,11 @@ TWO = {**LIVENESS, "nodes": 2}
 bugs = Bugs(
     raft_pre_vote,
     omitted={
-        "V02": "etcd-io/etcd#8501: only some servers ask for pre-votes. The deadlock is that of "
-        "V03; here all servers run the same protocol.",
-        "V05": "hashicorp/raft#609: a pre-vote restarts the election timeout of the voter. Here "
-        "timeouts are no part of the protocol: the driver restarts them for the leader alone.",
+        "V02": "etcd-io/etcd#8501: only some servers use PreVote. The deadlock is that of V03; "
+        "here all servers run the same protocol.",
+        "V05": "hashicorp/raft#609: a pre-vote resets the voter's election timeout. Here timeouts "
+        "are not part of the protocol, and the driver resets them only on a message from the "
+        "leader.",
     },
 )
 
@@ -33,7 +34,7 @@ bugs = Bugs(
     source="etcd-io/etcd#8243; canonical/raft#279",
 )
 class IgnoresOtherTerms(PreVoteRaft):
-    """A server ignores pre-votes and requests for them if they are not of its own term."""
+    """A server ignores pre-vote requests and responses from other terms."""
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         if isinstance(message, RequestPreVote | PreVote) and message.term != state.term:
@@ -50,7 +51,7 @@ class IgnoresOtherTerms(PreVoteRaft):
     source="databendlabs/openraft#1796",
 )
 class LearnsNoTerm(PreVoteRaft):
-    """A server learns of no higher term from pre-votes, though it answers."""
+    """A server responds to pre-votes, but does not adopt a higher term from them."""
 
     def adopt_term(self, server: Server, message: Message) -> Server:
         if isinstance(message, RequestPreVote | PreVote):
@@ -60,10 +61,10 @@ class LearnsNoTerm(PreVoteRaft):
 
 @bugs.survivor("V04", found_at=TWO, source="hashicorp/raft#606")
 class IgnoresFormerLeader(PreVoteRaft):
-    """A server ignores its leader, too, when that has stepped down and asks for votes.
+    """A server ignores vote requests even from its own leader after that has stepped down.
 
-    There, the former leader was kept waiting as long as the other server sent it heartbeats. Here
-    followers send none, and their own timeouts end it.
+    In the report, the former leader was blocked for as long as the other server sent it heartbeats.
+    Here followers send none, and their election timeouts resolve it.
     """
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
@@ -79,7 +80,7 @@ class IgnoresFormerLeader(PreVoteRaft):
     source="canonical/raft#196",
 )
 class StaysCandidate(PreVoteRaft):
-    """A candidate that was not elected starts the next term without asking again."""
+    """A candidate that loses an election starts the next term without a new pre-vote."""
 
     def needs_pre_votes(self, server: Server) -> bool:
         return not isinstance(server.role, Candidate)
@@ -94,7 +95,7 @@ class StaysCandidate(PreVoteRaft):
     source="Ongaro's thesis, section 9.6",
 )
 class SkipsPreVote(PreVoteRaft):
-    """A server starts an election without a pre-vote: one that was isolated deposes the leader."""
+    """A server campaigns without a pre-vote, so one that was isolated disrupts the leader."""
 
     def needs_pre_votes(self, server: Server) -> bool:
         return False
@@ -102,9 +103,9 @@ class SkipsPreVote(PreVoteRaft):
 
 @bugs.survivor("V06c", found_at={**TWO, "max_log": 1, "noop": True}, source="ClickHouse/NuRaft#134")
 class IgnoresLogOfPreCandidate(PreVoteRaft):
-    """A server grants a pre-vote to a candidate for which it would not vote.
+    """A server grants a pre-vote to a candidate whose log is not up-to-date.
 
-    An election fails for it, but others get their turn.
+    That candidate loses the election, but another can still win.
     """
 
     def may_grant_pre_vote(self, server: Server, request: RequestPreVote) -> bool:
@@ -115,8 +116,8 @@ class IgnoresLogOfPreCandidate(PreVoteRaft):
 class LeaderGrantsPreVote(PreVoteRaft):
     """A leader grants pre-votes.
 
-    There, it then fails an assertion. Here it loses the lead to a server that a heartbeat has
-    reached too late, which may happen in any case.
+    In the report, it then fails an assertion. Here it is deposed by a server that received a
+    heartbeat too late, which can happen anyway.
     """
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
@@ -134,9 +135,9 @@ class LeaderGrantsPreVote(PreVoteRaft):
     source=f"Cloudflare, 2 November 2020; {HOWARD}",
 )
 class VotesAgainstItsLeader(PreVoteRaft):
-    """A server grants votes though it hears from its leader, and one broken link is enough.
+    """A server grants votes although it has a live leader (no leader stickiness).
 
-    The two servers that it separates depose each other for ever.
+    One broken link is then enough: the servers at its two ends depose each other forever.
     """
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
@@ -152,7 +153,7 @@ class VotesAgainstItsLeader(PreVoteRaft):
     source=HOWARD,
 )
 class SkipsCheckQuorum(PreVoteRaft):
-    """A leader that hears from no quorum goes on, and those who still hear it elect no other."""
+    """A leader without a quorum does not step down, and its followers block any election."""
 
     def hears_quorum(self, server: Server) -> bool:
         return True

@@ -1,4 +1,4 @@
-"""Mutants of reads in Raft that do not use the log: most return an old value."""
+"""Mutants of ReadIndex in Raft. Most return a stale value."""
 
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft, ReadServer
@@ -13,15 +13,15 @@ bugs = Bugs(
     found_at=SMALL,
     missed_at={"terms": 1},
     omitted={
-        "V15": "tikv/tikv#9239: a leader keeps two commit indexes, checks one and answers with the "
-        "other. Here there is one, and the bug would be V12.",
+        "V15": "tikv/tikv#9239: a leader keeps two commit indexes, checks one and responds with "
+        "the other. With the single commit index here, the bug would be V12.",
     },
 )
 
 
 @bugs.add("V12", length=19, source="etcd-io/etcd#7331; RedisLabs/redisraft#18; adjoint-io/raft#41")
 class ReadsBeforeFirstCommit(ReadIndexRaft):
-    """A new leader reads what it knows to be committed, though it may not know of all."""
+    """A new leader serves reads before it has committed an entry of its own term."""
 
     def read_index(self, server: Server) -> int:
         return server.commit
@@ -29,7 +29,7 @@ class ReadsBeforeFirstCommit(ReadIndexRaft):
 
 @bugs.add("V13", length=16, source="hashicorp/consul#54; Kingsbury on etcd and Consul (2014)")
 class SkipsLeadershipCheck(ReadIndexRaft):
-    """A leader reads its own state, though there may be a later leader."""
+    """A leader serves reads without confirming that it is still the leader."""
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         return True
@@ -43,11 +43,11 @@ class SkipsLeadershipCheck(ReadIndexRaft):
     source="as etcd-io/etcd#20418, stale reads after a pause",
 )
 class CountsOldConfirmations(ReadIndexRaft):
-    """A leader counts confirmations of earlier rounds, from before the read was asked."""
+    """A leader counts confirmations from rounds that began before the read."""
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
-        loyal = {node for node, _ in server.confirmed}
-        return self.quorum_of(server).is_quorum({server.id, *loyal})
+        confirmers = {node for node, _ in server.confirmed}
+        return self.quorum_of(server).is_quorum({server.id, *confirmers})
 
 
 @bugs.add(
@@ -58,7 +58,7 @@ class CountsOldConfirmations(ReadIndexRaft):
     source="tikv/raft-rs#368",
 )
 class ReadsBeforeApplying(FollowerReadRaft):
-    """A follower that knows what it has to see reads before it has applied that."""
+    """A follower serves a read before it has applied the log up to the read index."""
 
     def is_applied(self, server: Server, read: PendingRead) -> bool:
         return read.index is not None
@@ -74,4 +74,4 @@ class ReadsBeforeApplying(FollowerReadRaft):
     source="RedisLabs/redisraft#22; willemt/raft#120; floyd#17",
 )
 class WritesNoNoop(ReadIndexRaft):
-    """A new leader writes nothing, so that it does not learn what is committed, and reads wait."""
+    """A new leader appends no no-op, so it never learns the commit index and reads block."""

@@ -1,4 +1,4 @@
-"""Bugs of sessions, on Raft."""
+"""Mutants of client sessions on Raft."""
 
 from collections.abc import Hashable
 from dataclasses import replace
@@ -35,7 +35,7 @@ bugs = Bugs(raft_sessions)
     source="rabbitmq/ra#145; tidwall/summitdb#5",
 )
 class AppliesAgain(Sessions):
-    """A request that a client sends again takes effect again."""
+    """A retried request is executed again."""
 
     def is_repeated(self, session: Session, request: Request) -> bool:
         return False
@@ -50,10 +50,10 @@ class AppliesAgain(Sessions):
     source="RedisLabs/redisraft#568",
 )
 class SnapshotWithoutResponses(Replicated):
-    """A snapshot has the clients of a service, but not the last request of each."""
+    """A snapshot contains the sessions, but not the last response of each."""
 
-    def snapshot(self, copy: Replica) -> Table:
-        table: Table = copy.machine
+    def snapshot(self, replica: Replica) -> Table:
+        table: Table = replica.machine
         opened = {client: Session(Response(client, 0, None), 0) for client in table.sessions}
         return replace(table, sessions=Map(opened))
 
@@ -67,7 +67,7 @@ class SnapshotWithoutResponses(Replicated):
     source="atomix/atomix#330",
 )
 class ExpiresByOwnClock(Replicated):
-    """A copy expires sessions when its own clock says so, not at a place in the log."""
+    """A replica expires sessions by its local clock, not at a position in the log."""
 
     def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
         if not isinstance(command, Request) or command.client != CLOCK:
@@ -82,10 +82,10 @@ class ExpiresByOwnClock(Replicated):
     found_at={**ALONE, "max_log": 1, "calls": 2},
     missed_at={"calls": 1},
     source="atomix/copycat#261; atomix/atomix#466",
-    note="The client has given up its first request, which was lost.",
+    note="The client has abandoned its first request, which was lost.",
 )
 class WaitsForSkippedRequest(Sessions):
-    """A client that skips a number is never answered again."""
+    """A client that skips a sequence number never gets another response."""
 
     def is_repeated(self, session: Session, request: Request) -> bool:
         return request.number != session.last.number + 1
@@ -100,7 +100,7 @@ class WaitsForSkippedRequest(Sessions):
     source=THESIS,
 )
 class StartsNewSession(Sessions):
-    """A client whose session has expired gets a new one, which does not know its requests."""
+    """A client whose session has expired gets a new one, which cannot detect its duplicates."""
 
     def session_of(self, table: Table, client: Client) -> Session | None:
         return table.sessions.get(client, Session(Response(client, 0, None), table.time))
@@ -115,7 +115,7 @@ class StartsNewSession(Sessions):
     source=THESIS,
 )
 class CachesNoResponses(Sessions):
-    """A request that a client sends again is answered, but not as it was the first time."""
+    """A retried request gets a different response than the original did."""
 
     def answer_again(self, session: Session, request: Request) -> Response:
         return Response(request.client, request.number, None)

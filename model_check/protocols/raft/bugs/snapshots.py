@@ -29,8 +29,8 @@ FOUND = "found by SandTable (EuroSys 2024)"
 bugs = Bugs(
     raft_snapshots,
     omitted={
-        "S09": "etcd-io/raft#124: a leader waits until a follower stores exactly what it was sent, "
-        "and not more. Here leaders keep no record of snapshots on their way.",
+        "S09": "etcd-io/raft#124: a leader waits until a follower stores exactly what it was "
+        "sent, and no more. Here leaders do not track snapshots in flight.",
     },
 )
 
@@ -44,7 +44,7 @@ bugs = Bugs(
     source=f"willemt/raft#118; RedisLabs/raft#49; {FOUND}",
 )
 class AppendsAgain(SnapshotRaft):
-    """A follower appends entries from the beginning of the log, though its snapshot has them."""
+    """A follower appends entries from the start of the log although its snapshot covers them."""
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
         if append.prev_index == 0 and compacted(log).last_included_index:
@@ -76,7 +76,7 @@ class SendsCompactedEntries(SnapshotRaft):
     source=f"willemt/raft#118; {FOUND}",
 )
 class TakesTermOfSnapshot(SnapshotRaft):
-    """A server that installs a snapshot returns to the term of the last entry in it."""
+    """A server that installs a snapshot resets its term to the last included term."""
 
     def stable_after_install(self, stable: CompactedStable, log: CompactedLog) -> CompactedStable:
         return replace(stable, term=log.term, log=log)
@@ -91,7 +91,7 @@ class TakesTermOfSnapshot(SnapshotRaft):
     source="camunda/camunda#6092",
 )
 class ForgetsNewerEntries(SnapshotRaft):
-    """A server that installs a snapshot discards its whole log, also what it has acknowledged."""
+    """A server that installs a snapshot discards its entire log, including acknowledged entries."""
 
     def log_after_install(self, log: Log, snapshot: Snapshot) -> CompactedLog:
         return CompactedLog(snapshot.index, snapshot.term, (), snapshot)
@@ -123,7 +123,7 @@ class KeepsConflictingEntry(SnapshotRaft):
     source="databendlabs/openraft#511",
 )
 class CompactedIsConflict(SnapshotRaft):
-    """A follower takes an entry that is in its snapshot for one that conflicts."""
+    """A follower treats a compacted entry as a conflicting one."""
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
         last_included_index = compacted(log).last_included_index
@@ -144,7 +144,7 @@ class CompactedIsConflict(SnapshotRaft):
     source="cockroachdb/cockroach#70109",
 )
 class CompactsUnappliedEntries(SnapshotRaft):
-    """A server discards its whole log, whatever its state machine has applied."""
+    """A server compacts its entire log, including entries that it has not applied."""
 
     def compactible(self, server: Server) -> int:
         return server.last_index
@@ -164,7 +164,7 @@ class CompactsUnappliedEntries(SnapshotRaft):
     source="braft, found by Specula (MC-2)",
 )
 class IgnoresHigherTerm(SnapshotRaft):
-    """A leader ignores the higher term in an answer about its snapshot."""
+    """A leader ignores a higher term in a response to InstallSnapshot."""
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         if isinstance(message, InstallSnapshotResponse) and message.term > state.term:
@@ -181,7 +181,7 @@ class IgnoresHigherTerm(SnapshotRaft):
     source="etcd-io/raft, commit 76f1249",
 )
 class ForgetsTermOfSnapshot(SnapshotRaft):
-    """A leader does not know the term of the last entry in its snapshot, and sends 0."""
+    """A leader sends 0 in place of the last included term of its snapshot."""
 
     def replicate_to(self, server: Server, peer: Peer) -> Send:
         send = super().replicate_to(server, peer)
@@ -218,7 +218,7 @@ class RestartsEmpty(SnapshotRaft):
     source="RedisLabs/redisraft#43; lni/dragonboat#409",
 )
 class TruncatesFirst(SnapshotRaft):
-    """A server discards entries on disk before the snapshot that replaces them is there."""
+    """A server truncates its log on disk before the snapshot that replaces it is durable."""
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
         assert isinstance(after, CompactedStable)
@@ -235,7 +235,7 @@ class TruncatesFirst(SnapshotRaft):
     missed_at={"max_log": 1},
 )
 class ReadsCompactedEntry(SnapshotRaft):
-    """A follower looks for the entry before those that it is sent, though its snapshot has it."""
+    """A follower looks up the previous entry of an AppendEntries although it is compacted."""
 
     def has_previous_entry(self, log: Log, append: AppendEntries) -> bool:
         return Raft.has_previous_entry(self, log, append)
@@ -249,7 +249,7 @@ class ReadsCompactedEntry(SnapshotRaft):
     missed_at={"max_log": 1},
 )
 class InstallsOldSnapshot(SnapshotRaft):
-    """A server installs a snapshot that is older than what it has committed."""
+    """A server installs a snapshot that is older than its commit index."""
 
     def is_needed(self, server: Server, install: InstallSnapshot) -> bool:
         return True
@@ -263,7 +263,7 @@ class InstallsOldSnapshot(SnapshotRaft):
     missed_at={"max_log": 1},
 )
 class MixesSnapshots(SnapshotRaft):
-    """A server puts together chunks of different snapshots."""
+    """A server assembles chunks of different snapshots."""
 
     def continues(self, part: PartialSnapshot, install: InstallSnapshot) -> bool:
         return True
@@ -277,7 +277,7 @@ class MixesSnapshots(SnapshotRaft):
     missed_at={"faults": Faults()},
 )
 class RestartsWithoutIndex(SnapshotRaft):
-    """A server restarts with commit index 0, and applies again what is in its snapshot."""
+    """A server restarts with commit index 0, and reapplies the entries in its snapshot."""
 
     def after_restart(self, node: NodeId, stable: Stable) -> Server:
         assert isinstance(stable, CompactedStable)

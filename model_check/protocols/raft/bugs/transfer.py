@@ -1,4 +1,4 @@
-"""Mutants of leadership transfer in Raft: the successor is not elected."""
+"""Mutants of leadership transfer in Raft: the transferee is not elected."""
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
@@ -23,7 +23,7 @@ bugs = Bugs(raft_transfer)
     source="canonical/raft#203",
 )
 class TransfereeRunsPreVote(TransferRaft):
-    """A successor asks for pre-votes, which nobody grants while the leader works."""
+    """The transferee starts with a pre-vote, which no server grants while it has a leader."""
 
     def take_over(self, server: Server) -> Step[Server]:
         return self.time_out(server)
@@ -38,7 +38,7 @@ class TransfereeRunsPreVote(TransferRaft):
     source="Ongaro's thesis, section 4.2.3",
 )
 class IgnoresTransferee(TransferRaft):
-    """A server ignores a successor, as any candidate while there is a leader."""
+    """A server that has a leader ignores the transferee like any other candidate."""
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         return PreVoteRaft.is_disruptive(self, server, candidate, request)
@@ -53,9 +53,9 @@ class IgnoresTransferee(TransferRaft):
     source="hashicorp/raft#487, #581",
 )
 class WritesDuringTransfer(TransferRaft):
-    """A leader goes on writing after it has told another server to take over.
+    """A leader keeps accepting writes after it has sent TimeoutNow.
 
-    The others then have more entries than the successor, and deny it their votes.
+    The other servers then have longer logs than the transferee, and deny it their votes.
     """
 
     def accepts_requests(self, server: TransferServer) -> bool:
@@ -71,7 +71,7 @@ class WritesDuringTransfer(TransferRaft):
     source="redpanda-data/redpanda#2606",
 )
 class TransfersToLaggingPeer(TransferRaft):
-    """A leader tells the first server that answers to take over, though it lacks entries."""
+    """A leader sends TimeoutNow to the first server that responds, even if its log is behind."""
 
     def may_transfer_to(self, server: TransferServer, peer: Peer) -> bool:
         return server.transferee in (None, peer.node)

@@ -15,7 +15,7 @@ bugs = Bugs(raft_witness)
     length=10,
     found_at={"terms": 2, "max_log": 2},
     missed_at={"terms": 1},
-    source="tikv/rfcs#31, which shows why not",
+    source="tikv/rfcs#31, which explains why it is unsafe",
 )
 class WitnessComparesTerms(WitnessedRaft):
     """A witness votes for a candidate with a shorter log, if its last term is the same."""
@@ -36,7 +36,7 @@ class WitnessComparesTerms(WitnessedRaft):
     source="tikv/tikv#14118; tikv/tikv#14268",
 )
 class WitnessLeads(WitnessedRaft):
-    """A witness stands for elections."""
+    """A witness campaigns for leadership."""
 
     def may_campaign(self, server: Server) -> bool:
         return True

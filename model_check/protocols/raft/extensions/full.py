@@ -40,7 +40,7 @@ from paxiom.spec.property import Down
 
 
 def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine | Down:
-    """Return the part of a server and its service that properties observe."""
+    """Return the part of a server and its state machine that properties observe."""
     first = frozenset(protocol.quorum.members)
     seen = member(first, replace(node.server, stable=uncompacted(node.server.stable)))
     voters_in_use = majorities(protocol.members_of(node.server))
@@ -68,11 +68,38 @@ def raft_full(
     faults: Faults = Faults(),
     refinement: bool = False,
 ) -> Model:
-    """Raft with all its extensions, as clusters run it.
+    """Raft with the extensions that a cluster runs.
 
-    The requests are to change the members and to hand over. See raft-membership, raft-snapshots,
-    raft-pre-vote and raft-transfer. With ``refinement``, check instead that every step is a step of
-    the spec that is proved for any number of servers.
+    Combines raft-membership, raft-snapshots, raft-pre-vote and raft-transfer. Client requests are
+    configuration changes and leadership transfers.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of initial voters.
+        spare: Number of further servers that can be added.
+        add: Number of spare servers that a change adds.
+        remove: Number of initial voters that a change removes.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        snapshot_every: Number of newly applied entries after which a node may take a snapshot.
+        trailing_entries: Number of entries covered by a snapshot that stay in the log.
+        requests: Maximum number of client requests per node.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_full
+        >>> check(raft_full(nodes=1)).verdict.name
+        'HOLDS'
     """
     require_counts("raft-full", 1, snapshot_every=snapshot_every)
     require_counts("raft-full", 0, trailing_entries=trailing_entries)

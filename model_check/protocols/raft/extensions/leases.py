@@ -1,4 +1,4 @@
-"""Raft whose leaders read under leases, in a bounded environment with clocks."""
+"""Raft with leader leases, in a bounded environment with clocks."""
 
 from dataclasses import replace
 from functools import partial
@@ -26,11 +26,35 @@ def raft_leases(
     network: Network = Network(lossy=True, capacity=1),
     faults: Faults = Faults(),
 ) -> Model:
-    """Raft with leases of ``term`` ticks, which leaders hold for ``margin`` ticks less.
+    """Raft with local reads under leader leases.
 
-    Clocks are at most ``skew`` ticks apart, or stand still. Only the first two servers receive
-    requests and time out; with leadership transfer, only the first one times out. Otherwise it is
-    like raft-reads.
+    Extends raft-reads with clocks, and checks linearizability. Only the first two servers receive
+    requests and time out; with leadership transfer, only the first one times out. Source: Ongaro's
+    thesis, section 6.4.1.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        lease_ticks: Duration of a lease at the node that grants it, in clock ticks.
+        margin: The leader gives up its lease this many ticks early, to allow for clock skew.
+        skew: Maximum difference between two clocks, in ticks. With None, clocks do not advance.
+        nodes: Number of nodes.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        requests: Maximum number of client requests per node.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_leases
+        >>> check(raft_leases(nodes=2, terms=1)).verdict.name
+        'HOLDS'
     """
     require_counts("raft-leases", 1, lease_ticks=lease_ticks, skew=skew)
     require_counts("raft-leases", 0, lease_ticks - 1, margin=margin)
@@ -46,24 +70,24 @@ def raft_leases(
     )
     assert model.requests
     kind: type = protocol
-    first, leaves = model.nodes[:2], issubclass(kind, TransferRaft)
-    commands = (*model.requests.commands, *((TransferLeadership(),) if leaves else ()))
+    first, transfers = model.nodes[:2], issubclass(kind, TransferRaft)
+    commands = (*model.requests.commands, *((TransferLeadership(),) if transfers else ()))
     return replace(
         model,
         name="raft-leases",
         requests=Requests(nodes=first, commands=commands, per_node=requests),
-        bounds=(*model.bounds, only_time_out(first[:1] if leaves else first)),
-        symmetry=() if leaves else (first,),
+        bounds=(*model.bounds, only_time_out(first[:1] if transfers else first)),
+        symmetry=() if transfers else (first,),
         skew=skew,
     )
 
 
 def only_time_out(nodes: tuple[NodeId, ...]) -> Bound:
-    """Let only these servers time out; any may stand if a leader tells it to."""
+    """Let only these servers time out. Any server may still campaign on TimeoutNow."""
 
     def within(node: Replica) -> bool:
         server = node.server
-        stands = PreCandidate if isinstance(server, TransferServer) else Candidate
-        return server.id in nodes or not isinstance(server.role, stands)
+        timed_out = PreCandidate if isinstance(server, TransferServer) else Candidate
+        return server.id in nodes or not isinstance(server.role, timed_out)
 
     return Bound(f"only {' and '.join(nodes)} time out", within)

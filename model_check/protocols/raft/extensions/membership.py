@@ -1,4 +1,4 @@
-"""Raft whose members change, in a bounded environment."""
+"""Raft with membership changes, in a bounded environment."""
 
 from dataclasses import replace
 from functools import partial
@@ -47,13 +47,13 @@ def observe_entry(entry: Entry) -> plain_spec.Entry:
 
 
 def member(first: frozenset[NodeId], server: Server) -> spec.MemberReplica | Down:
-    """Return the part of a server that properties observe; ``first`` were the voters at first."""
+    """Return the part of a server that properties observe; ``first`` are the initial voters."""
     log = tuple(map(observe_entry, server.log))
     return with_more(replica(server), spec.MemberReplica, log=log, node=server.id, first=first)
 
 
 def changes(old: Nodes, new: Nodes, add: int, remove: int) -> tuple[ConfChange, ...]:
-    """Return all changes that add so many of the ``new`` servers, and remove so many others."""
+    """Return every change that adds ``add`` of ``new`` and removes ``remove`` of ``old``."""
     found = product(combinations(new, add), combinations(old, remove))
     return tuple(ConfChange(frozenset(some), frozenset(others)) for some, others in found)
 
@@ -76,12 +76,41 @@ def raft_membership(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """Raft that begins with ``nodes`` servers, while ``spare`` others wait to become members.
+    """Raft with membership changes and joint consensus.
 
-    Each server may be asked for up to ``requests`` changes, while it leads: to add ``add`` of the
-    others, and to remove ``remove`` of the first. With ``learners``, new servers may be learners
-    first. With ``refinement``, check instead that every step is a step of the spec that is proved
-    for any number of servers. Otherwise it is like raft.
+    Checks Raft's safety properties (RAFT Figure 3) across single-server changes and joint
+    consensus. Source: Ongaro's thesis, chapter 4.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of initial voters.
+        spare: Number of further servers that can be added.
+        add: Number of spare servers that a change adds.
+        remove: Number of initial voters that a change removes.
+        learners: Also allow spare servers to be added as learners.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        requests: Maximum number of configuration changes requested per server.
+        batch: Maximum number of entries per AppendEntries message.
+        noop: A new leader appends a no-op, so logs grow even without clients.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check that, after GST, a change completes and no removed server disrupts the
+            leader.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_membership
+        >>> check(raft_membership(nodes=1, terms=1)).verdict.name
+        'HOLDS'
     """
     require_counts("raft-membership", 1, MAX_LABELS, nodes=nodes)
     require_counts("raft-membership", 0, spare=spare, remove=remove, add=add, requests=requests)
@@ -128,6 +157,6 @@ def raft_membership(
     )
     if not refinement:
         return model
-    # A step beyond the bounds is checked before it is cut off.
+    # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
     facts = MembershipMapping(changing, terms + 1, max_log + 1)
     return refined(model, facts, refinement_of(changing, commands, terms + 1, max_log + 1))

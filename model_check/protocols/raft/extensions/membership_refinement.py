@@ -1,18 +1,20 @@
-"""Raft with membership changes refines its spec: what is recorded of each relation.
+"""The refinement mapping from Raft with membership changes to its spec.
 
-An entry of the spec is a term and an index, whatever the command; members are the sets of which
-majorities are needed.
+An entry of the spec is a (term, index) pair, without the command. A configuration is the tuple of
+voter sets that each need a majority.
 
-- ``seen``, ``left``, ``vote``, ``end``: the persisted state; also a vote or acknowledgement that is
-  sent before it is persisted.
-- ``stood``: a new vote for oneself is persisted, with the end of the log before that.
-- ``contains``, ``last_change``, ``members``: a node persists an entry that no log has. Only the
+- ``seen``, ``left``, ``vote``, ``end``: the persisted state. A vote or acknowledgement that is sent
+  before it is persisted also counts.
+- ``stood``: a candidate persists a new vote for itself. The fact includes the end of its log.
+- ``contains``, ``last_change``, ``members``: a node persists an entry that no log has yet. Only the
   leader of its term can have created it, even if it crashes before it announces itself.
-- ``leader``, ``term_end``, ``elected``, ``deposed``: a node leads, with the votes it has then.
-- ``acked``: an acknowledgement is sent, or a leader persists its own entry.
-- ``committed``, ``settled``, ``passed``, ``bound``: a node applies an entry beyond what is known to
-  be committed. The leader of its term has then committed the next own entry that a quorum has
-  acknowledged. Or a leader changes the members, for which it must have committed the last change.
+- ``leader``, ``term_end``, ``elected``, ``deposed``: a node becomes leader, with the votes cast for
+  it so far.
+- ``acked``: a follower sends an acknowledgement, or a leader persists its own entry.
+- ``committed``, ``settled``, ``passed``, ``bound``: a node applies an entry that is not yet
+  recorded as committed. The leader of the node's term has then committed its next entry that a
+  quorum has acknowledged. A new configuration entry likewise implies that the previous one is
+  committed.
 - ``applied``: a node applies an entry.
 """
 
@@ -40,7 +42,7 @@ ORIGIN: Place = (0, 0)
 
 
 class MembershipMapping(RaftMappingBase):
-    """Records the tuples of the spec's relations, for terms and logs up to a bound."""
+    """Maps effects to tuples of the spec's relations, for bounded terms and logs."""
 
     def __init__(self, protocol: Membership, terms: int, log: int) -> None:
         self.nodes, self.first = protocol.nodes, protocol.first
@@ -55,7 +57,7 @@ class MembershipMapping(RaftMappingBase):
         return frozenset((*begun, first, *ends, *seen))
 
     def record(self, history: Hashable, event: MonitorEvent) -> Facts:
-        """Add new facts; a log may also end elsewhere."""
+        """Add the facts that the event establishes, and update the end of the node's log."""
         assert isinstance(history, frozenset)
         assert isinstance(event, Emitted)
         facts, node = history, event.node
@@ -75,7 +77,7 @@ class MembershipMapping(RaftMappingBase):
                 return facts
 
     def stored(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
-        """Persist term, vote and log; an entry that is in no log yet was created by its leader."""
+        """Record the persisted term, vote and log. A new entry was created by its leader."""
         end = only(facts, "end", node)
         if stable.vote is not None:
             vote = Fact("vote", (node, stable.term, stable.vote))
@@ -88,7 +90,7 @@ class MembershipMapping(RaftMappingBase):
             if Fact("contains", (place, place)) not in facts:
                 facts = self.created(facts, node, before, place, entry)
             before = place
-        # The spec knows already what is in this log. If that is not true, this is no step of it.
+        # These facts should already hold. If one is new, no action of the spec matches the step.
         log = [(entry.term, index) for index, entry in enumerate(stable.log, 1)]
         facts |= {Fact("contains", (before, each)) for each in log}
         return facts - {Fact("end", (node, end))} | {Fact("end", (node, before))}
@@ -114,7 +116,7 @@ class MembershipMapping(RaftMappingBase):
         }
 
     def led(self, facts: Facts, node: NodeId, term: int) -> Facts:
-        """Elect a leader, unless it leads, with all votes that it has."""
+        """Record a new leader with all the votes cast for it so far."""
         if Fact("leader", (node, term)) in facts:
             return facts
         end = only(facts, "stood", node, term)
@@ -127,7 +129,7 @@ class MembershipMapping(RaftMappingBase):
         }
 
     def covered(self, facts: Facts, term: int, place: Place) -> Facts:
-        """Commit an entry, unless what is committed up to ``term`` contains it."""
+        """Commit an entry, unless an entry committed in ``term`` or earlier already covers it."""
         known = (each for (each,) in tuples(facts, "committed") if each[0] <= term)
         if any(Fact("contains", (each, place)) in facts for each in known):
             return facts
@@ -135,7 +137,7 @@ class MembershipMapping(RaftMappingBase):
         return after if after != facts else self.settled(facts, place)
 
     def committed(self, facts: Facts, term: int, place: Place) -> Facts:
-        """Commit the next own entry of a leader, from ``place`` on, that a quorum has, if any."""
+        """Commit the first entry of ``term``, from ``place`` on, that a quorum has acknowledged."""
         end = only(facts, "term_end", term)
         needed = only(facts, "members", only(facts, "last_change", end))
         for each in self.places:
@@ -144,7 +146,7 @@ class MembershipMapping(RaftMappingBase):
         return facts
 
     def settled(self, facts: Facts, place: Place) -> Facts:
-        """Record that an entry is committed, and by whom."""
+        """Record that an entry is committed, and which nodes acknowledged it."""
         below = [each for each in self.places if each < place]
         later = [each for each in self.terms if each > place[0]]
         passed = [(each, term) for each in below for term in later]
@@ -161,7 +163,7 @@ class MembershipMapping(RaftMappingBase):
 
 
 def acked(facts: Facts, node: NodeId, up_to: Place) -> Facts:
-    """Return the facts of a node that stores what the leader of a term has created in it."""
+    """Return the facts of a node that acknowledges a term's entries up to an index."""
     term, index = up_to
     own = (each for each, same in tuples(facts, "contains") if each == same and each[0] == term)
     return frozenset(Fact("acked", (node, each)) for each in own if each[1] <= index)
@@ -178,12 +180,12 @@ def tuples(facts: Facts, relation: str) -> Iterator[tuple[Any, ...]]:
 
 
 def related(facts: Facts, relation: str, *to: Hashable) -> set[Any]:
-    """Return what stands last in the tuples of a relation that begin with these terms."""
+    """Return the last element of each tuple of a relation that starts with ``to``."""
     return {each[-1] for each in tuples(facts, relation) if each[:-1] == to}
 
 
 def only(facts: Facts, relation: str, *to: Hashable) -> Any:
-    """Return the only term that is so related."""
+    """Return the single result of :func:`related`."""
     (found,) = related(facts, relation, *to)
     return found
 
@@ -192,22 +194,22 @@ def only(facts: Facts, relation: str, *to: Hashable) -> Any:
 
 
 def majorities(members: Configuration) -> Voters:
-    """Return the sets of which majorities are needed."""
+    """Return the voter sets that each need a majority: two during joint consensus, else one."""
     return tuple(filter(None, (members.outgoing, members.voters)))
 
 
 def is_quorum(nodes: frozenset[NodeId], needed: Voters) -> bool:
-    """Return whether the nodes have all majorities."""
+    """Return whether the nodes include a majority of every voter set."""
     return all(2 * len(nodes & each) > len(each) for each in needed)
 
 
 def places(terms: int, log: int) -> tuple[Place, ...]:
-    """Return the places of all entries, in the order of the spec."""
+    """Return all (term, index) pairs, in the order of the spec's entries."""
     return (ORIGIN, *product(range(1, terms + 1), range(1, log + 1)))
 
 
 def possible_members(first: Configuration, changes: Iterable[ConfChange]) -> tuple[Voters, ...]:
-    """Return all members that the changes can lead to, at once or by joint consensus."""
+    """Return all configurations reachable by the changes, including joint ones."""
     found, waiting = {majorities(first): first}, [first]
     while waiting:
         now = waiting.pop()

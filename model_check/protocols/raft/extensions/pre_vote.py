@@ -1,4 +1,4 @@
-"""Raft whose servers leave a working leader alone, in a bounded environment."""
+"""Raft with PreVote and CheckQuorum, in a bounded environment."""
 
 from dataclasses import replace
 
@@ -26,14 +26,42 @@ def raft_pre_vote(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """Raft with pre-votes, whose leaders check that a quorum hears them.
+    """Raft with PreVote and CheckQuorum.
 
-    With ``calm``, the first server may be ``isolated`` until the network is calm; or it may reach
-    only ``reach`` others from then on. Otherwise it is like raft.
+    Checks the properties of raft, and that a server does not increase its term on its own. Source:
+    Ongaro's thesis, sections 4.2.3, 6.2 and 9.6.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        requests: Maximum number of client requests per node.
+        noop: A new leader appends a no-op, so logs grow even without clients.
+        isolated: Partition the first server from all others until GST. Needs ``liveness``.
+        reachable_peers: After GST, the first server can reach only this many peers. Needs
+            ``liveness``.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check that, after GST, one leader stays and commits its log.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range, or two are incompatible.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_pre_vote
+        >>> check(raft_pre_vote(nodes=2, terms=1)).verdict.name
+        'HOLDS'
     """
     require_counts("raft-pre-vote", 1, nodes - 1, reachable_peers=reachable_peers)
     if (isolated or reachable_peers) and not liveness:
-        raise ModelError("raft-pre-vote: isolated and reach need liveness=True")
+        raise ModelError("raft-pre-vote: isolated and reachable_peers need liveness=True")
     plain = raft(
         protocol=protocol,
         nodes=nodes,
@@ -62,7 +90,7 @@ def raft_pre_vote(
 
 
 def with_isolated_server(model: Model) -> Model:
-    """Isolate the first server until the network is calm."""
+    """Partition the first server from all others until GST."""
     first, second, *others = model.nodes
     alone = tuple((first, each) for each in (second, *others))
     return replace(
@@ -75,21 +103,21 @@ def with_isolated_server(model: Model) -> Model:
 
 
 def with_broken_links(model: Model, reachable_peers: int) -> Model:
-    """Let the first server reach only ``reach`` others once the network is calm.
+    """Let the first server reach only ``reachable_peers`` others after GST.
 
-    At first, it reaches a majority, and nobody reaches the rest.
+    Before GST it reaches a bare majority, and the remaining servers are isolated.
     """
     first, *others = model.nodes
     broken = tuple((first, each) for each in others[reachable_peers:])
     calm = liveness_model(model, spec.one_leader_stays)
     rest = others[len(model.nodes) // 2 :]
-    apart = tuple((each, other) for each in rest for other in model.nodes if other != each)
+    isolated = tuple((each, other) for each in rest for other in model.nodes if other != each)
     return replace(
         model,
-        network=replace(model.network, partitioned=apart),
+        network=replace(model.network, partitioned=isolated),
         assumptions=(
             *model.assumptions,
-            f"from then on, {first} reaches only {', '.join(others[:reachable_peers])}",
+            f"after GST, {first} reaches only {', '.join(others[:reachable_peers])}",
         ),
         bounds=(*model.bounds, only_campaign(first)),
         symmetry=(),
@@ -98,15 +126,15 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
 
 
 def liveness_model(model: Model, *properties: Property) -> Model:
-    """Return the model of the calm network, with other properties besides that of progress."""
+    """Return the model after GST, checking progress and ``properties``."""
     assert model.after_gst
     return replace(model.after_gst, properties=(spec.a_leader_commits_its_log, *properties))
 
 
 def only_campaign(*nodes: NodeId) -> Bound:
-    """Let only these servers time out until the network is calm."""
+    """Let only these servers campaign before GST."""
 
     def within(server: Server) -> bool:
         return server.id in nodes or not isinstance(server.role, PreCandidate | Candidate)
 
-    return Bound(f"only {' and '.join(nodes)} may stand for election at first", within)
+    return Bound(f"only {' and '.join(nodes)} may campaign before GST", within)

@@ -1,4 +1,4 @@
-"""Raft whose leaders answer reads without the log, in a bounded environment."""
+"""Raft with ReadIndex reads, in a bounded environment."""
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
@@ -28,18 +28,18 @@ WRITER, READER = Client("writer"), Client("reader")
 
 @dataclass(frozen=True, slots=True)
 class Variable:
-    """A service with one value."""
+    """A service that stores one value."""
 
     initial: ClassVar[Hashable] = None
 
     def apply(self, state: Hashable, operation: Write | Read) -> tuple[Hashable, Hashable]:
-        """Write or read it."""
+        """Write or read the value."""
         return (operation.value, None) if isinstance(operation, Write) else (state, state)
 
 
 @dataclass(frozen=True, slots=True)
 class RequestVariable(Variable):
-    """A variable whose answers say to whom they are; a write may be applied again."""
+    """A variable that takes client requests and returns responses, without deduplication."""
 
     def apply(self, state: Hashable, operation: Any) -> tuple[Hashable, Hashable]:
         """Apply the operation of a request."""
@@ -48,13 +48,13 @@ class RequestVariable(Variable):
 
 
 def waiting(node: Replica) -> int:
-    """Return how many reads wait at a server."""
+    """Return the number of pending reads at a server."""
     return len(node.server.reads)
 
 
 @always_eventually(Subject.NODES)
 def no_read_waits(waiting: tuple[int | None, ...]) -> bool:
-    """All reads are answered, or given up."""
+    """Every read completes or is abandoned."""
     return not any(waiting)
 
 
@@ -70,10 +70,33 @@ def raft_reads(
     faults: Faults = Faults(),
     liveness: bool = False,
 ) -> Model:
-    """Raft with a variable that is written once, and read without the log.
+    """Raft with ReadIndex reads, which bypass the log.
 
-    Each server may receive up to ``requests`` requests. With ``calm``, check also that reads are
-    answered once the network is calm. Otherwise it is like raft.
+    Checks the linearizability of a register with one writer and one reader. Source: Ongaro's
+    thesis, section 6.4.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        requests: Maximum number of client requests per node.
+        noop: A new leader appends a no-op, so logs grow even without clients.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check that no read stays pending after GST.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_reads
+        >>> check(raft_reads(nodes=1, terms=1, requests=2)).verdict.name
+        'HOLDS'
     """
     require_counts("raft-reads", 0, requests=requests)
     plain = raft(

@@ -1,7 +1,8 @@
 """Raft with snapshots, in a bounded environment.
 
-The service keeps all entries of the log. So a snapshot has what it replaces, and a server is seen
-with its whole log: all properties of Raft apply.
+The state machine records every log entry, so the compacted entries can be recovered from a
+snapshot. Properties observe a server with its uncompacted log, which lets all properties of Raft
+apply unchanged.
 """
 
 from collections.abc import Hashable
@@ -39,7 +40,7 @@ Entries = tuple[Hashable, ...]
 
 
 class EntryRecorder(Replicated):
-    """A service to which whole entries are applied, also those without a command."""
+    """Applies every entry to the service with its term, including no-ops."""
 
     def command(self, entry: Hashable) -> Hashable:
         """Return the entry."""
@@ -47,10 +48,12 @@ class EntryRecorder(Replicated):
 
 
 def uncompacted(stable: CompactedStable) -> Stable:
-    """Return persistent state with the entries that are gone: they are in the snapshot."""
+    """Return the persistent state with the compacted entries restored from the snapshot."""
     log = stable.log
     last_included_index = (log.snapshot.machine or ())[: log.last_included_index]
-    if last_included_index:  # of the last one the server still knows the term
+    if (
+        last_included_index
+    ):  # use the term that the server itself keeps for the last compacted entry
         last_included_index = (
             *last_included_index[:-1],
             replace(last_included_index[-1], term=log.term),
@@ -59,18 +62,18 @@ def uncompacted(stable: CompactedStable) -> Stable:
 
 
 def halves(entries: Entries) -> tuple[Entries, Entries]:
-    """Cut a state into its last entry and all before it."""
+    """Split a state into two chunks: its last entry, and the rest."""
     return entries[-1:], entries[:-1]
 
 
 def joined(chunks: tuple[Entries, ...]) -> Entries:
-    """Put both together."""
+    """Reassemble the chunks made by :func:`halves`."""
     last, first = chunks
     return first + last
 
 
 class SnapshotMapping(Monitor):
-    """Records ``facts`` of a spec: a server stores and has applied what is in its snapshot."""
+    """Extends a refinement mapping: entries in a snapshot count as stored and applied."""
 
     def __init__(self, facts: Monitor) -> None:
         self.facts = facts
@@ -80,7 +83,7 @@ class SnapshotMapping(Monitor):
         return self.facts.initial()
 
     def watches(self, event: MonitorEvent) -> bool:
-        """Watch also state machines that are restored, and answers."""
+        """Also watch restored snapshots and replies."""
         match event:
             case Emitted(effect=Restore() | Reply()):
                 return True
@@ -88,7 +91,7 @@ class SnapshotMapping(Monitor):
                 return self.facts.watches(event)
 
     def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
-        """Add new facts; the answer to an entry adds nothing to its application."""
+        """Add the facts that the event establishes. A reply adds nothing to its Apply."""
         assert isinstance(history, frozenset)
         match event:
             case Emitted(node, Persist(CompactedStable() as stable)):
@@ -107,7 +110,7 @@ class SnapshotMapping(Monitor):
 
 
 def observe_replica(node: Replica) -> spec.RaftMachine | Down:
-    """Return the part of a server and its service that properties observe."""
+    """Return the part of a server and its state machine that properties observe."""
     seen = replica(replace(node.server, stable=uncompacted(node.server.stable)))
     return with_more(seen, spec.RaftMachine, machine=tuple(map(observe_entry, node.machine)))
 
@@ -129,10 +132,40 @@ def raft_snapshots(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """Raft whose servers may take a snapshot once they have applied ``every`` more entries.
+    """Raft with snapshots and log compaction.
 
-    It keeps the last ``keep`` entries of those in the snapshot. A snapshot is sent in two chunks.
-    Otherwise it is like raft.
+    Checks the properties of raft, and that each state machine reflects exactly the applied entries.
+    InstallSnapshot sends a snapshot in two chunks. Source: Ongaro's thesis, chapter 5.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        snapshot_every: Number of newly applied entries after which a node may take a snapshot.
+        trailing_entries: Number of entries covered by a snapshot that stay in the log.
+        value_count: Number of distinct values that clients propose.
+        requests: Maximum number of client requests per node.
+        batch: Maximum number of entries per AppendEntries message.
+        noop: A new leader appends a no-op, so logs grow even without clients.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check that, after GST, a leader commits its log and every follower catches
+            up.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_snapshots
+        >>> check(raft_snapshots(nodes=2, terms=1, max_log=1)).verdict.name
+        'HOLDS'
     """
     require_counts("raft-snapshots", 1, snapshot_every=snapshot_every)
     require_counts("raft-snapshots", 0, trailing_entries=trailing_entries)

@@ -1,4 +1,4 @@
-"""Raft whose leaders may be asked to hand over, in a bounded environment."""
+"""Raft with leadership transfer, in a bounded environment."""
 
 from dataclasses import replace
 
@@ -31,10 +31,37 @@ def raft_transfer(
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
-    """Raft whose leaders hand over when they are asked to.
+    """Raft with leadership transfer.
 
-    With ``calm``, check also that this takes no timeout once the network is calm: until then, only
-    one server leads, and it is not asked. Otherwise it is like raft.
+    Checks the properties of raft, and that the transferee has the leader's log. Source: Ongaro's
+    thesis, section 3.10.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        value_count: Number of distinct values that clients propose.
+        requests: Maximum number of client requests per node.
+        noop: A new leader appends a no-op, so logs grow even without clients.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+        liveness: Also check that a transfer after GST completes without an election timeout. Before
+            GST, only the first server campaigns and no transfer begins.
+        refinement: Check refinement instead: that the protocol implements its abstract spec, which
+            is proved for any number of nodes.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_transfer
+        >>> check(raft_transfer(nodes=2, terms=1)).verdict.name
+        'HOLDS'
     """
     plain = raft(
         protocol=protocol,
@@ -57,9 +84,11 @@ def raft_transfer(
     model = replace(model, properties=properties, observe=transferring)
     if not liveness:
         return model
-    stays = Bound("nobody is to leave at first", lambda server: not server.leaving)
+    no_transfer = Bound("no transfer before GST", lambda server: not server.leaving)
     return after_gst(
-        replace(model, bounds=(*model.bounds, only_campaign(model.nodes[0]), stays), symmetry=()),
+        replace(
+            model, bounds=(*model.bounds, only_campaign(model.nodes[0]), no_transfer), symmetry=()
+        ),
         spec.transfer_completes,
         election_timers=(Timer.ELECTION,),
         bounds=model.bounds,

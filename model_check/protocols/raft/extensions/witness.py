@@ -20,7 +20,7 @@ from paxiom.spec.property import DOWN, Down
 
 
 def replica_with_data(witnesses: frozenset[NodeId], server: Server) -> spec.RaftReplica | Down:
-    """Return the part of a server that properties observe; they do not look at witnesses."""
+    """Return the part of a server that properties observe. Witnesses count as down."""
     return DOWN if server.id in witnesses else replica(server)
 
 
@@ -38,9 +38,35 @@ def raft_witness(
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: Faults = Faults(),
 ) -> Model:
-    """Raft in which the last ``witnesses`` nodes vote but store no commands, and never lead.
+    """Raft with witnesses, which vote but store no commands.
 
-    Otherwise it is like raft.
+    Checks the properties of raft on the other servers. The witnesses are the last nodes.
+
+    Args:
+        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
+        nodes: Number of nodes.
+        witnesses: Number of nodes that are witnesses: they vote, but store no commands and never
+            lead.
+        terms: Maximum number of terms.
+        max_log: Maximum number of log entries.
+        value_count: Number of distinct values that clients propose.
+        requests: Maximum number of client requests per node.
+        batch: Maximum number of entries per AppendEntries message.
+        noop: A new leader appends a no-op, so logs grow even without clients.
+        network: Delivery guarantees, message loss and capacity.
+        faults: Maximum number of faults of each kind.
+
+    Returns:
+        The model, to pass to :func:`paxiom.check`.
+
+    Raises:
+        ModelError: An argument is out of range.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_witness
+        >>> check(raft_witness(nodes=2, terms=1, max_log=1)).verdict.name
+        'HOLDS'
     """
     require_counts("raft-witness", 0, nodes - 1, witnesses=witnesses)
     plain = raft(
