@@ -1,1 +1,1 @@
-"""The command ``paxiom``; the modules of its commands are in ``commands``."""
+"""The ``paxiom`` command line; each command is a module in ``commands``."""

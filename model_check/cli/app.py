@@ -1,4 +1,4 @@
-"""The commands of ``paxiom``; the module of a command is imported when it is called."""
+"""The commands of ``paxiom``; each command's module is imported on first use."""
 
 import sys
 from collections.abc import Mapping, Sequence
@@ -8,7 +8,7 @@ from typing import Any
 from cyclopts import App, CycloptsError, Group, Parameter, UnusedCliTokensError
 
 from paxiom.model_check.cli.exit_codes import INTERRUPTED, SUCCESS, USAGE
-from paxiom.model_check.cli.output import say
+from paxiom.model_check.cli.output import notify
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.options import UnknownOptionError, suggestion
 from paxiom.model_check.traces.format import own_version
@@ -68,7 +68,7 @@ app = App(
     name="paxiom",
     help="Model-check consensus protocols written in plain Python.",
     help_epilogue="Exit codes, unless a command lists its own: 0 success, 1 a property is "
-    "violated, 2 the command or the model is wrong, 3 the search is incomplete, 130 interrupted, "
+    "violated, 2 invalid command or model, 3 the search is incomplete, 130 interrupted, "
     "70 a bug in paxiom.",
     group_parameters="Options",
     help_flags=HELP,
@@ -103,42 +103,42 @@ for option in OPTIONS:
     app[option].group = "Options"
 
 
-def run(words: Sequence[str]) -> int:
+def run(args: Sequence[str]) -> int:
     """Run a command and return its exit code."""
-    words = _with_address(words)
+    args = _with_address(args)
     try:
-        command, rest = _find_command(words)
-        code = app(words, exit_on_error=False, print_error=False, result_action="return_value")
+        command, rest = _find_command(args)
+        code = app(args, exit_on_error=False, print_error=False, result_action="return_value")
         if command and not set(HELP).isdisjoint(rest):
             _show_options_of_model(command, rest[0])
     except (CycloptsError, UserError) as error:
-        message = _describe(error, words)
-        say(f"error: {message}")
-        if "--github" in words:
+        message = _describe(error, args)
+        notify(f"error: {message}")
+        if "--github" in args:
             sys.stderr.write(f"{refusal(message)}\n")
         return USAGE
     except KeyboardInterrupt:
-        say("interrupted")
+        notify("interrupted")
         return INTERRUPTED
     except RecursionError:
-        say("error: a value of this model is nested too deeply to be written")
+        notify("error: a value of this model is nested too deeply to be written")
         return USAGE
     return code if isinstance(code, int) else SUCCESS
 
 
-def _with_address(words: Sequence[str]) -> Sequence[str]:
+def _with_address(args: Sequence[str]) -> Sequence[str]:
     """Give --ray an empty address if it has none."""
-    at = words.index(RAY) + 1 if RAY in words else 0
-    if at and (at == len(words) or words[at].startswith("-")):
-        return [*words[:at], "", *words[at:]]
-    return words
+    at = args.index(RAY) + 1 if RAY in args else 0
+    if at and (at == len(args) or args[at].startswith("-")):
+        return [*args[:at], "", *args[at:]]
+    return args
 
 
-def _find_command(words: Sequence[str]) -> tuple[App | None, Sequence[str]]:
-    """Return the command that ``words`` select, if any, and its arguments."""
-    if words and words[0] == "cluster" and PORTABLE.isdisjoint(words[1:2]):
+def _find_command(args: Sequence[str]) -> tuple[App | None, Sequence[str]]:
+    """Return the command that ``args`` select, if any, and its arguments."""
+    if args and args[0] == "cluster" and PORTABLE.isdisjoint(args[1:2]):
         _require_posix()
-    path, apps, rest = app.parse_commands(words)
+    path, apps, rest = app.parse_commands(args)
     for command in apps:
         if command.default_command and command.name[0] not in OPTIONS:
             command.help, command.help_epilogue = None, ""  # its docstring has both
@@ -161,10 +161,10 @@ def _require_posix() -> None:
         raise UserError("paxiom cluster is POSIX only: use Linux, macOS or WSL") from None
 
 
-def _describe(error: Exception, words: Sequence[str]) -> str:
-    """Return the message of an error as part of a line."""
+def _describe(error: Exception, args: Sequence[str]) -> str:
+    """Return an error's message, worded to follow "error: "."""
     if isinstance(error, UnknownOptionError):  # perhaps a misspelt option of the command itself
-        options = app.parse_commands(words)[1][-1].assemble_argument_collection()
+        options = app.parse_commands(args)[1][-1].assemble_argument_collection()
         return error.describe(name for option in options for name in option.names)
     if isinstance(error, UnusedCliTokensError) and error.unused_tokens:
         return f"unexpected argument {error.unused_tokens[0]!r}"

@@ -18,7 +18,7 @@ class OutputError(Exception):
 
     def __init__(self, reason: str | None, *, is_broken_pipe: bool = False) -> None:
         super().__init__(f"cannot write to standard output: {reason}")
-        self.is_broken_pipe = is_broken_pipe  # closed by a reader such as ``head``: no error
+        self.is_broken_pipe = is_broken_pipe  # not an error: a reader such as ``head`` has exited
 
 
 def main() -> None:
@@ -48,7 +48,7 @@ def main() -> None:
 
 
 class _Stream(io.FileIO):
-    """Standard output or error below all buffers, where every failure shows."""
+    """The unbuffered layer of standard output or error, through which every write passes."""
 
     def write(self, content: Any, /) -> int:
         """Write; failures of standard error are ignored: there is nowhere to report them."""
@@ -62,7 +62,7 @@ class _Stream(io.FileIO):
 
 
 def prepare_streams() -> None:
-    """Make standard output raise OutputError on failure, and accept text in any script."""
+    """Make standard output raise OutputError on failure, and escape what it cannot encode."""
     if sys.stderr is None:
         sys.stderr = Path(os.devnull).open("w")  # noqa: SIM115 - it stays open
     if sys.stdout is None:

@@ -16,10 +16,10 @@ PARAMETER = re.compile(r"``(.+?)``")  # in the prose of a docstring
 SECTION = re.compile(r"^(?:Args|Returns|Raises|Example):$", re.MULTILINE)
 ARGUMENT = re.compile(r"^    (\w+): (.+(?:\n {8}.+)*)", re.MULTILINE)  # an entry under Args
 ENVIRONMENT = (
-    "Up to --crashes nodes crash and restart, --crash-stops stop for good, --disk-losses restart without "
-    "their disk; up to --byzantine nodes lie from the start. A --lossy network loses up to --drops "
-    "messages (default: any number). --capacity limits those in flight to a node. With --no- "
-    "senders, messages do not carry their sender."
+    "Fault budgets: --crashes (crash-recovery), --crash-stops (permanent), --disk-losses (restart "
+    "with an empty disk) and --byzantine (nodes that are Byzantine from the start). A --lossy "
+    "network loses up to --drops messages (default: any number). --capacity limits the messages in "
+    "flight to each node. With --no-senders, messages do not carry their sender."
 )
 
 
@@ -32,7 +32,7 @@ def show_model(name: str) -> None:
 
 
 def model_lines(target: Target, width: int) -> Iterator[Text]:
-    """Describe a model with its own options."""
+    """Render a model's docstring and the usage of its options."""
     yield Text(plain(target.name), "bold")
     options = target.options()
     spelled = {option.field or option.parameter: str(option) for option in options}

@@ -1,4 +1,4 @@
-"""Options that several commands share, each defined once."""
+"""Options that several commands share."""
 
 import os
 from dataclasses import dataclass
@@ -9,11 +9,12 @@ from cyclopts import Parameter
 
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.targets.search import OUTPUT
 from paxiom.model_check.view.text.trace import Detail
 
 
 def require_writable(_: object, path: Path | None) -> None:
-    """Refuse a file that cannot be written: before the search, not after it."""
+    """Raise UserError if a file cannot be written, so that no search is wasted."""
     if path is None:
         return
     if path.is_dir():
@@ -25,7 +26,7 @@ def require_writable(_: object, path: Path | None) -> None:
 
 
 OutputFile = Annotated[Path, Parameter(validator=require_writable)]
-ModelWords = Annotated[
+ModelArgs = Annotated[
     str,
     Parameter(
         name="MODEL",
@@ -34,27 +35,27 @@ ModelWords = Annotated[
     ),
 ]
 HowDetailed = Annotated[
-    Detail, Parameter(help="Show the relevant steps, all steps, or every effect and state.")
+    Detail, OUTPUT, Parameter(help="Show the relevant steps, all steps, or every effect and state.")
 ]
-AsJson = Annotated[bool, Parameter(name="--json", help="Print the result as JSON.")]
-Quiet = Annotated[bool, Parameter(alias="-q", help="Show no progress.")]
-NoSearch = Annotated[bool, Parameter(help="Print only the description, without a search.")]
+AsJson = Annotated[bool, OUTPUT, Parameter(name="--json", help="Print the result as JSON.")]
+Quiet = Annotated[bool, OUTPUT, Parameter(alias="-q", help="Show no progress.")]
+NoSearch = Annotated[bool, OUTPUT, Parameter(help="Print only the description, without a search.")]
 
 
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TraceOptions:
-    """How to show a run, and where to save it."""
+    """How to show a trace, and where to save it."""
 
     detail: HowDetailed = Detail.LANES
-    trace: OutputFile | None = None
-    """Save the run to this file, as JSON."""
-    html: OutputFile | None = None
-    """Save the run to this file, as a page for the browser."""
+    trace: Annotated[OutputFile | None, OUTPUT] = None
+    """Save the trace to this file as JSON."""
+    html: Annotated[OutputFile | None, OUTPUT] = None
+    """Save the trace to this file as an interactive HTML page."""
 
 
-def require_model(words: tuple[str, ...]) -> tuple[str, tuple[str, ...]]:
-    """Split the words of a command into the name of the model and its options."""
-    if not words:
+def require_model(args: tuple[str, ...]) -> tuple[str, tuple[str, ...]]:
+    """Split a command's arguments into the name of the model and its options."""
+    if not args:
         raise UserError(f"no model given: name one of {', '.join(MODELS)}, or your own file")
-    return words[0], words[1:]
+    return args[0], args[1:]

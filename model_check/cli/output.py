@@ -1,4 +1,4 @@
-"""Where results go: the screen, and files."""
+"""Writing results to the terminal and to files."""
 
 import sys
 from collections.abc import Callable, Iterable
@@ -34,13 +34,13 @@ def search(
         return searches.search(model, how, watch, found)
 
 
-def say(message: str) -> None:
+def notify(message: str) -> None:
     """Write a message to standard error, without control characters."""
     sys.stderr.write("".join(f"{plain(line)}\n" for line in message.splitlines()))
 
 
 def show(lines: Callable[[int], Iterable[Text]]) -> None:
-    """Print lines that are made for the width of the terminal."""
+    """Print the lines that ``lines`` renders for the terminal's width."""
     console = Console(highlight=False, markup=False, emoji=False)
     write(console, lines(width_of(console)))
 
@@ -54,22 +54,22 @@ def show_result(result: object, lines: Callable[[int], Iterable[Text]], *, as_js
 
 
 def view_of(detail: Detail) -> View:
-    """Return how to show a trace with the characters that standard output can encode."""
+    """Return a trace view that uses only characters that standard output can encode."""
     unicode = (sys.stdout.encoding or "").lower().replace("-", "").startswith("utf")
     return View(detail, glyphs=UNICODE if unicode else ASCII)
 
 
-def save_run(
+def save_trace(
     options: TraceOptions, trace: TraceDocument | None, page: Callable[[TraceDocument], str]
 ) -> None:
-    """Save a counterexample where the options say.
+    """Save a counterexample to the files given by --trace and --html.
 
-    Commands do so before they print: a reader of their output, such as head, may end them.
+    Commands call this before printing, because a closed pipe, as with ``head``, terminates them.
     """
     formats = {options.trace: dumps, options.html: page}
     for path, content in formats.items():
         if path and trace is None:
-            say(f"no counterexample: {path} was not written")
+            notify(f"no counterexample: {path} was not written")
         elif path and trace:
             save(path, content(trace))
 
@@ -84,8 +84,8 @@ def write_out(content: bytes, path: Path | None) -> None:
 
 
 def save(path: Path, content: str | bytes) -> None:
-    """Write a file; on failure report it and carry on, for the result is still to be shown."""
+    """Write a file; report a failure without raising, so that the result is still printed."""
     try:
         path.write_bytes(content if isinstance(content, bytes) else content.encode())
     except OSError as error:
-        say(f"error: cannot write {path}: {error.strerror}")
+        notify(f"error: cannot write {path}: {error.strerror}")

@@ -1,4 +1,4 @@
-"""How a service is replicated: options that are the same for all nodes."""
+"""How a service is replicated: options that must be the same on all nodes."""
 
 from dataclasses import dataclass
 from typing import Annotated, Literal
@@ -22,51 +22,48 @@ class Replication:
     """How a service is replicated."""
 
     protocol: ProtocolName = "raft"
-    """The protocol that keeps the log."""
+    """The replication protocol."""
     mutant: str | None = None
-    """Leave out a rule, such as raft.is_of_current_term, or run a mutant: R18."""
+    """Run a mutant, given by its number (R18) or the rule it removes (raft.is_of_current_term)."""
     groups: Annotated[int, within(1, 64)] = 1
-    """Deal the keys to this many groups, each with a log and a leader of its own."""
+    """Shard the keys over this many consensus groups, each with its own log and leader."""
     witness: str = ""
-    """A node that votes and has no data, or several: n3,n6."""
+    """Nodes that vote but store no data, such as n3 or n3,n6."""
 
     @property
     def args(self) -> list[str]:
-        """The same options as on the command line."""
+        """These options as command-line arguments."""
         args = ["--protocol", self.protocol, "--groups", str(self.groups)]
         args += ["--mutant", self.mutant] if self.mutant else []
         return args + (["--witness", self.witness] if self.witness else [])
 
     def cluster(self, title: str, service: Service, nodes: tuple[NodeId, ...]) -> Cluster:
-        """Return the cluster, or say why there is none."""
+        """Return the cluster's configuration; raise UserError if the options are inconsistent."""
         if self.groups > 1 and not hasattr(service, "key"):
             raise UserError(
                 f"{title} has no method key(operation), so its operations may need all of the "
-                "data: it cannot be divided into groups"
+                "data: it cannot be sharded"
             )
-        without = find_without(self.mutant, self.protocol) if self.mutant else None
+        without = find_mutant(self.mutant, self.protocol) if self.mutant else None
         witnesses = self.find_witnesses(nodes)
         return cluster(service, title, nodes, self.protocol, without, self.groups, witnesses)
 
     def find_witnesses(self, nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
-        """Return the witnesses, if the other nodes can do with them."""
+        """Return the witnesses; raise UserError if the protocol or the nodes do not allow them."""
         witnesses = tuple(map(NodeId, filter(None, self.witness.split(","))))
         if not witnesses:
             return ()
         if not issubclass(PROTOCOLS[self.protocol].protocol, WitnessedRaft):
-            raise UserError(f"{self.protocol} has no witnesses; raft has")
-        if strange := set(witnesses) - set(nodes):
-            raise UserError(f"{min(strange)} cannot be a witness: the nodes are {', '.join(nodes)}")
+            raise UserError(f"{self.protocol} does not support witnesses; raft does")
+        if unknown := set(witnesses) - set(nodes):
+            raise UserError(f"{min(unknown)} cannot be a witness: the nodes are {', '.join(nodes)}")
         if len(set(nodes) - set(witnesses)) == 1:
-            raise UserError("a witness decides between others: two nodes at least must have data")
+            raise UserError("a cluster with witnesses needs at least two nodes that store data")
         return witnesses
 
 
-def find_without(name: str, protocol: str) -> tuple[str, type]:
-    """Find the protocol, or the sessions, without a rule, as a mutant of that rule has it.
-
-    The name may be that of the rule, or the number of a bug.
-    """
+def find_mutant(name: str, protocol: str) -> tuple[str, type]:
+    """Return ``name`` and its mutant class; ``name`` is a mutant's number or a rule."""
     from paxiom.model_check.analyses import rules  # noqa: PLC0415 - slow, and rarely needed
     from paxiom.model_check.protocols import zoo  # noqa: PLC0415 - the same
 
@@ -77,7 +74,7 @@ def find_without(name: str, protocol: str) -> tuple[str, type]:
         bugs = [zoo.bug(name)]
         rule = rules.rule_of(bugs[0])
     if not (issubclass(PROTOCOLS[protocol].protocol, rule.protocol) or rule.protocol is Sessions):
-        raise UserError(f"{name} is no rule of {protocol}, on which this cluster runs")
+        raise UserError(f"{name} is not a rule of {protocol}, which this cluster runs")
     if not bugs or bugs[0].wrong:
-        raise UserError(f"there is no {protocol} without {name}: paxiom bugs lists what there is")
+        raise UserError(f"{protocol} has no mutant for {name}; paxiom bugs lists the mutants")
     return name, bugs[0].protocol

@@ -1,4 +1,4 @@
-"""Reports for CI systems: options of the commands that write them, and how they are written."""
+"""Reports for CI systems: the options that request them, and the code that writes them."""
 
 import os
 import sys
@@ -10,12 +10,13 @@ from typing import Annotated
 from cyclopts import Parameter
 
 from paxiom.model_check.cli.options import OutputFile
-from paxiom.model_check.cli.output import save, say
+from paxiom.model_check.cli.output import notify, save
+from paxiom.model_check.targets.search import CI
 from paxiom.model_check.view.reports.github import SUMMARY_MAX, annotations, summary
 from paxiom.model_check.view.reports.junit import junit
 from paxiom.model_check.view.reports.suites import Suite
 
-Strict = Annotated[bool, Parameter(help="Exit with 1 if there are warnings.")]
+Strict = Annotated[bool, CI, Parameter(help="Exit with 1 if there are warnings.")]
 
 
 @Parameter(name="*")
@@ -23,9 +24,9 @@ Strict = Annotated[bool, Parameter(help="Exit with 1 if there are warnings.")]
 class ReportOptions:
     """Which reports to write."""
 
-    junit: OutputFile | None = None
+    junit: Annotated[OutputFile | None, CI] = None
     """Write a JUnit report to this file, with one test case per property."""
-    github: bool = False
+    github: Annotated[bool, CI] = False
     """Annotate the source on GitHub Actions, and add to the job summary."""
 
     def publish(self, suites: Sequence[Suite]) -> None:
@@ -39,10 +40,10 @@ class ReportOptions:
 
 
 def _append_summary(suites: Sequence[Suite], path: Path) -> None:
-    """Add to the summary, which other commands of the same job may have begun."""
+    """Append to the job summary, which earlier commands may have written to."""
     try:
-        room = SUMMARY_MAX - (path.stat().st_size if path.exists() else 0)
+        remaining = SUMMARY_MAX - (path.stat().st_size if path.exists() else 0)
         with path.open("a", encoding="utf-8") as file:
-            file.write(summary(suites, room))
+            file.write(summary(suites, remaining))
     except OSError as error:
-        say(f"error: cannot write {path}: {error.strerror}")
+        notify(f"error: cannot write {path}: {error.strerror}")

@@ -1,1 +1,1 @@
-"""From a name on the command line to a model, a spec, and a search."""
+"""Resolves names and options on the command line to models, specs, services and searches."""

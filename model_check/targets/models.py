@@ -35,7 +35,7 @@ TARGET = re.compile(r"(?P<path>.+?)(?::(?P<name>[^\W\d]\w*))?", re.DOTALL)
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """A model or a function that makes one; ``path`` is the user's file that it comes from."""
+    """A model or a function that builds one; ``path`` is its file, unless it is built in."""
 
     name: str
     source: Model | Callable[..., Model]
@@ -50,10 +50,10 @@ class Target:
         except UserError as error:
             raise UserError(f"{self.name} cannot be called: {error}") from None
 
-    def model(self, words: Sequence[str]) -> Model:
-        """Make the model with the options in ``words``."""
+    def model(self, args: Sequence[str]) -> Model:
+        """Build the model with the command-line options in ``args``."""
         try:
-            given = parse_options(self.name, self.options(), words)
+            given = parse_options(self.name, self.options(), args)
             made = self.source
             if not isinstance(made, Model):
                 made = made(**arguments(given))
@@ -70,7 +70,7 @@ class Target:
 
 
 def built_in() -> dict[str, Callable[..., Model]]:
-    """Return the functions that make the built-in models, by name."""
+    """Return the functions that build the built-in models, by name."""
     return {name: _factory(name) for name in MODELS}
 
 
@@ -107,13 +107,13 @@ def require_name(target: str) -> None:
 def recorded_name(target: str) -> str:
     """Return the name that models made from ``target`` record under ``origin``.
 
-    It has no path of this machine: a file is named as seen from the current directory.
+    The name is portable: a file's path is relative to the current directory.
     """
     path, name = split_target(target)
     if path is None:
         return target
-    whole, here = path.resolve(), Path.cwd()
-    relative = whole.relative_to(here) if whole.is_relative_to(here) else Path(path.name)
+    absolute, here = path.resolve(), Path.cwd()
+    relative = absolute.relative_to(here) if absolute.is_relative_to(here) else Path(path.name)
     return f"{relative}:{name or DEFAULT_NAME}"
 
 
@@ -165,9 +165,9 @@ def import_file(path: Path) -> ModuleType:
     module = ModuleType(f"paxiom_user_{path.stem}")
     module.__file__ = str(path.resolve())
     sys.modules[module.__name__] = module  # dataclasses look their module up
-    folder = str(path.resolve().parent)
-    if folder not in sys.path:
-        sys.path.append(folder)  # last: must not shadow what paxiom imports
+    directory = str(path.resolve().parent)
+    if directory not in sys.path:
+        sys.path.append(directory)  # last: must not shadow what paxiom imports
     try:
         exec(compile(source, module.__file__, "exec"), vars(module))  # noqa: S102 - as an import does
     except ModelError as error:

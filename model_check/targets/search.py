@@ -1,7 +1,6 @@
-"""Searches as the command line runs them: their options, and errors that name the user's line.
+"""The search options of the command line, and error messages that locate the user's code.
 
-The fields of the records here are options of the commands that take them, with their docstrings as
-help.
+Each dataclass field becomes a flag, and its docstring the flag's help text.
 """
 
 import re
@@ -11,7 +10,7 @@ from contextlib import contextmanager, nullcontext, redirect_stdout
 from dataclasses import dataclass, fields
 from typing import Annotated, Any
 
-from cyclopts import Parameter
+from cyclopts import Group, Parameter
 from cyclopts.types import Directory, ExistingDirectory
 from cyclopts.validators import Number
 
@@ -23,8 +22,14 @@ from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets import specs as load_spec
 
 NUMBER = re.compile(r"(\d[\d_,]*(?:\.\d+)?)\s*(?:([kmgt])(i?))?(b?)", re.IGNORECASE)
-MOST_QUANTITY = 10**18
+MAX_QUANTITY = 10**18
 POWERS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
+
+# The headings under which --help lists the options, in order.
+SEARCH, LIMITS, REDUCTIONS, CHECKPOINTS, OUTPUT, CI = (
+    Parameter(group=Group.create_ordered(name))
+    for name in ("Search", "Limits", "Reductions", "Checkpoints", "Output", "CI")
+)
 
 
 def quantity(text: str) -> int:
@@ -33,13 +38,13 @@ def quantity(text: str) -> int:
         digits, unit, binary, _ = match.groups(default="")
         factor: int = (1024 if binary else 1000) ** POWERS[unit.lower()]
         number = float(re.sub("[_,]", "", digits)) * factor
-        if number <= MOST_QUANTITY and round(number) > 0:
+        if number <= MAX_QUANTITY and round(number) > 0:
             return round(number)
     raise ValueError(f"expected a positive number such as 1000000, 10M or 4GB, not {text!r}")
 
 
 def within(least: int, most: int) -> Parameter:
-    """Accept whole numbers from ``least`` to ``most``."""
+    """Accept integers from ``least`` to ``most``."""
     return Parameter(validator=Number(gte=least, lte=most))
 
 
@@ -51,10 +56,10 @@ Workers = Annotated[
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Limits:
-    """Options of everything that searches."""
+    """Options common to exhaustive searches and simulations."""
 
-    workers: Workers | None = None
-    max_seconds: float | None = None
+    workers: Annotated[Workers | None, SEARCH] = None
+    max_seconds: Annotated[float | None, LIMITS] = None
     """Stop after this many seconds."""
 
     def __post_init__(self) -> None:
@@ -69,17 +74,19 @@ class Limits:
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SearchOptions(Limits):
-    """Options of a search that visits every state."""
+    """Options of an exhaustive search."""
 
-    max_states: Quantity | None = None
+    max_states: Annotated[Quantity | None, LIMITS] = None
     """Stop after this many states, such as 10M."""
-    max_memory: Quantity | None = None
-    """Go on with files when paxiom uses this much memory, such as 4GB; stop if it needs more."""
-    symmetry: Annotated[bool, Parameter(negative="--no-symmetry")] = True
-    """Visit one state of each orbit instead of every state."""
-    reduce: Annotated[bool, Parameter(name="--reduction", negative="--no-reduction")] = True
+    max_memory: Annotated[Quantity | None, LIMITS] = None
+    """Spill to disk at this much memory, such as 4GB; stop if that is not enough."""
+    symmetry: Annotated[bool, Parameter(negative="--no-symmetry"), REDUCTIONS] = True
+    """Use symmetry reduction."""
+    reduce: Annotated[
+        bool, Parameter(name="--reduction", negative="--no-reduction"), REDUCTIONS
+    ] = True
     """Use partial-order reduction. To count every state, give --no-reduction --no-symmetry."""
-    reference: bool = False
+    reference: Annotated[bool, SEARCH] = False
     """Use the slow, simple reference explorer instead of the engine."""
 
     def __post_init__(self) -> None:
@@ -97,16 +104,16 @@ class SearchOptions(Limits):
 class CheckOptions(SearchOptions):
     """Options of a search that can be saved and resumed."""
 
-    deadlock: Annotated[bool, Parameter(name="--deadlock")] = False
-    """Show a shortest run to a state without a next step."""
-    checkpoint: Directory | None = None
-    """Save the search in this directory every minute."""
-    checkpoint_seconds: Annotated[float, Parameter(validator=Number(gte=0))] = 60.0
-    """Seconds between two checkpoints."""
-    resume: ExistingDirectory | None = None
+    deadlock: Annotated[bool, SEARCH] = False
+    """Show a shortest trace to a deadlock: a state with no enabled step."""
+    checkpoint: Annotated[Directory | None, CHECKPOINTS] = None
+    """Write periodic checkpoints to this directory."""
+    checkpoint_seconds: Annotated[float, Parameter(validator=Number(gte=0)), CHECKPOINTS] = 60.0
+    """Seconds between checkpoints."""
+    resume: Annotated[ExistingDirectory | None, CHECKPOINTS] = None
     """Resume the search saved in this directory and keep checkpointing there."""
-    ray: Annotated[str | None, Parameter(name="--ray")] = None
-    """Search on all machines of the Ray cluster at this address; without one, on this machine."""
+    ray: Annotated[str | None, Parameter(name="--ray"), SEARCH] = None
+    """Distribute the search over the Ray cluster at this address; without one, use local Ray."""
 
     def __post_init__(self) -> None:
         SearchOptions.__post_init__(self)
@@ -121,47 +128,47 @@ class CheckOptions(SearchOptions):
 class SimulationOptions(Limits):
     """Options of a simulation."""
 
-    walks: Quantity = 10_000
+    walks: Annotated[Quantity, SEARCH] = 10_000
     """Number of random walks, such as 10000 or 10M."""
-    depth: Annotated[int, within(1, MAX_COUNT)] = 100
+    depth: Annotated[int, within(1, MAX_COUNT), SEARCH] = 100
     """Maximum number of steps of a walk."""
-    seed: Annotated[int, within(0, 2**64 - 1)] = 0
+    seed: Annotated[int, within(0, 2**64 - 1), SEARCH] = 0
     """Seed of the random choices: the same seed gives the same walks."""
-    rarity: Annotated[int, within(1, 1_000), Parameter(name="--fault-one-in")] = 20
-    """How many times rarer faults, losses and steps without effect are."""
+    rarity: Annotated[int, within(1, 1_000), Parameter(name="--fault-one-in"), SEARCH] = 20
+    """Make faults, message losses and stuttering steps this many times less likely."""
 
     def explore(self, model: Model, watch: Watch) -> Result:
-        """Walk through ``model`` at random."""
+        """Run random walks on ``model``."""
         from paxiom.model_check.explore.walks import simulate as simulator  # noqa: PLC0415 - as above
 
         return simulator.simulate(model, on_progress=watch, **self._given())
 
 
 def find(target: str) -> load.Target:
-    """Find a model or spec; what the user's file prints goes to standard error."""
+    """Find a model or spec; the file's own output goes to standard error."""
     with redirect_stdout(sys.stderr):
         return load_spec.target(target)
 
 
-def make(found: load.Target, words: Sequence[str]) -> Model:
-    """Make the model with the options in ``words``."""
+def make(found: load.Target, args: Sequence[str]) -> Model:
+    """Build the model with the command-line options in ``args``."""
     with redirect_stdout(sys.stderr):
-        return found.model(words)
+        return found.model(args)
 
 
 @contextmanager
-def load_model(target: str, words: Sequence[str]) -> Iterator[Model]:
-    """Make a model, and name the user's line in errors raised while the block uses it."""
+def load_model(target: str, args: Sequence[str]) -> Iterator[Model]:
+    """Build a model; errors raised inside the block name the line in the user's file."""
     with redirect_stdout(sys.stderr):
         found = find(target)
-        model = make(found, words)
-        with _naming_the_line(found):
+        model = make(found, args)
+        with _locating_errors(found):
             yield model
 
 
 @contextmanager
-def _naming_the_line(found: load.Target) -> Iterator[None]:
-    """Name the line of the user's file that an error came through."""
+def _locating_errors(found: load.Target) -> Iterator[None]:
+    """Prefix errors with the innermost line of the user's file in their traceback."""
     try:
         yield
     except ModelError as error:
@@ -182,8 +189,8 @@ def search(
     watch: Watch = lambda _: None,
     found: load.Target | None = None,
 ) -> Result:
-    """Search ``model``; ``found`` is where it comes from, to name the user's line in errors."""
-    with redirect_stdout(sys.stderr), _naming_the_line(found) if found else nullcontext():
+    """Search ``model``; errors name their line in the file of ``found``."""
+    with redirect_stdout(sys.stderr), _locating_errors(found) if found else nullcontext():
         try:
             return how.explore(model, watch)
         except KeyboardInterrupt:  # from the reference explorer, or a second Ctrl-C
@@ -193,7 +200,7 @@ def search(
 
 
 def empty_result(model: Model, how: Limits, stopped: str) -> Result:
-    """Return the result of a search that ended without one."""
+    """Return an INCOMPLETE result for a search that was aborted before it reported any."""
     return Result(
         model=model.name,
         explorer="reference" if getattr(how, "reference", False) else "engine",

@@ -14,7 +14,7 @@ SERVICES: dict[str, Callable[[], Service]] = {"kv": KeyValueStore, "lock": LockS
 
 
 def find_service(target: str) -> tuple[str, Service]:
-    """Return the service named ``target``, with a name that has no path of this machine."""
+    """Return the service named ``target``, and a title without machine-specific paths."""
     path, name = split_target(target)
     if path is None:
         if target not in SERVICES:
@@ -24,7 +24,7 @@ def find_service(target: str) -> tuple[str, Service]:
             )
         return target, SERVICES[target]()
     module = import_file(path)
-    own = [each for each, value in vars(module).items() if _is_made_by(module.__name__, value)]
+    own = [each for each, value in vars(module).items() if _is_service_in(module.__name__, value)]
     if name is None and len(own) == 1:
         name = own[0]
     if name is None or not hasattr(module, name):
@@ -45,6 +45,6 @@ def find_service(target: str) -> tuple[str, Service]:
     return f"{path.name}:{name}", service
 
 
-def _is_made_by(module: str, value: Any) -> bool:
+def _is_service_in(module: str, value: Any) -> bool:
     is_service = isinstance(value, type) and hasattr(value, "apply")
     return is_service and value.__module__ == module

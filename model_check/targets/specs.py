@@ -15,7 +15,7 @@ PREFIX = "spec:"  # marks a spec where a model is expected: paxiom check spec:pa
 
 
 def find(target: str, besides: tuple[str, ...] = ()) -> System:
-    """Make the spec named ``target``; ``besides`` are other names that the command accepts."""
+    """Build the spec named ``target``; ``besides`` are other names that the command accepts."""
     path, name = load.split_target(target)
     if path:
         return _system(target, _in_file(path, name), path)

@@ -5,6 +5,7 @@ import shlex
 import textwrap
 from dataclasses import replace
 from pathlib import Path
+from typing import Annotated
 
 from msgspec import to_builtins
 from rich.text import Text
@@ -14,17 +15,17 @@ from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import (
     AsJson,
-    ModelWords,
+    ModelArgs,
     Quiet,
     TraceOptions,
     require_model,
     require_writable,
 )
-from paxiom.model_check.cli.output import save_run, say, search, show_result, view_of
+from paxiom.model_check.cli.output import notify, save_trace, search, show_result, view_of
 from paxiom.model_check.cli.reports import ReportOptions, Strict
 from paxiom.model_check.explore.result import MANIFEST, Verdict
 from paxiom.model_check.model.source import changed_part, place_of_rules
-from paxiom.model_check.targets.search import CheckOptions, find, make
+from paxiom.model_check.targets.search import CI, OUTPUT, CheckOptions, find, make
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline as baselines
 from paxiom.model_check.view.reports.suites import Case, Outcome, ReportError, suite_of
@@ -34,31 +35,30 @@ from paxiom.model_check.view.text.result import result_lines
 
 
 def check(
-    *model: ModelWords,
+    *model: ModelArgs,
     how: CheckOptions = CheckOptions(),
-    run: TraceOptions = TraceOptions(),
+    output: TraceOptions = TraceOptions(),
     reports: ReportOptions = ReportOptions(),
-    point_of_no_return: bool = False,
-    baseline: Path | None = None,
-    update_baseline: bool = False,
+    point_of_no_return: Annotated[bool, OUTPUT] = False,
+    baseline: Annotated[Path | None, CI] = None,
+    update_baseline: Annotated[bool, CI] = False,
     strict: Strict = False,
     as_json: AsJson = False,
     quiet: Quiet = False,
 ) -> int:
-    """Check the properties of MODEL in every state that it can reach.
+    """Check the properties of MODEL in every reachable state.
 
-    MODEL has options of its own, such as --nodes 3: paxiom check MODEL -h lists them. It can also
+    MODEL takes its own options, such as --nodes 3; paxiom models MODEL lists them. MODEL can also
     be a spec, such as spec:paxos.
 
-    Exit codes: 0 all properties hold, 1 one is violated or never reached, or a count differs from
-    the baseline, or there is a warning and --strict, 2 the command or the model is wrong, 3 the
-    search is incomplete or a run left the bounds too early, 130 interrupted.
+    Exit codes: 0 HOLDS; 1 VIOLATED, UNREACHED, a changed baseline, or a warning with --strict;
+    2 invalid command or model; 3 INCOMPLETE or INCONCLUSIVE; 130 interrupted.
 
     :param point_of_no_return: Find the step after which the violation cannot be ruled out.
     :param baseline: Exit with 1 if a count differs from the one recorded in this file.
     :param update_baseline: Record the counts in the baseline.
     """
-    target, words = require_model(model)
+    target, args = require_model(model)
     name = shlex.join(model)
     if update_baseline and not baseline:
         raise ReportError("--update-baseline needs --baseline FILE")
@@ -67,17 +67,19 @@ def check(
             require_writable(None, baseline)
         baselines.require_usable(baseline, name, update=update_baseline)
     found = find(target)
-    made = make(found, words)
+    made = make(found, args)
     result = search(made, how, quiet=quiet, found=found)
     record = record_of(made, result)
     late = None
     if point_of_no_return and result.violation:
         if record.trace and record.trace.property and record.trace.property.kind.is_temporal:
-            say(f"{result.violation.name!r} is about whole runs: they have no point of no return")
+            notify(
+                f"{result.violation.name!r} is a temporal property: it has no point of no return"
+            )
         else:
             late = no_return(made, result.violation)
 
-    save_run(run, record.trace, lambda trace: page_of(trace, late))
+    save_trace(output, record.trace, lambda trace: page_of(trace, late))
     suite = suite_of(name, record, place_of_rules(type(changed_part(made.protocol)), _workspace()))
     suite = suite.strict() if strict else suite
     if baseline and (case := _counts(baseline, name, record, update=update_baseline)):
@@ -87,28 +89,28 @@ def check(
     def lines(width: int) -> list[Text]:
         steps = len(record.trace.steps) if record.trace else 0
         end = [Text(), *hang("", no_return_text(late, steps), width)] if late else []
-        return [*result_lines(record, width, view_of(run.detail)), *end]
+        return [*result_lines(record, width, view_of(output.detail)), *end]
 
     extra = {"point_of_no_return": late} if late else {}
     show_result({**to_builtins(record), **extra}, lines, as_json=as_json)
     code = exit_code(result.verdict.value, result.stopped)
     saved = (each for each in (how.checkpoint, how.resume) if each and (each / MANIFEST).exists())
     if result.verdict is Verdict.INCOMPLETE and (place := next(saved, None)):
-        say(f"the search is saved: resume it with --resume {place}")
+        notify(f"the search is saved: resume it with --resume {place}")
     return VIOLATED if code == SUCCESS and suite.having(Outcome.FAILED) else code
 
 
 def _workspace() -> Path:
-    """Return the directory that reports name files from: on GitHub, the checkout."""
+    """Return the directory that paths in reports are relative to: on GitHub, the checkout."""
     return Path(os.environ.get("GITHUB_WORKSPACE") or Path.cwd())
 
 
 def _counts(path: Path, name: str, record: ResultRecord, *, update: bool) -> Case | None:
     """Compare the counts with the baseline, or record them there."""
     if record.verdict in (Verdict.VIOLATED, Verdict.INCOMPLETE):
-        say(f"{path}: not compared: the search was incomplete")
+        notify(f"{path}: not compared: the search was incomplete")
         return None
     case = baselines.compare(path, name, record, update=update)
-    say(f"{path}: {name}: {case.verdict}")
-    say(textwrap.indent(case.detail, "  "))
+    notify(f"{path}: {name}: {case.verdict}")
+    notify(textwrap.indent(case.detail, "  "))
     return case

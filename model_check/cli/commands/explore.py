@@ -7,8 +7,8 @@ from typing import Annotated
 from cyclopts import Parameter
 from rich.text import Text
 
-from paxiom.model_check.cli.options import ModelWords, require_model
-from paxiom.model_check.cli.output import say, show
+from paxiom.model_check.cli.options import ModelArgs, require_model
+from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import load_model, within
 from paxiom.model_check.view.explorer.server import HOST, Server
@@ -16,23 +16,23 @@ from paxiom.model_check.view.explorer.session import Session
 
 
 def explore(
-    *model: ModelWords,
+    *model: ModelArgs,
     port: Annotated[int, within(0, 65535)] = 0,
     browse: Annotated[bool, Parameter(name="--open")] = False,
 ) -> None:
-    """Step through MODEL in the browser: choose among the possible steps, and see their outcomes.
+    """Step through MODEL in the browser: choose an enabled step and see its outcome.
 
-    Prints an address that only this machine can reach, with a secret token. Press Ctrl-C to stop.
+    Prints a localhost URL that contains a secret token. Press Ctrl-C to stop.
 
-    Exit codes: 2 the command or the model is wrong, 130 interrupted.
+    Exit codes: 2 invalid command or model, 130 interrupted.
 
     :param port: Port to listen on; default: any free one.
-    :param browse: Open the address in the browser.
+    :param browse: Open the URL in the browser.
     """
     with load_model(*require_model(model)) as made:
         session = Session(made)
     with _listening(session, port) as server:
-        say("press Ctrl-C to stop")
+        notify("press Ctrl-C to stop")
         show(lambda _: [Text(server.address)])
         sys.stdout.flush()
         if browse:

@@ -41,19 +41,18 @@ def prove(
     as_json: AsJson = False,
     quiet: Quiet = False,
 ) -> int:
-    """Prove for any number of nodes that invariants hold initially and every action preserves them.
+    """Prove that the invariants of each SPEC are inductive, for any number of nodes.
 
-    Exit codes: 0 everything is proved, and not vacuously; 1 there is a counterexample to induction,
-    a vacuous assumption, a spec that is wrong about which guards are needed, or a theorem that is
-    false or could be stronger; 2 the command or a spec is wrong; 3 a solver gave up; 130
-    interrupted.
+    Exit codes: 0 everything is proved, and not vacuously; 1 a counterexample to induction, a
+    vacuous proof, a failed audit, or a theorem that is false or not tight; 2 invalid command or
+    spec; 3 a solver gave up; 130 interrupted.
 
-    :param names: Built-in specs, FILE.py:CLASS, or quorum for the theorems about quorums that the
-        axioms of the specs rest on; default: everything built in.
+    :param names: Built-in specs, FILE.py:CLASS, or quorum for the theorems that justify the specs'
+        quorum axioms; default: everything built in.
     :param cross_check: Check each proof with cvc5 as well.
     :param seeds: Repeat each proof with this many other seeds.
     :param audit: Omit each guard, axiom and invariant in turn, and report which are needed.
-    :param show: Print the specs as mathematics, and prove nothing.
+    :param show: Print the specs as formulas instead of proving them.
     """
     wanted = tuple(dict.fromkeys(names)) or (*SPECS, QUORUM)
     systems = {name: find(name, besides=(QUORUM,)) for name in wanted if name != QUORUM}

@@ -17,12 +17,12 @@ from paxiom.model_check.analyses.chain.records import ChainRecord, ChainVerdict
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import (
     AsJson,
-    ModelWords,
+    ModelArgs,
     Quiet,
     TraceOptions,
     require_model,
 )
-from paxiom.model_check.cli.output import save_run, search, show_result, view_of
+from paxiom.model_check.cli.output import save_trace, search, show_result, view_of
 from paxiom.model_check.cli.reports import ReportOptions, Strict
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.refinement.refinement import NoInstanceError
@@ -39,38 +39,38 @@ OPTION = "--refinement"  # of models that refine a spec on request
 
 
 def verify(
-    *model: ModelWords,
+    *model: ModelArgs,
     cross_check: Annotated[bool | None, Parameter(negative="--no-cross-check")] = None,
     how: SearchOptions = SearchOptions(),
-    run: TraceOptions = TraceOptions(),
+    output: TraceOptions = TraceOptions(),
     reports: ReportOptions = ReportOptions(),
     strict: Strict = False,
     as_json: AsJson = False,
     quiet: Quiet = False,
 ) -> int:
-    """Verify a chain: the code of MODEL refines a spec, which is safe for any number of nodes.
+    """Check that the code of MODEL refines a spec, and prove the spec for any number of nodes.
 
-    Link 1 is a search within the bounds of MODEL. Link 2 proves the spec, link 3 what it assumes
-    of quorums, link 4 that it refines consensus, where that applies: all for any number of nodes.
-    The last link checks the properties of MODEL itself, as paxiom check does.
-    MODEL has the option --refinement, or is your own model, made by
-    paxiom.model_check.refinement.refinement.refined.
+    The result is a chain. Link 1 checks the refinement within the bounds of MODEL. For any number
+    of nodes, link 2 proves the spec's invariants, link 3 its quorum axioms, and link 4, where it
+    applies, that the spec refines consensus. The last link checks MODEL's own properties.
 
-    Exit codes: 0 every link holds, 1 one is broken, or there is a warning and --strict, 2 the
-    command or the model is wrong, 3 one is incomplete: a search was cut short, a solver gave up, or
+    MODEL must have the option --refinement, or be built with paxiom.logic.refined.
+
+    Exit codes: 0 every link holds, 1 one failed, or there is a warning with --strict, 2 invalid
+    command or model, 3 one is incomplete: a search reached a limit, a solver gave up, or
     an axiom is not an instance of the theorem that it names, 130 interrupted.
 
     :param cross_check: Check each proof with cvc5 as well; default: if it is installed.
     """
-    name, words = require_model(model)
+    name, args = require_model(model)
     proving = Options(cross_check=_use_cvc5(wanted=cross_check), workers=how.workers)
-    chain = _chain(name, words, how, proving, quiet=quiet)
+    chain = _chain(name, args, how, proving, quiet=quiet)
     traces = (link.search.trace for link in chain.links if link.search is not None)
-    save_run(run, next(filter(None, traces), None), page_of)
+    save_trace(output, next(filter(None, traces), None), page_of)
     suite = suite_of_chain(chain)
     reports.publish([suite.strict() if strict else suite])
     show_result(
-        chain, lambda width: chain_lines(chain, width, view_of(run.detail)), as_json=as_json
+        chain, lambda width: chain_lines(chain, width, view_of(output.detail)), as_json=as_json
     )
     code = exit_code(chain.verdict)
     return VIOLATED if code == SUCCESS and strict and suite.warnings else code
@@ -89,12 +89,12 @@ def _use_cvc5(*, wanted: bool | None) -> bool:
 
 
 def _chain(
-    name: str, words: Sequence[str], how: SearchOptions, proving: Options, *, quiet: bool
+    name: str, args: Sequence[str], how: SearchOptions, proving: Options, *, quiet: bool
 ) -> ChainRecord:
-    """Verify one link after the other, even if one is broken; Ctrl-C ends with those so far."""
+    """Verify every link, even after a failure; on Ctrl-C, return the links finished so far."""
     found = find(name)
     try:
-        model = make(found, [*words, *([OPTION] if _has_option(found) else [])])
+        model = make(found, [*args, *([OPTION] if _has_option(found) else [])])
     except NoInstanceError as error:
         scope, own = error.scope, None
         links = [no_instance_link(name, scope.system, str(error))]
@@ -102,7 +102,7 @@ def _chain(
         if model._refines is None:
             raise UserError(_not_refining(name))
         scope, system = model._refines, model._refines.system
-        own = make(found, [word for word in words if word != OPTION]).unrefined()
+        own = make(found, [word for word in args if word != OPTION]).unrefined()
         if missing := missing_properties(model, system):
             raise UserError(f"{name} refines {system.name}, but lacks the property {missing[0]}")
         links = [refinement_link(model, search(model, how, quiet=quiet, found=found))]
@@ -122,5 +122,5 @@ def _not_refining(name: str) -> str:
     refining = [each for each, make in built_in().items() if _has_option(Target(each, make))]
     return (
         f"{name} refines no spec; the built-in models that do are {', '.join(refining)}. To make "
-        "one of your own, use paxiom.model_check.refinement.refinement.refined"
+        "one of your own, use paxiom.logic.refined"
     )

@@ -12,7 +12,7 @@ from paxiom.model_check.analyses.replay import compare_replay
 from paxiom.model_check.cli.commands.bugs import show_bug
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import NoSearch, Quiet, TraceOptions
-from paxiom.model_check.cli.output import save_run, search, show, view_of
+from paxiom.model_check.cli.output import save_trace, search, show, view_of
 from paxiom.model_check.model.source import changed_part
 from paxiom.model_check.targets.models import split_target
 from paxiom.model_check.targets.search import SearchOptions, find, make
@@ -26,22 +26,22 @@ def why(
     /,
     *,
     how: SearchOptions = SearchOptions(),
-    run: TraceOptions = TraceOptions(),
+    output: TraceOptions = TraceOptions(),
     no_search: NoSearch = False,
     quiet: Quiet = False,
 ) -> int:
-    """Explain RULE of a protocol: show the shortest run that goes wrong without it.
+    """Explain RULE of a protocol: show the shortest counterexample without it.
 
-    For a protocol, list its rules. For your own model whose protocol overrides rules of another
-    one, show them and what goes wrong.
+    Given a protocol, list its rules. Given your own model whose protocol overrides inherited
+    rules, show those rules and the counterexample.
 
-    Exit codes: 0 it goes wrong, 1 it does not, 2 there is no such rule, 3 the search is incomplete,
-    130 interrupted.
+    Exit codes: 0 there is a counterexample, 1 there is none, 2 unknown rule, 3 the search is
+    incomplete, 130 interrupted.
 
     :param name: A rule, such as paxos.may_vote; a protocol, such as paxos; or FILE.py:NAME.
     """
     if split_target(name)[0]:
-        return _explain_deviation(name, how, run, no_search=no_search, quiet=quiet)
+        return _explain_deviation(name, how, output, no_search=no_search, quiet=quiet)
     known = rules.protocols()
     if name in known:
         show(lambda width: report.rules_lines(name, known[name], width))
@@ -50,13 +50,13 @@ def why(
     show(lambda width: report.why_lines(owner, rule, width))
     if no_search or not rule.without_it:
         return SUCCESS
-    return show_bug(rule.without_it[0], how, run, quiet=quiet)
+    return show_bug(rule.without_it[0], how, output, quiet=quiet)
 
 
 def _explain_deviation(
-    name: str, how: SearchOptions, run: TraceOptions, *, no_search: bool, quiet: bool
+    name: str, how: SearchOptions, output: TraceOptions, *, no_search: bool, quiet: bool
 ) -> int:
-    """Show what goes wrong in a model whose protocol overrides rules, and what they prevent."""
+    """Check a model whose protocol overrides rules, and replay its trace with the originals."""
     found = find(name)
     model = make(found, ())
     original = rules.with_the_rules(model)
@@ -67,7 +67,7 @@ def _explain_deviation(
     record = record_of(model, result)
     trace = record.trace
     if result.violation is None or trace is None:
-        save_run(run, None, str)
+        save_trace(output, None, str)
         show(lambda width: [Text(), *result_lines(record, width)])
         return exit_code(result.verdict.value, result.stopped) or VIOLATED
     second = compare_replay(original, trace)
@@ -76,6 +76,8 @@ def _explain_deviation(
         Shown(title=model.name, document=trace),
         Shown(title="with the rule", document=second.document, taken=second.taken),
     )
-    save_run(run, trace, lambda _: page(page_data(traces, parts_at=second.departs_at, late=late)))
-    show(lambda w: [Text(), *report.run_lines(trace, second, late, w, view_of(run.detail))])
+    save_trace(
+        output, trace, lambda _: page(page_data(traces, parts_at=second.departs_at, late=late))
+    )
+    show(lambda w: [Text(), *report.run_lines(trace, second, late, w, view_of(output.detail))])
     return SUCCESS

@@ -47,7 +47,7 @@ def test_what_a_tour_does_not_reach_is_named(
 ) -> None:
     ran = paxiom("trace", "example", "raft-partition", *words)
 
-    never = "not found: impossible from there within the bounds"
+    never = "not found: unreachable from there within the bounds"
     assert (ran.code, ran.err) == (code, told.replace("NEVER", never))
     assert "a write is stuck" in ran.out
 

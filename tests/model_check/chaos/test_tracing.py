@@ -108,5 +108,5 @@ def test_the_command_counts_what_went_well(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert " ".join(ran.out.split()) == (
-        "PASSED 2 simulated runs, 420 calls, 14 faults, 2 with a leader lost and calls that overlap"
+        "PASSED 2 simulated runs, 420 calls, 14 faults, 2 with a leader failure and concurrent calls"
     )

@@ -23,7 +23,7 @@ def one_line(out: str) -> str:
 
 
 def recorded(monkeypatch: pytest.MonkeyPatch, **changes: Any) -> None:
-    """Replace the zoo by P01 with wrong facts."""
+    """Replace the zoo by P01 with an altered catalogue entry."""
     monkeypatch.setattr(zoo, "BUGS", (replace(zoo.bug("P01"), **changes),))
 
 
@@ -31,7 +31,7 @@ def recorded(monkeypatch: pytest.MonkeyPatch, **changes: Any) -> None:
 
 
 @pytest.mark.thorough
-def test_every_bug_is_listed_with_its_rule_and_what_it_breaks(paxiom: Run) -> None:
+def test_every_mutant_is_listed_with_its_rule_and_violated_property(paxiom: Run) -> None:
     ran = paxiom("bugs")
     listed = one_line(ran.out)
 
@@ -86,7 +86,7 @@ def test_piped_output_is_plain_and_respects_columns(tmp_path: Path, columns: str
 
 
 @pytest.mark.thorough
-def test_a_bug_is_found_and_shown_step_by_step(paxiom: Run) -> None:
+def test_a_mutant_is_found_and_shown_step_by_step(paxiom: Run) -> None:
     """P13, by hand: two ballots of seven steps each."""
     ran = paxiom("bugs", "p13")
     text = one_line(ran.out)
@@ -121,7 +121,7 @@ def test_the_trace_is_the_one_that_check_prints(paxiom: Run) -> None:
 
 @pytest.mark.thorough
 def test_the_point_of_no_return_is_shown(paxiom: Run) -> None:
-    """Always for a bug, and with an option for a check."""
+    """Always for a mutant; for check, only with --point-of-no-return."""
     words = ("check", "paxos", "--phase1", "1", "--ballots", "2")
     late = "Point of no return: step 12. From there every reachable state can still lead to the"
 
@@ -133,7 +133,7 @@ def test_the_point_of_no_return_is_shown(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_a_bug_and_its_run_are_available_as_json(paxiom: Run) -> None:
+def test_a_mutant_and_its_trace_are_available_as_json(paxiom: Run) -> None:
     ran = paxiom("bugs", "P13", "--json")
     document = json.loads(ran.out)
 
@@ -163,7 +163,7 @@ def test_with_no_search_nothing_is_searched(paxiom: Run, monkeypatch: pytest.Mon
         ({"found_at": {"ballots": 1}}, "no property is violated"),
     ],
 )
-def test_a_bug_that_is_not_as_recorded_exits_with_1(
+def test_a_mutant_that_is_not_as_recorded_exits_with_1(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch, changes: dict[str, Any], complaint: str
 ) -> None:
     recorded(monkeypatch, **changes)
@@ -176,7 +176,7 @@ def test_a_bug_that_is_not_as_recorded_exits_with_1(
     assert paxiom("why", "paxos.value_to_propose").code == 1
 
 
-def test_a_search_cut_short_exits_with_3(paxiom: Run) -> None:
+def test_an_incomplete_search_exits_with_3(paxiom: Run) -> None:
     ran = paxiom("bugs", "P02", "--max-seconds", "0.000001")
 
     assert ran.code == 3
@@ -237,7 +237,7 @@ def test_an_unknown_number_suggests_the_nearest(
 
 
 @pytest.mark.thorough
-def test_a_rule_is_explained_by_the_shortest_run_without_it(paxiom: Run) -> None:
+def test_a_rule_is_explained_by_the_shortest_counterexample_without_it(paxiom: Run) -> None:
     ran = paxiom("why", "paxos.may_vote")
     text = one_line(ran.out)
 
@@ -259,7 +259,7 @@ def test_the_location_of_a_rule_is_right(paxiom: Run) -> None:
     assert "def may_commit(" in Path(path).read_text().splitlines()[int(line) - 1]
 
 
-def test_the_bug_with_the_shortest_run_is_shown_and_the_others_are_named(paxiom: Run) -> None:
+def test_the_mutant_with_the_shortest_trace_is_shown_and_the_others_are_named(paxiom: Run) -> None:
     """P08 takes 18 steps, P05 19 and P06 20."""
     text = one_line(paxiom("why", "paxos.stable", "--no-search").out)
 
@@ -267,7 +267,7 @@ def test_the_bug_with_the_shortest_run_is_shown_and_the_others_are_named(paxiom:
     assert "See also P05 (An acceptor does not persist its promise), P06 (An acc" in text
 
 
-def test_a_rule_that_no_bug_removes_is_reported_as_such(paxiom: Run) -> None:
+def test_a_rule_that_no_mutant_removes_is_reported_as_such(paxiom: Run) -> None:
     ran = paxiom("why", "paxos.may_promise")
 
     assert ran.code == 0
@@ -275,7 +275,7 @@ def test_a_rule_that_no_bug_removes_is_reported_as_such(paxiom: Run) -> None:
 
 
 def test_a_rule_made_of_others_is_explained_by_them(paxiom: Run) -> None:
-    """A vote rests on a comparison of logs, which R03, R04 and R05 do otherwise."""
+    """Granting a vote calls the log comparison, which R03, R04 and R05 mutate."""
     text = one_line(paxiom("why", "raft.may_grant_vote", "--no-search").out)
 
     itself = "No mutant removes raft.may_grant_vote"
@@ -283,14 +283,14 @@ def test_a_rule_made_of_others_is_explained_by_them(paxiom: Run) -> None:
     assert "as in R05: A voter ignores the candidate" in text
 
 
-def test_a_harmless_deviation_is_reported_as_harmless(paxiom: Run) -> None:
+def test_a_surviving_mutant_is_reported_as_such(paxiom: Run) -> None:
     out = one_line(paxiom("why", "multi-paxos.steps_down", "--no-search").out)
 
     assert "MPC1 changes it and survives: A leader ignores higher ballots" in out
 
 
 def test_a_protocol_shows_its_rules(paxiom: Run) -> None:
-    """Those that stand before its handlers, and whatever a bug changes."""
+    """The methods defined before its handlers, and every attribute that a mutant changes."""
     ran = paxiom("why", "paxos")
 
     assert ran.code == 0
@@ -361,7 +361,7 @@ same = two_phase_commit.model
 def test_why_explains_the_rules_that_a_users_protocol_overrides(
     paxiom: Run, tmp_path: Path
 ) -> None:
-    """What it overrides, what goes wrong without it, and what the rule prevents."""
+    """The overridden rule, the counterexample, and the replay with the original rule."""
     (tmp_path / "impatient.py").write_text(IMPATIENT)
     ran = paxiom("why", "impatient.py:model", "--trace", "why.json", "--html", "why.html")
     text = one_line(ran.out)

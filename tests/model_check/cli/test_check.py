@@ -53,7 +53,7 @@ def test_a_violation_exits_with_1_and_shows_its_trace(paxiom: Run) -> None:
 @pytest.mark.parametrize(
     ("limit", "reason"), [("--max-states=50", "50 states"), ("--max-seconds=0.000001", "1e-06 s")]
 )
-def test_a_search_cut_short_exits_with_3(paxiom: Run, limit: str, reason: str) -> None:
+def test_an_incomplete_search_exits_with_3(paxiom: Run, limit: str, reason: str) -> None:
     ran = paxiom("check", *SMALL, limit)
 
     assert ran.code == 3
@@ -102,7 +102,7 @@ def test_progress_is_shown_on_a_terminal_and_erased_afterwards(tmp_path: Path) -
 
 
 @pytest.mark.thorough
-def test_a_closed_pipe_is_not_an_error_and_files_are_written_all_the_same(tmp_path: Path) -> None:
+def test_a_closed_pipe_is_not_an_error_and_files_are_still_written(tmp_path: Path) -> None:
     (tmp_path / "mine.py").write_text(STUBBORN)
     reading, writing = os.pipe()
     os.close(reading)
@@ -189,7 +189,7 @@ def test_without_a_counterexample_no_trace_is_written(paxiom: Run) -> None:
 
 
 @pytest.mark.parametrize("place", ["nowhere/trace.json", "."])
-def test_an_unwritable_trace_file_is_refused(paxiom: Run, place: str) -> None:
+def test_an_unwritable_trace_file_is_rejected(paxiom: Run, place: str) -> None:
     assert "cannot write" in refused(paxiom("check", *SMALL, "--trace", place))
 
 
@@ -201,11 +201,11 @@ def test_an_unwritable_trace_file_is_refused(paxiom: Run, place: str) -> None:
         (b'{"format": "paxiom trace", "version": 9}', "9"),
     ],
 )
-def test_a_file_that_is_not_a_trace_is_refused(paxiom: Run, content: bytes, reason: str) -> None:
+def test_a_file_that_is_not_a_trace_is_rejected(paxiom: Run, content: bytes, reason: str) -> None:
     assert reason in refused(paxiom("trace", "show", "-", stdin=content))
 
 
-def test_a_missing_trace_is_refused(paxiom: Run) -> None:
+def test_a_missing_trace_is_rejected(paxiom: Run) -> None:
     assert "No such file" in refused(paxiom("trace", "show", "nowhere.json"))
     assert "directory" in refused(paxiom("trace", "show", "."))
 
@@ -252,7 +252,7 @@ def test_the_version_is_printed(paxiom: Run) -> None:
     assert ran.out.split()[0] == "paxiom"
 
 
-@pytest.mark.parametrize("words", [["models"], ["check", "paxos", "--help"]])
+@pytest.mark.parametrize("words", [["models", "paxos"], ["check", "paxos", "--help"]])
 def test_a_model_shows_its_options(paxiom: Run, words: list[str]) -> None:
     ran = paxiom(*words)
 

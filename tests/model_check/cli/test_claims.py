@@ -1,4 +1,4 @@
-"""The command ``paxiom learn claims``; what its evidence shows is in analyses/test_claims.py."""
+"""The command ``paxiom learn claims``; learn/test_claims.py checks the evidence."""
 
 import json
 from pathlib import Path
@@ -30,7 +30,7 @@ def test_the_evidence_of_a_claim_is_shown(paxiom: Run) -> None:
     assert Path("run.html").exists()
 
 
-def test_a_violation_is_what_should_be_shown(paxiom: Run) -> None:
+def test_an_expected_violation_exits_with_0(paxiom: Run) -> None:
     assert paxiom("learn", "claims", "140").code == 0
 
 
@@ -41,12 +41,12 @@ def test_a_claim_whose_evidence_is_incomplete_is_not_settled(paxiom: Run) -> Non
     assert "claim 22 is not settled here" in ran.err
 
 
-def test_what_is_not_there_is_refused(paxiom: Run) -> None:
+def test_an_unknown_claim_is_rejected(paxiom: Run) -> None:
     assert "there is no claim 999" in refused(paxiom("learn", "claims", "999"))
     assert "no claim says 'blockchain'" in refused(paxiom("learn", "claims", "blockchain"))
 
 
-def test_evidence_that_needs_the_checkout_says_so(paxiom: Run) -> None:
+def test_evidence_that_needs_the_checkout_reports_it(paxiom: Run) -> None:
     ran = paxiom("learn", "claims", "125")
 
     assert ran.code == 2

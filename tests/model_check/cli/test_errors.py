@@ -22,7 +22,7 @@ WITH_THEIR_OWN = ("check", "simulate", "graph", "bugs", "explore", "prove", "ver
         ("chek", "no command 'chek' (did you mean check?); paxiom -h lists them"),
         ("zzz", "no command 'zzz'; paxiom -h lists them"),
         ("--versoin", "no command '--versoin' (did you mean --version?); paxiom -h lists them"),
-        ("prove --secnd", "unknown option: --secnd. Did you mean --cross-check?"),
+        ("prove --cross-chek", "unknown option: --cross-chek. Did you mean --cross-check?"),
         ("prove -z", "unknown option: -z."),
         ("why", 'command "why" parameter RULE requires an argument.'),
         ("bugs P03 P04", "unexpected argument 'P04'"),
@@ -52,7 +52,7 @@ WITH_THEIR_OWN = ("check", "simulate", "graph", "bugs", "explore", "prove", "ver
         ("check paxos --trace --json", 'command "check" parameter --trace requires an argument.'),
     ],
 )
-def test_an_error_says_what_is_wrong_and_what_is_near(
+def test_a_usage_error_names_the_problem_and_the_closest_match(
     paxiom: Run, words: str, message: str
 ) -> None:
     ran = paxiom(*words.split())
@@ -61,7 +61,7 @@ def test_an_error_says_what_is_wrong_and_what_is_near(
     assert ran.err.count("\n") == 1
 
 
-def test_a_cluster_needs_ray(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_distributed_search_needs_ray(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     """The error says how to install it."""
     monkeypatch.setitem(sys.modules, "ray", None)
     monkeypatch.delitem(sys.modules, CLUSTER, raising=False)
@@ -69,7 +69,7 @@ def test_a_cluster_needs_ray(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> No
     assert "pip install ray" in refused(paxiom("check", "paxos", "--ray"))
 
 
-def test_a_file_without_write_permission_is_refused(
+def test_a_file_without_write_permission_is_rejected(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     Path("shut").mkdir()

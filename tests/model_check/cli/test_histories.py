@@ -31,7 +31,7 @@ No order of these calls explains what they returned
     )
 
 
-def test_several_files_are_judged_one_by_one(paxiom: Run) -> None:
+def test_several_files_are_checked_independently(paxiom: Run) -> None:
     good = write("good.log", STALE.replace("ok\t:read\tnil", "ok\t:read\t3"))
     empty = write("empty", "")
     other = write("other", "Hello")
@@ -86,5 +86,5 @@ def test_a_history_is_converted_and_back(paxiom: Run) -> None:
         (["a", "b", "--format", "edn"], "error: --format converts one file at a time"),
     ],
 )
-def test_wrong_commands_are_refused(paxiom: Run, words: list[str], message: str) -> None:
+def test_wrong_commands_are_rejected(paxiom: Run, words: list[str], message: str) -> None:
     assert refused(paxiom("cluster", "check-history", *words)) == message

@@ -1,4 +1,4 @@
-"""Numbers that are too large are refused before anything is built from them."""
+"""Numbers that are too large are rejected before anything is built from them."""
 
 import re
 from collections.abc import Callable, Iterator
@@ -36,7 +36,7 @@ COUNTS = [
 
 
 @pytest.mark.parametrize(("name", "option"), COUNTS)
-def test_a_huge_count_is_refused(paxiom: Run, name: str, option: str) -> None:
+def test_a_huge_count_is_rejected(paxiom: Run, name: str, option: str) -> None:
     lossy = ("--lossy",) if option == "--drops" else ()
     message = refused(paxiom("check", name, *lossy, option, HUGE))
 
@@ -111,7 +111,7 @@ def test_a_huge_count_in_a_users_model_is_reported_with_its_line(paxiom: Run) ->
         (("why", "paxos.may_vote", "--workers", HUGE), "--workers"),
     ],
 )
-def test_every_command_refuses_huge_options(
+def test_every_command_rejects_huge_options(
     paxiom: Run, words: tuple[str, ...], reason: str
 ) -> None:
     assert reason in refused(paxiom(*words))

@@ -1,4 +1,4 @@
-"""Changing the nodes of a running service: what is refused. docs/how-to/members.md shows what works."""
+"""Invalid membership changes; tests/docs/test_members.py covers the valid ones."""
 
 from pathlib import Path
 
@@ -16,20 +16,20 @@ from support.running import free_addresses
         ("member replace n1", "write add NAME=HOST:PORT, remove NAME"),
         ("member add n4=here", "'here' is not an address: write HOST:PORT"),
         ("member swap n1 n4=127.0.0.1:1", 'invalid value "swap"'),
-        ("recover kv --data there", "say which node is to go on: add --name"),
+        ("recover kv --data there", "name the surviving node with --name"),
         ("recover kv --data there --name n1 --listen 127.0.0.1:1", "there has no data of n1"),
         (
             "recover kv --data there --name n1 --listen 127.0.0.1:1 --protocol vr",
-            "the nodes of vr are always the same: none goes on alone",
+            "vr has fixed membership, so it cannot force a new cluster",
         ),
     ],
 )
-def test_what_makes_no_sense_is_refused(paxiom: Run, words: str, message: str) -> None:
+def test_an_invalid_request_is_rejected(paxiom: Run, words: str, message: str) -> None:
     assert refused(paxiom("cluster", *words.split())).startswith(f"error: {message}")
     assert not Path("there").exists()
 
 
-def test_a_service_that_does_not_answer(paxiom: Run) -> None:
+def test_an_unreachable_service_is_reported(paxiom: Run) -> None:
     (address,) = free_addresses(1)
     ran = paxiom("cluster", "member", "remove", "n1", "--endpoints", address)
     assert refused(ran).startswith(f"error: no node answers at {address}")

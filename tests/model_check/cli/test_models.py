@@ -67,7 +67,7 @@ def test_an_error_explains_the_correct_usage(
         assert reason in message
 
 
-def test_a_wrong_option_of_the_command_is_refused(paxiom: Run) -> None:
+def test_a_wrong_option_of_the_command_is_rejected(paxiom: Run) -> None:
     assert "--workers" in refused(paxiom("check", "paxos", "--workers", "0"))
     assert refused(paxiom("chek"))
 
@@ -131,7 +131,7 @@ def test_a_wrong_name_lists_what_exists(paxiom: Run, words: list[str], reasons: 
         ("\0", ["cannot import"]),
     ],
 )
-def test_an_unusable_file_is_refused_with_its_line(
+def test_an_unusable_file_is_rejected_with_its_line(
     paxiom: Run, text: str, reasons: list[str]
 ) -> None:
     message = refused(paxiom("check", write("mine.py", text)))
@@ -183,7 +183,7 @@ class Odd:
     assert "LookupError: no hash" in message
 
 
-def test_a_protocol_that_breaks_a_rule_is_refused(paxiom: Run) -> None:
+def test_a_protocol_that_breaks_a_rule_is_rejected(paxiom: Run) -> None:
     text = ENDLESS.replace("return Step(0)", "return Step([])")
     message = refused(paxiom("check", write("mine.py", text), "--reference"))
 

@@ -90,7 +90,7 @@ def one_line(out: str) -> str:
     return " ".join(out.split())
 
 
-def test_what_is_proved_exits_with_0(paxiom: Run) -> None:
+def test_a_proved_spec_exits_with_0(paxiom: Run) -> None:
     ran = paxiom("prove", "consensus", "replicated-log")
 
     assert ran.code == 0
@@ -104,7 +104,7 @@ def test_what_is_proved_exits_with_0(paxiom: Run) -> None:
     assert "Assumed: the axioms; induction over steps" in one_line(ran.out)
 
 
-def test_a_missing_guard_is_shown_by_a_step_that_breaks_safety(paxiom: Run, lock: str) -> None:
+def test_a_missing_guard_is_shown_by_a_counterexample_to_induction(paxiom: Run, lock: str) -> None:
     ran = paxiom("prove", f"{lock}:Careless")
     shown = one_line(ran.out)
 
@@ -188,10 +188,10 @@ def test_an_interrupted_proof_reports_partial_results(
     assert "paxos" not in ran.out
 
 
-# --- refusals ----------------------------------------------------------------------------------
+# --- rejections --------------------------------------------------------------------------------
 
 
-def test_an_unknown_name_is_refused_with_the_known_ones(paxiom: Run) -> None:
+def test_an_unknown_name_is_rejected_with_the_known_ones(paxiom: Run) -> None:
     message = refused(paxiom("prove", "raxos"))
 
     assert "there is no spec 'raxos'" in message
@@ -210,11 +210,11 @@ def test_an_unknown_name_is_refused_with_the_known_ones(paxiom: Run) -> None:
         ("Missing", "has no 'Missing'; it defines Good, Careless"),
     ],
 )
-def test_a_wrong_spec_is_refused(paxiom: Run, lock: str, name: str, message: str) -> None:
+def test_a_wrong_spec_is_rejected(paxiom: Run, lock: str, name: str, message: str) -> None:
     assert message in refused(paxiom("prove", f"{lock}:{name}"))
 
 
-def test_a_missing_file_is_refused(paxiom: Run) -> None:
+def test_a_missing_file_is_rejected(paxiom: Run) -> None:
     assert "cannot read nowhere.py: No such file" in refused(paxiom("prove", "nowhere.py:Spec"))
 
 

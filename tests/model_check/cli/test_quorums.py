@@ -1,4 +1,4 @@
-"""The command ``paxiom learn quorums``; test_quorum_sizes.py compares such sizes with runs of Paxos."""
+"""The command ``paxiom learn quorums``."""
 
 import json
 
@@ -17,7 +17,7 @@ def test_the_table_is_shown(paxiom: Run) -> None:
     assert "half, rounded up, 2 nodes: {n1} and {n2}." in ran.out
 
 
-def test_four_nodes_survive_one_stop_and_five_survive_two(paxiom: Run) -> None:
+def test_four_nodes_tolerate_one_crash_and_five_tolerate_two(paxiom: Run) -> None:
     ran = paxiom("learn", "quorums", "--json", "--nodes", "5")
     _, _, _, four, five = json.loads(ran.out)["systems"]["majorities"]
 
@@ -26,5 +26,5 @@ def test_four_nodes_survive_one_stop_and_five_survive_two(paxiom: Run) -> None:
 
 
 @pytest.mark.parametrize("nodes", ["0", "10", "many"])
-def test_a_number_of_nodes_out_of_range_is_refused(paxiom: Run, nodes: str) -> None:
+def test_a_number_of_nodes_out_of_range_is_rejected(paxiom: Run, nodes: str) -> None:
     assert "--nodes" in refused(paxiom("learn", "quorums", "--nodes", nodes))

@@ -47,7 +47,7 @@ def outcome(folder: Path, hash_seed: str, *arguments: str) -> dict[str, Any]:
 @pytest.mark.thorough
 @pytest.mark.parametrize(("name", "verdict"), [("broken", "VIOLATED"), ("sound", "PASSED")])
 def test_hash_seeds_make_no_difference(tmp_path: Path, name: str, verdict: str) -> None:
-    """The whole JSON document, on one worker or two."""
+    """The entire JSON document is the same, on one worker or two."""
     (tmp_path / "models.py").write_text(FILE)
     runs = [
         outcome(tmp_path, seed, f"models.py:{name}", "--walks", "2000", "--workers", workers)
@@ -82,7 +82,7 @@ def test_a_violation_exits_with_1_and_shows_and_saves_its_trace(
     assert f"after {len(saved.steps)} steps" in out
 
 
-def test_nothing_found_passes_and_claims_nothing(simulate: Run) -> None:
+def test_walks_without_a_violation_give_passed_not_holds(simulate: Run) -> None:
     code, out, _ = simulate("models.py:options", "--nodes", "3", "--walks", "500", "--depth", "40")
 
     assert code == 0
@@ -145,7 +145,9 @@ def test_an_interrupted_simulation_exits_with_130(
     ],
     ids=str,
 )
-def test_invalid_options_are_refused(simulate: Run, words: tuple[str, ...], complaint: str) -> None:
+def test_invalid_options_are_rejected(
+    simulate: Run, words: tuple[str, ...], complaint: str
+) -> None:
     """With exit code 2, and nothing on standard output."""
     code, out, err = simulate(*words)
 
@@ -183,7 +185,7 @@ model = paxos(nodes=3, ballots=3)
 """
 
 
-def test_where_runs_end_the_command_is_named_that_follows_whole_runs(paxiom: Run) -> None:
+def test_a_temporal_property_is_referred_to_check(paxiom: Run) -> None:
     target = f"{write('mine.py', FOR_EVER)}:polite"
 
     assert "ask paxiom check" in refused(paxiom("simulate", target))

@@ -20,7 +20,7 @@ from support.junit_schema import read
 
 SMALL = ("--nodes", "2", "--ballots", "1", "--no-cross-check")
 
-# Models of a user's: without a rule of Paxos, and of a spec without one of its guards.
+# A user's models: mutants of Paxos, and a refinement of a spec that lacks a guard.
 OWN = '''
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.refinement.refinement import Refinement, refined
@@ -239,7 +239,7 @@ def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
-    """The code refines it all the same: it does less than the spec allows."""
+    """The code still refines it, because the weaker spec allows more behaviours."""
     ran = paxiom("verify", f"{own}:eager", "--no-cross-check")
     out = one_line(ran)
 
@@ -251,7 +251,7 @@ def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
 
 
 @pytest.mark.thorough
-def test_quorums_that_do_not_meet_break_link_1(paxiom: Run) -> None:
+def test_disjoint_quorums_break_link_1(paxiom: Run) -> None:
     """The model is no instance of the spec, nor of the theorem."""
     ran = paxiom("verify", "paxos", "--phase1", "1", "--no-cross-check", "--json")
     broken = json.loads(ran.out)["links"][0]["broken"]
@@ -263,8 +263,8 @@ def test_quorums_that_do_not_meet_break_link_1(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_an_axiom_without_a_theorem_leaves_the_chain_open(paxiom: Run, own: str) -> None:
-    """Its name and that of its spec are not enough."""
+def test_an_axiom_without_a_theorem_leaves_the_chain_incomplete(paxiom: Run, own: str) -> None:
+    """Reusing the names of a built-in axiom and spec does not justify it."""
     ran = paxiom("verify", f"{own}:impostor", "--no-cross-check")
 
     assert ran.code == 3
@@ -274,7 +274,7 @@ def test_an_axiom_without_a_theorem_leaves_the_chain_open(paxiom: Run, own: str)
 
 
 @pytest.mark.thorough
-def test_an_axiom_that_names_an_unknown_theorem_leaves_the_chain_open(
+def test_an_axiom_that_names_an_unknown_theorem_leaves_the_chain_incomplete(
     paxiom: Run, own: str
 ) -> None:
     ran = paxiom("verify", f"{own}:misspelt", "--no-cross-check")
@@ -284,7 +284,7 @@ def test_an_axiom_that_names_an_unknown_theorem_leaves_the_chain_open(
 
 
 @pytest.mark.thorough
-def test_a_search_cut_short_leaves_the_chain_open(paxiom: Run) -> None:
+def test_an_incomplete_search_leaves_the_chain_incomplete(paxiom: Run) -> None:
     ran = paxiom("verify", "paxos", "--max-states", "100", "--no-cross-check")
 
     assert ran.code == 3
@@ -295,7 +295,7 @@ def test_a_search_cut_short_leaves_the_chain_open(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_a_solver_that_does_not_know_leaves_the_chain_open(
+def test_an_unknown_solver_result_leaves_the_chain_incomplete(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def ignorant(system: System, how: Options) -> Iterator[Proof]:
@@ -335,10 +335,10 @@ def test_an_interrupted_proof_is_reported(paxiom: Run, monkeypatch: pytest.Monke
     assert "1 of 42 obligations tried before Ctrl-C" in one_line(ran)
 
 
-# --- refusals ----------------------------------------------------------------------------------
+# --- rejections --------------------------------------------------------------------------------
 
 
-def test_what_refines_no_spec_is_refused(paxiom: Run, tmp_path: Path) -> None:
+def test_a_model_without_a_refinement_is_rejected(paxiom: Run, tmp_path: Path) -> None:
     (tmp_path / "plain.py").write_text(
         "from paxiom.model_check.protocols.paxos.model import paxos\n"
         "model = paxos(nodes=2, ballots=1)\n"
@@ -346,12 +346,10 @@ def test_what_refines_no_spec_is_refused(paxiom: Run, tmp_path: Path) -> None:
     message = refused(paxiom("verify", "plain.py:model"))
 
     assert "plain.py:model refines no spec; the built-in models that do are " in message
-    assert "paxiom.model_check.refinement.refinement.refined" in message
+    assert "paxiom.logic.refined" in message
 
 
-def test_a_model_that_does_not_ask_whether_it_refines_its_spec_is_refused(
-    paxiom: Run, tmp_path: Path
-) -> None:
+def test_a_model_without_the_refinement_property_is_rejected(paxiom: Run, tmp_path: Path) -> None:
     (tmp_path / "silent.py").write_text(
         "from dataclasses import replace\n"
         "from paxiom.model_check.protocols.paxos.model import paxos\n"
@@ -372,7 +370,7 @@ def test_a_model_that_does_not_ask_whether_it_refines_its_spec_is_refused(
         (("spec:paxos",), "refines no spec; the built-in models that do are "),
     ],
 )
-def test_a_wrong_command_is_refused(paxiom: Run, words: tuple[str, ...], message: str) -> None:
+def test_a_wrong_command_is_rejected(paxiom: Run, words: tuple[str, ...], message: str) -> None:
     assert message in refused(paxiom("verify", *words))
 
 

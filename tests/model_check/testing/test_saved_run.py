@@ -172,7 +172,7 @@ def test_a_run_that_violates_nothing_makes_no_test(paxiom: Run) -> None:
     }
     Path("run").write_text(json.dumps(document))
 
-    assert "this run violates nothing" in refused(
+    assert "this trace violates nothing" in refused(
         paxiom("trace", "show", "run", "--format=test", "-o", "test_it.py")
     )
     assert not Path("test_it.json").exists()

@@ -239,7 +239,7 @@ def test_a_run_out_of_the_bounds_is_replayed_with_exit_code_3(paxiom: Run) -> No
     paxiom("check", target, "--trace", "run.json")
     ran = paxiom("trace", "replay", "run.json", target)
 
-    assert (ran.code, ran.out) == (3, "somebody goes is still to come: 3 steps of counting\n")
+    assert (ran.code, ran.out) == (3, "somebody goes is still pending: 3 steps of counting\n")
 
 
 @pytest.mark.parametrize(("name", "index"), [("polite", 1), ("asking", 1), ("counting", None)])

@@ -1,4 +1,4 @@
-"""Baselines: a changed count fails until it is blessed; a damaged file is left unchanged."""
+"""Baselines: a changed count fails until it is updated; a damaged file is left unchanged."""
 
 import json
 import subprocess
@@ -25,11 +25,11 @@ CHECK = ("check", "counter.py", "--reference", "--baseline", "counts.json")
 
 @pytest.fixture
 def counter(paxiom: Run) -> Run:
-    """Bless the model, in a file of this directory."""
+    """Record the model's baseline in this directory."""
     Path("counter.py").write_text(COUNTER)
     ran = paxiom(*CHECK, "--update-baseline")
     assert ran.code == 0
-    assert ran.err == "counts.json: counter.py: blessed\n  not recorded before\n"
+    assert ran.err == "counts.json: counter.py: updated\n  not recorded before\n"
     return paxiom
 
 
@@ -58,7 +58,7 @@ def test_unchanged_counts_pass(counter: Run) -> None:
     assert Path("counts.json").read_bytes() == before
 
 
-def test_a_count_that_moves_fails_and_says_that_the_protocol_has_changed(counter: Run) -> None:
+def test_a_changed_count_fails_and_is_attributed_to_the_protocol(counter: Run) -> None:
     """Without one timer, the properties hold, but the state space changes."""
     before = counts(paxiom=counter)
     changed("if count < 3", "if count < 2")
@@ -79,12 +79,12 @@ def test_a_count_that_moves_fails_and_says_that_the_protocol_has_changed(counter
     assert f'+ "states": {after["states"]}' in (failure.text or "")
 
 
-def test_blessed_counts_are_the_new_record(counter: Run) -> None:
+def test_updated_counts_become_the_baseline(counter: Run) -> None:
     changed("(Send(self.nodes[-1], count),)", "()")
     ran = counter(*CHECK, "--update-baseline")
 
     assert ran.code == 0
-    assert "counts.json: counter.py: blessed\n" in ran.err
+    assert "counts.json: counter.py: updated\n" in ran.err
     assert '+ "states": ' in ran.err
     assert counter(*CHECK).code == 0
     assert counter(*CHECK, "--update-baseline").err == "counts.json: counter.py: unchanged\n"
@@ -122,7 +122,7 @@ def test_the_engine_counts_what_the_reference_explorer_counts(counter: Run) -> N
     assert counter(*words, "--update-baseline").code == 0
     entry = json.loads(Path("counts.json").read_text())["models"]["counter.py"]
 
-    assert entry["found"]["local_states"] == 2 * 5  # 0 to 3, and the 4 that is cut off
+    assert entry["found"]["local_states"] == 2 * 5  # 0 to 3, and the 4 that is pruned
     assert counter(*CHECK).code == 0
 
 
@@ -135,11 +135,11 @@ def test_another_version_of_paxiom_is_named(counter: Run) -> None:
     assert "They were counted by paxiom 9." in counter(*CHECK).err
 
 
-@pytest.mark.parametrize("more", [(), ("--update-baseline",)], ids=["compare", "bless"])
+@pytest.mark.parametrize("more", [(), ("--update-baseline",)], ids=["compare", "update"])
 @pytest.mark.parametrize(
     ("words", "allowed", "code"), [(("--max-states", "3"), 4, 3), ((), 2, 1)], ids=["cut", "fell"]
 )
-def test_an_incomplete_search_is_neither_compared_nor_blessed(
+def test_an_incomplete_search_is_neither_compared_nor_recorded(
     counter: Run, words: tuple[str, ...], allowed: int, code: int, more: tuple[str, ...]
 ) -> None:
     changed("return count <= 4", f"return count <= {allowed}")
@@ -185,7 +185,7 @@ def test_the_file_is_sorted_and_a_change_changes_few_lines(counter: Run) -> None
         ("{", "line 1"),
         ("<<<<<<< HEAD\n", "line 1"),
         ("[]", "Expected `object`"),
-        ('{"format": "paxiom baseline", "version": 2, "models": {}}', "at `$.version`"),
+        ('{"format": "paxiom baseline", "version": 1, "models": {}}', "format version 1, not 2"),
         ('{"format": "paxiom trace", "version": 1, "models": {}}', "at `$.format`"),
         ('{"format": "paxiom baseline", "version": 1, "models": []}', "at `$.models`"),
         (
@@ -200,8 +200,8 @@ def test_the_file_is_sorted_and_a_change_changes_few_lines(counter: Run) -> None
         ("\udcff", "utf-8"),
     ],
 )
-@pytest.mark.parametrize("more", [(), ("--update-baseline",)], ids=["compare", "bless"])
-def test_a_damaged_baseline_is_refused_and_left_unchanged(
+@pytest.mark.parametrize("more", [(), ("--update-baseline",)], ids=["compare", "update"])
+def test_a_damaged_baseline_is_rejected_and_left_unchanged(
     paxiom: Run, content: str, reason: str, more: tuple[str, ...]
 ) -> None:
     Path("counter.py").write_text(COUNTER)
@@ -224,7 +224,7 @@ def test_a_damaged_baseline_is_refused_and_left_unchanged(
         (("--baseline", "counts.json"), "it has none. To add them: --update-baseline"),
     ],
 )
-def test_a_baseline_that_cannot_be_used_is_refused(
+def test_a_baseline_that_cannot_be_used_is_rejected(
     paxiom: Run, words: tuple[str, ...], reason: str
 ) -> None:
     Path("counter.py").write_text(COUNTER)
@@ -247,7 +247,7 @@ model = paxos(nodes=1)
 record = record_of(model, explore(model))
 for number in range(25):
     counted = replace(record, states=number)
-    compare(Path("counts.json"), f"{sys.argv[1]}-{number}", counted, bless=True)
+    compare(Path("counts.json"), f"{sys.argv[1]}-{number}", counted, update=True)
 """
     running = [
         subprocess.Popen([sys.executable, "-P", "-c", script, str(each)], cwd=tmp_path)  # noqa: S603
@@ -272,8 +272,8 @@ def test_hostile_names_are_escaped(tmp_path: Path) -> None:
 
     path = tmp_path / "counts.json"
     first = named("a\x1b[2J", {"receive \x1b]0;": 1})
-    assert compare(path, "\x1b[m", first, bless=True).outcome is Outcome.PASSED
-    case = compare(path, "\x1b[m", named("b\x07", {}), bless=False)
+    assert compare(path, "\x1b[m", first, update=True).outcome is Outcome.PASSED
+    case = compare(path, "\x1b[m", named("b\x07", {}), update=False)
 
     assert case.outcome is Outcome.FAILED
     assert "\x1b" not in case.detail

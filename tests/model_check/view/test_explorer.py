@@ -1,4 +1,4 @@
-"""``paxiom explore``: paths, searches from them, and the requests that the server refuses."""
+"""``paxiom explore``: paths, searches from them, and the requests that the server rejects."""
 
 import http.client
 import json
@@ -32,7 +32,7 @@ def small() -> Model:
 # --- paths ----------------------------------------------------------------------------------------
 
 
-def test_choices_are_all_successors_and_name_the_bound_that_excludes_them() -> None:
+def test_choices_are_all_successors_and_name_the_bound_that_prunes_them() -> None:
     model = small()
     session = Session(model)
     state = initial_state(model)
@@ -50,7 +50,7 @@ def test_choices_are_all_successors_and_name_the_bound_that_excludes_them() -> N
     assert (cut["pruned_by"], cut["violates"]) == ("terms <= 1", [])
 
 
-def test_a_path_leads_to_its_run() -> None:
+def test_a_path_leads_to_its_trace() -> None:
     session = Session(small())
 
     told = session.shown([0, 1])
@@ -64,12 +64,12 @@ def test_a_path_leads_to_its_run() -> None:
     ]
 
 
-def test_an_impossible_path_is_refused_at_its_step() -> None:
+def test_an_impossible_path_is_rejected_at_its_step() -> None:
     session = Session(small())
     (cut, *_) = [each["place"] for each in session.choices([0]) if each["pruned_by"]]
 
     for path, step in (([999], 1), ([-1], 1), ([0, cut], 2)):
-        with pytest.raises(PathError, match=f"step {step} of this path is not possible in raft"):
+        with pytest.raises(PathError, match=f"step {step} of this path is not enabled in raft"):
             session.trace(path)
     with pytest.raises(PathError, match="at most 5,000 steps"):
         session.trace([0] * (PATH_MAX + 1))
@@ -79,7 +79,7 @@ def test_an_impossible_path_is_refused_at_its_step() -> None:
 
 
 @pytest.mark.thorough
-def test_a_witness_is_found_from_the_start_and_from_anywhere() -> None:
+def test_an_example_is_found_from_the_start_and_from_anywhere() -> None:
     session = Session(raft(nodes=3, terms=1))
     reference = explore(raft(nodes=3, terms=1))
     assert reference.examples["some leader"]
@@ -112,12 +112,12 @@ def test_a_violation_is_found_where_the_reference_finds_it() -> None:
             assert len(path) == len(expected.trace)
 
 
-def test_a_search_without_a_result_says_so() -> None:
+def test_a_search_without_a_result_reports_why() -> None:
     session = Session(raft(nodes=2, terms=1))
 
     for start in ((), (0,)):
         found = find(session, "election safety", start)
-        assert found == ("impossible within the bounds", None)
+        assert found == ("unreachable within the bounds", None)
     with pytest.raises(GoalError, match="no property 'luck'"):
         find(session, "luck", ())
 
@@ -144,7 +144,7 @@ def request(
     body: bytes | None = None,
     headers: dict[str, str] | None = None,
 ) -> tuple[int, http.client.HTTPMessage, bytes]:
-    """Send a request as a browser does; parameters make it another."""
+    """Send a request as a browser does; parameters override its parts."""
     connection = http.client.HTTPConnection("127.0.0.1", server.server_port)
     sent = json.dumps(content).encode() if body is None else body
     default = {"Host": f"127.0.0.1:{server.server_port}", "Content-Type": "application/json"}
@@ -194,7 +194,7 @@ def test_other_addresses_are_not_found(server: Server, name: str, method: str) -
     ],
     ids=str,
 )
-def test_requests_from_other_pages_are_refused(server: Server, headers: dict[str, str]) -> None:
+def test_requests_from_other_pages_are_rejected(server: Server, headers: dict[str, str]) -> None:
     """DNS rebinding gives another Host, a request from another page another Origin."""
     for method in ("GET", "POST"):
         name = f"/{server.token}/" + ("run" if method == "POST" else "")
@@ -203,7 +203,7 @@ def test_requests_from_other_pages_are_refused(server: Server, headers: dict[str
 
 
 @pytest.mark.parametrize("method", ["PUT", "DELETE", "OPTIONS", "HEAD", "PATCH", "TRACE"])
-def test_other_methods_are_refused(server: Server, method: str) -> None:
+def test_other_methods_are_rejected(server: Server, method: str) -> None:
     assert request(server, f"/{server.token}/run", {"path": []}, method=method)[0] == 501
 
 
@@ -213,16 +213,16 @@ def test_other_methods_are_refused(server: Server, method: str) -> None:
         (None, "a request is a JSON object"),
         ({}, "a path is a list of integers"),
         ({"path": [True]}, "a path is a list of integers"),
-        ({"path": [0, 999]}, "step 2 of this path is not possible in raft"),
+        ({"path": [0, 999]}, "step 2 of this path is not enabled in raft"),
     ],
 )
-def test_a_malformed_request_is_refused(server: Server, content: object, reason: str) -> None:
+def test_a_malformed_request_is_rejected(server: Server, content: object, reason: str) -> None:
     status, _, answer = request(server, f"/{server.token}/run", content)
 
     assert (status, json.loads(answer)) == (400, {"error": reason})
 
 
-def test_a_request_that_is_too_long_or_not_json_is_refused(server: Server) -> None:
+def test_a_request_that_is_too_long_or_not_json_is_rejected(server: Server) -> None:
     name = f"/{server.token}/run"
 
     assert b"at most 200,000 bytes" in request(server, name, body=b" " * 200_001)[2]
@@ -231,7 +231,7 @@ def test_a_request_that_is_too_long_or_not_json_is_refused(server: Server) -> No
     assert b"application/json" in request(server, name, {"path": []}, headers=form)[2]
 
 
-def test_runs_choices_and_searches_are_served(server: Server) -> None:
+def test_traces_choices_and_searches_are_served(server: Server) -> None:
     def answer(name: str, asked: dict[str, Any]) -> Any:
         status, _, content = request(server, f"/{server.token}/{name}", asked)
         assert status == 200
@@ -246,7 +246,7 @@ def test_runs_choices_and_searches_are_served(server: Server) -> None:
     assert (unknown[0], b"no property" in unknown[2]) == (400, True)
 
 
-def test_a_handler_that_raises_is_shown_and_ends_the_run() -> None:
+def test_a_handler_that_raises_is_shown_and_ends_the_trace() -> None:
     session = Session(raises())
 
     (bang,) = [each for each in session.choices([0]) if each["error"]]
@@ -281,7 +281,7 @@ def test_the_command_prints_an_address_and_ends_by_ctrl_c(tmp_path: Path) -> Non
     assert address.startswith("http://127.0.0.1:")
 
 
-def test_the_command_refuses_a_faulty_model_or_port(paxiom: Run, server: Server) -> None:
+def test_the_command_rejects_a_faulty_model_or_port(paxiom: Run, server: Server) -> None:
     assert "no model given" in refused(paxiom("explore"))
     assert "no built-in model 'luck'" in refused(paxiom("explore", "luck"))
     port = str(server.server_port)

@@ -1,4 +1,4 @@
-"""Traces in other formats: the run of every bug, read by other tools."""
+"""Traces in other formats: every mutant's counterexample, read by other tools."""
 
 import copy
 import json
@@ -23,7 +23,7 @@ HOSTILE = '\x1b[2J;end\n%%{init}%% "#lt;" <script>alert(1)</script>--> ]]>&amp; 
 
 
 def hostile(number: str) -> TraceDocument:
-    """The run of a bug, with names that a format might take for its own syntax."""
+    """A mutant's counterexample, with names that a format might parse as syntax."""
     names = {"n1": f"end {HOSTILE}", "n2": f"loop {HOSTILE}", "n3": "a b", "a": HOSTILE, "b": "#"}
     words = {"RequestVote": "end", "Prepare": "end\nend", "Leader": "<b>"}
 
@@ -43,7 +43,7 @@ def hostile(number: str) -> TraceDocument:
 
 
 @pytest.mark.parametrize("number", EACH_BUG)
-def test_every_bug_is_written_in_every_format(number: str) -> None:
+def test_every_mutant_is_written_in_every_format(number: str) -> None:
     """The same every time, and whatever its names are."""
     document, renamed = read(zoo_run(number)), hostile(number)
 
@@ -84,7 +84,7 @@ def test_mermaid_parses_every_bug(numbers: list[str]) -> None:
 
 
 def long_run(steps: int) -> dict[str, Any]:
-    """A run in which a timer fires over and over, and changes nothing, before it goes wrong."""
+    """A counterexample that is padded with stuttering timer steps."""
     document = zoo_run("R29")
     initial, (*_, last) = document["initial"], document["steps"]
     node = initial["nodes"][0]
@@ -100,14 +100,14 @@ def long_run(steps: int) -> dict[str, Any]:
     return document | {"steps": [*many, last | {"number": steps}]}
 
 
-def test_a_diagram_that_is_too_long_leaves_out_what_does_not_matter() -> None:
+def test_a_diagram_that_is_too_long_omits_irrelevant_steps() -> None:
     text = to_mermaid(read(long_run(1000))).decode()
 
     assert len(text) <= MAX_TEXT
     assert "999 steps left out" in text
 
 
-def test_a_diagram_that_is_still_too_long_is_refused() -> None:
+def test_a_diagram_that_is_still_too_long_is_rejected() -> None:
     document: dict[str, Any] = long_run(2000) | {
         "property": None,
         "verdict": "EXAMPLE",

@@ -150,7 +150,7 @@ def test_json_stays_json(paxiom: Run) -> None:
     assert ran.err.startswith("::notice ")
 
 
-def test_what_makes_a_result_weaker_is_a_warning() -> None:
+def test_a_coverage_gap_is_a_warning() -> None:
     model = replace(paxos(nodes=2), properties=())
     suite = suite_of("mute", record_of(model, explore(model)))
     found = [understood(line) for line in annotations([suite])]
@@ -178,7 +178,7 @@ def test_hostile_names_cannot_end_a_command() -> None:
     assert message == shown
 
 
-def test_a_long_counterexample_is_cut_at_its_beginning() -> None:
+def test_a_long_counterexample_keeps_its_end() -> None:
     detail = "\n".join(f"{number}. {'x' * 30}" for number in range(1000))
     (line,) = annotations([suite(detail=detail)])
     _, _, message = understood(line)
@@ -210,7 +210,7 @@ def test_markup_in_names_is_escaped_in_the_summary() -> None:
 
 @pytest.mark.thorough
 def test_a_summary_that_is_too_long_has_no_counterexamples(paxiom: Run, on_github: Path) -> None:
-    """GitHub refuses a whole summary above 1 MiB."""
+    """GitHub drops any summary above 1 MiB."""
     on_github.write_text("x" * (2**20 - 2000))
     Path("mine.py").write_text(STUBBORN)
     paxiom("check", "mine.py", "--reference", "--github")
@@ -247,5 +247,5 @@ def test_proofs_are_annotated_too(paxiom: Run, on_github: Path) -> None:
     assert "| initially\\: exclusion | proved |" in on_github.read_text()
 
 
-def test_an_unwritable_report_of_proofs_is_refused(paxiom: Run) -> None:
+def test_an_unwritable_report_of_proofs_is_rejected(paxiom: Run) -> None:
     assert "cannot write" in refused(paxiom("prove", "paxos", "--junit", "nowhere/report.xml"))

@@ -83,7 +83,7 @@ VALID = jsonschema_rs.validator_for(ITF)
 
 
 @pytest.mark.parametrize("number", EACH_BUG)
-def test_the_trace_of_every_bug_is_valid_itf(number: str) -> None:
+def test_the_trace_of_every_mutant_is_valid_itf(number: str) -> None:
     document = zoo_run(number)
     written = json.loads(json.dumps(to_itf(read(document))))
 
@@ -168,7 +168,7 @@ def test_a_value_has_the_expression_of_the_format(value: object, written: object
     assert expression(to_json(value)) == written
 
 
-def test_no_name_in_a_record_looks_like_a_form_of_the_format() -> None:
+def test_no_name_in_a_record_collides_with_itf_syntax() -> None:
     hostile = {"$": "#set", "#set": [1], "$text": "x", "#bigint": {"#tup": 5}}
 
     VALID.validate({"vars": ["x"], "states": [{"x": expression(hostile)}]})
@@ -200,7 +200,7 @@ def test_the_command_writes_it(paxiom: Run) -> None:
         (["half.json", "--format=itf"], "half.json is not a trace, or is truncated"),
     ],
 )
-def test_the_command_refuses_politely(paxiom: Run, words: list[str], reason: str) -> None:
+def test_the_command_rejects_invalid_arguments(paxiom: Run, words: list[str], reason: str) -> None:
     text = json.dumps(zoo_run("R31b"))
     Path("run.json").write_text(text)
     Path("half.json").write_text(text[: len(text) // 2])

@@ -122,7 +122,7 @@ def test_hostile_names_are_escaped() -> None:
     assert all(byte >= 0x20 or byte == 0x0A for byte in content)
 
 
-def test_a_report_that_cannot_be_written_is_refused_before_the_search(paxiom: Run) -> None:
+def test_a_report_that_cannot_be_written_is_rejected_before_the_search(paxiom: Run) -> None:
     assert "cannot write" in refused(paxiom("check", *SMALL, "--junit", "nowhere/report.xml"))
 
 

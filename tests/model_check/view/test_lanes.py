@@ -53,7 +53,7 @@ def send(*to: str, message: str) -> list[Json]:
 
 
 def document() -> dict[str, Any]:
-    """A run with everything that has its own drawing."""
+    """A trace with every kind of step that has its own glyph."""
     heard = {"path": "heard", "before": 0, "after": 1}
     steps = [
         step(
@@ -130,12 +130,12 @@ def drawn(told: dict[str, Any], width: int = 80, **view: Any) -> str:
     return as_text(trace_lines(read(told), width, View(**view)))
 
 
-def test_everything_is_drawn_in_its_own_way() -> None:
+def test_each_kind_of_step_has_its_own_glyph() -> None:
     assert drawn(document(), detail=Detail.ALL) == WHOLE
 
 
-def test_steps_that_do_not_matter_are_left_out_but_named() -> None:
-    """Only n2 is read: what n3 hears, and what n1 hears after n2 has crashed, do not matter."""
+def test_irrelevant_steps_are_folded() -> None:
+    """Only n2 is read: deliveries to n3, and to n1 after n2 has crashed, are irrelevant."""
     text = drawn(document())
 
     assert [line for line in WHOLE.splitlines() if line not in text.splitlines()] == [
@@ -147,7 +147,7 @@ def test_steps_that_do_not_matter_are_left_out_but_named() -> None:
     assert "   ⋮    ⋮    ⋮  step 2 is not relevant (--detail all)" in text
 
 
-def test_a_terminal_without_these_characters_gets_plain_ones() -> None:
+def test_a_terminal_without_unicode_gets_ascii() -> None:
     text = drawn(document(), detail=Detail.ALL, glyphs=ASCII)
 
     assert text.isascii()
@@ -172,7 +172,7 @@ def test_violated_properties_are_listed_at_their_step() -> None:
     assert "    violates peace\n" in text
 
 
-def test_a_run_that_violates_nothing_is_shown_whole() -> None:
+def test_a_trace_without_a_violation_is_shown_in_full() -> None:
     told: dict[str, Any] = document() | {"verdict": "EXAMPLE", "property": None, "evidence": []}
 
     lines = drawn(told).splitlines()
@@ -207,7 +207,7 @@ def with_nodes(count: int) -> dict[str, Any]:
 def test_an_arrow_goes_from_the_lane_of_the_sender_to_that_of_the_receiver(
     run: tuple[Model, Trace],
 ) -> None:
-    """Of each step, the column of its mark, and of each message those of its ends."""
+    """Checks the column of each step's mark and of both ends of each arrow."""
     told = as_json(behaviour_document(*run))
     lines = drawn(told, detail=Detail.ALL).splitlines()
     if not told["steps"]:

@@ -22,7 +22,7 @@ EVERY_STEP = dict.fromkeys(
 
 
 def result_of(model: Model, verdict: Verdict = Verdict.HOLDS, **changes: Any) -> Result:
-    """Return a result without gaps, except for the given fields."""
+    """Return a result with full coverage, except for the given fields."""
     usual: dict[str, Any] = {
         "states": 20_000,
         "transitions": 40_000,
@@ -75,13 +75,13 @@ def test_rates_exclude_compilation() -> None:
     assert "32.0 bytes per state" in output  # 640,000 / 20,000
 
 
-def test_orbits_are_called_orbits() -> None:
+def test_counts_up_to_symmetry_are_marked() -> None:
     model = paxos()
     output = text_of(model, result_of(model, symmetry=2))
 
     assert "a and b interchangeable: 2 perm" in " ".join(output.split())
-    assert "orbits/s" in output
-    assert "states/s" not in output
+    assert "20,000 distinct states (up to symmetry)" in output
+    assert "up to symmetry" not in text_of(model, result_of(model))
 
 
 def test_an_incomplete_search_claims_nothing() -> None:
@@ -102,7 +102,7 @@ def test_the_environment_is_described_in_words() -> None:
     output = " ".join(text_of(model, result_of(model)).split())
 
     assert "in any order, each message at most once, up to 2 lost" in output
-    assert "up to 1 crash, 2 disk_losses" in output
+    assert "up to 1 crash, 2 disk losses" in output
     assert "each of n1 and n2: up to 1 request for a or b" in output
 
 
@@ -174,7 +174,7 @@ def test_a_step_that_no_node_survives_is_a_warning() -> None:
     assert "fire retry" in warning
 
 
-def test_an_incomplete_search_has_no_warning_about_what_it_has_not_seen() -> None:
+def test_an_incomplete_search_has_no_warning_about_coverage() -> None:
     model = paxos(faults=Faults(crashes=1))
     result = result_of(model, Verdict.INCOMPLETE, stopped="reached 1 second", actions={})
 
@@ -225,7 +225,7 @@ def test_a_model_without_properties_is_a_warning() -> None:
         (rate(1_260, "states"), "1.3k states/s"),
     ],
 )
-def test_numbers_read_well(text: str, expected: str) -> None:
+def test_numbers_are_formatted_with_units(text: str, expected: str) -> None:
     assert text == expected
 
 
@@ -269,7 +269,7 @@ def test_compiling_is_announced_and_then_a_line_comes_every_ten_seconds(
     assert "20,000 states" in lines[2]
 
 
-def test_quiet_means_quiet(capsys: pytest.CaptureFixture[str]) -> None:
+def test_quiet_suppresses_progress(capsys: pytest.CaptureFixture[str]) -> None:
     clock = Clock()
     with progress(quiet=True, clock=clock) as watch:
         watch(Progress("compiling"))

@@ -29,7 +29,7 @@ HOSTILE = 'a"b\\N\\"c;{}|<b>--> end\n\x1b[2J\0\ud800é\\'
 
 
 class Rude(Protocol[str, str]):
-    """Shows text that a format might take for its own; its second timer raises."""
+    """Exposes text that a format might parse as syntax; its second timer raises."""
 
     nodes = (NodeId("n1"), NodeId('n"2 <x>'))
 
@@ -50,7 +50,7 @@ class Rude(Protocol[str, str]):
 
 @always(Subject.NODE)
 def peace(state: str) -> bool:
-    """All is calm."""
+    """All is well."""
     return state == "calm"
 
 
@@ -76,7 +76,7 @@ def test_the_graph_has_the_states_and_steps_that_the_reference_explorer_visits(n
 
 
 @pytest.mark.parametrize("number", ["R29", "Q6"])
-def test_violations_are_as_far_away_as_the_zoo_says(number: str) -> None:
+def test_violations_are_at_the_depth_recorded_in_the_zoo(number: str) -> None:
     """A step that violates a property, or a state."""
     bug = zoo.bug(number)
     graph = state_graph(bug.broken())
@@ -93,7 +93,7 @@ def test_violations_are_as_far_away_as_the_zoo_says(number: str) -> None:
 
 
 def test_a_handler_that_raises_leads_to_a_node_of_its_own() -> None:
-    """From the first state at both nodes, and from the two in which one of them is calm."""
+    """From the first state at both nodes, and from the two in which one of them has fired its first timer."""
     graph = state_graph(RUDE)
     raised = [number for number, told in graph.nodes(data=True) if told["violates"] == RAISED]
 
@@ -102,7 +102,7 @@ def test_a_handler_that_raises_leads_to_a_node_of_its_own() -> None:
     assert all("ValueError" in told["error"] for _, _, told in graph.in_edges(raised, data=True))
 
 
-def test_what_is_too_large_for_a_picture_is_refused() -> None:
+def test_a_graph_that_is_too_large_is_rejected() -> None:
     count = len(state_graph(MODELS["paxos"]))
 
     assert len(state_graph(MODELS["paxos"], count)) == count
@@ -145,7 +145,7 @@ def test_dot_is_read_back_by_networkx(name: str) -> None:
 
 @pytest.mark.parametrize("name", MODELS)
 def test_dot_is_read_by_graphviz(name: str) -> None:
-    """And its labels are those that we mean, each backslash and quote in its place."""
+    """Graphviz also recovers each label exactly, including backslashes and quotes."""
     graph = state_graph(MODELS[name])
     drawn = json.loads(tool("dot", "-Tdot_json", stdin=to_dot(graph)))
     labels = {each["name"]: each["label"] for each in drawn["objects"]}
@@ -190,7 +190,7 @@ def test_the_command_writes_either_format(paxiom: Run) -> None:
         (["paxos", "--format=dot", "--terms=2"], "paxos has no option --terms"),
     ],
 )
-def test_the_command_refuses_politely(paxiom: Run, words: list[str], reason: str) -> None:
+def test_the_command_rejects_invalid_arguments(paxiom: Run, words: list[str], reason: str) -> None:
     assert reason in refused(paxiom("graph", *words))
 
 

@@ -22,22 +22,22 @@ from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.encoding.codec import Codec, Schema, UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
-from paxiom.model_check.cli.output import say, show
+from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import UserError
 
 
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Reach:
-    """How to reach a running service."""
+class Connection:
+    """How to connect to a running service."""
 
     endpoints: str = "127.0.0.1:7001"
     """HOST:PORT of any node, or several, separated by commas."""
     certificates: Path | None = None
-    """A folder with ca.pem, cert.pem and key.pem."""
+    """A directory with ca.pem, cert.pem and key.pem."""
     timeout: float = 10.0
-    """How many seconds to wait for an answer."""
+    """Seconds to wait for a response."""
 
     def client(self, codec: Codec) -> AsyncClient:
         """Return a client."""
@@ -46,7 +46,7 @@ class Reach:
 
     @contextmanager
     def explained(self) -> Iterator[None]:
-        """Explain why the service cannot be reached or asked."""
+        """Turn connection errors and rejected requests into UserError."""
         try:
             yield
         except OSError as error:
@@ -63,37 +63,37 @@ def call(
     /,
     *,
     stale: bool = False,
-    reach: Reach = Reach(),
+    connection: Connection = Connection(),
 ) -> int:
-    """Have a running service carry out OPERATION, and print its answer.
+    """Execute OPERATION on a running service and print the result.
 
     OPERATION is written as in Python: "Put('x', '1')".
 
-    Exit codes: 0 carried out, 1 the service raised an exception, 2 the command is wrong or no node
-    can be reached, 3 there was no answer in time, so it may have been carried out or not.
+    Exit codes: 0 executed, 1 the service raised an exception, 2 invalid command or no node is
+    reachable, 3 timed out: the operation may or may not have been executed.
 
-    :param stale: Let one node answer a read from its own state, which may be old.
+    :param stale: Serve a read from one node's local state, which may be stale.
     """
     try:
-        with reach.explained():
-            answer = asyncio.run(_call(operation, reach, stale=stale))
+        with connection.explained():
+            result = asyncio.run(_call(operation, connection, stale=stale))
     except OperationError as error:
-        say(f"{operation} raised {error}")
+        notify(f"{operation} raised {error}")
         return VIOLATED
     except UnknownOutcome as error:
-        say(f"{operation} may have been carried out or not: {error}")
+        notify(f"{operation} may or may not have been executed: {error}")
         return INCOMPLETE
-    show(lambda _: [Text(plain(repr(answer)))])
+    show(lambda _: [Text(plain(repr(result)))])
     return SUCCESS
 
 
-async def _call(operation: str, reach: Reach, *, stale: bool) -> Any:
-    """Call the service, whose types are known by their description alone."""
-    async with reach.client(codec_of_clients()) as client:
+async def _call(operation: str, connection: Connection, *, stale: bool) -> Any:
+    """Call the service, rebuilding its types from the schemas that it sends."""
+    async with connection.client(codec_of_clients()) as client:
         welcome = await client.welcome()
-    classes = {each.kind: _made(each) for each in welcome.schemas}
+    classes = {each.kind: _class_of(each) for each in welcome.schemas}
     known = {classes[kind].__name__: classes[kind] for kind in welcome.operations}
-    async with reach.client(codec_of_clients(*classes.values())) as client:
+    async with connection.client(codec_of_clients(*classes.values())) as client:
         return await client.call(parse_operation(operation, known), stale=stale)
 
 
@@ -104,8 +104,8 @@ class _Enum(Enum):
         return str(self)
 
 
-def _made(schema: Schema) -> type:
-    """Make a class that is serialized like that of the service."""
+def _class_of(schema: Schema) -> type:
+    """Make a class that is serialized like the service's own."""
     name = schema.kind.removeprefix(".")
     if schema.kind in ("NodeId", "Client"):  # the runtime's own messages have them too
         return NodeId if name == "NodeId" else Client
@@ -122,7 +122,7 @@ def _made(schema: Schema) -> type:
 
 
 def parse_operation(text: str, known: Mapping[str, Any]) -> Any:
-    """Return the value that ``text`` describes; it may have instances of the ``known`` classes."""
+    """Parse a Python literal that may contain instances of the ``known`` classes."""
 
     def value(node: ast.expr) -> Any:
         match node:
@@ -151,4 +151,4 @@ def parse_operation(text: str, known: Mapping[str, Any]) -> Any:
             if is_dataclass(cls)
         ]
         hint = f"; there are {', '.join(calls)}" if calls else ""
-        raise UserError(f"{text!r} is no operation of this service{hint}") from None
+        raise UserError(f"{text!r} is not an operation of this service{hint}") from None

@@ -10,7 +10,7 @@ from paxiom.model_check.chaos.histories.history import FORMS, HistoryError, read
 from paxiom.model_check.chaos.histories.text import history_lines, verdict_on
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, USAGE, VIOLATED, exit_code
 from paxiom.model_check.cli.options import OutputFile
-from paxiom.model_check.cli.output import say, show, write_out
+from paxiom.model_check.cli.output import notify, show, write_out
 from paxiom.model_check.model.model import UserError
 
 WORST_FIRST = (VIOLATED, USAGE, INCOMPLETE, SUCCESS)
@@ -21,15 +21,15 @@ def check_history(
     form: Annotated[Literal["json", "edn", "log"] | None, Parameter(name="--format")] = None,
     out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
 ) -> int:
-    """Decide whether recorded histories are linearizable.
+    """Check recorded histories for linearizability.
 
-    Is there an order of the calls that explains all that they returned? FILE may come from Jepsen
-    or Porcupine, with reads, writes and compare-and-set, puts, appends and deletes, or locks.
+    FILE may come from Jepsen or Porcupine. It can describe a register (read, write and
+    compare-and-set), a key-value store (get, put, append and delete) or a lock.
 
     Exit codes: 0 all are linearizable, 1 one is not, 2 one is malformed, ambiguous or unsupported,
-    3 one has no completed operation or is too hard.
+    3 one has no completed operation or is too large to decide.
 
-    :param form: Convert FILE to this form instead.
+    :param form: Convert FILE to this format instead of checking it.
     :param out: Write the conversion to this file instead of standard output.
     """
     if not files:
@@ -45,17 +45,17 @@ def check_history(
                 raise history.error(at, str(error)) from None
         write_out("".join(lines).encode(), out)
         return SUCCESS
-    codes = set(map(_judge, files))
+    codes = set(map(_check, files))
     return next(code for code in WORST_FIRST if code in codes)
 
 
-def _judge(file: Path) -> int:
+def _check(file: Path) -> int:
     """Print the verdict on one history; errors do not stop the others."""
     try:
         history = read_history(file)
-        calls, judgement = models.check_history(history)
+        calls, result = models.check_history(history)
     except HistoryError as error:
-        say(f"error: {error}")
+        notify(f"error: {error}")
         return USAGE
-    show(lambda width: history_lines(history, calls, judgement, width))
-    return exit_code(verdict_on(calls, judgement))
+    show(lambda width: history_lines(history, calls, result, width))
+    return exit_code(verdict_on(calls, result))

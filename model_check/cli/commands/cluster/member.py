@@ -12,12 +12,12 @@ from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
-from paxiom.model_check.cli.commands.cluster.call import Reach
+from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.exit_codes import SUCCESS
-from paxiom.model_check.cli.output import say
+from paxiom.model_check.cli.output import notify
 from paxiom.model_check.model.model import UserError
 
-OFTEN = 0.1  # seconds between two looks at a new node
+POLL_SECONDS = 0.1
 
 Action = Literal["add", "remove", "replace"]
 
@@ -28,36 +28,36 @@ def member(
     *nodes: Annotated[
         str, Parameter(name="NODES", help="NAME=HOST:PORT of a new node, NAME of an old one.")
     ],
-    reach: Reach = Reach(),
+    connection: Connection = Connection(),
 ) -> int:
-    """Change the nodes of a running service.
+    """Change the membership of a running service.
 
     "add n4=HOST:PORT" adds a node, "remove n1" removes one, and "replace n1 n4=HOST:PORT" does both
-    in one step. The new node must run already, with --join. It counts when it has the data. "add"
-    also sets the address of a node that has moved. With TLS, this needs the certificate of a node.
+    in one step. Start the new node with --join first; it is a learner until it has caught up. "add"
+    also updates the address of a node that has moved. With TLS, use a node's certificate.
 
-    Exit codes: 0 done, 2 refused, or no node can be reached.
+    Exit codes: 0 done, 2 rejected, or no node is reachable.
     """
     old = [NodeId(each) for each in nodes if "=" not in each]
     pairs = [each.split("=", 1) for each in nodes if "=" in each]
     new = tuple((NodeId(name), address) for name, address in pairs)
     if (len(old), len(new)) != {"add": (0, 1), "remove": (1, 0), "replace": (1, 1)}[action]:
         raise UserError("write add NAME=HOST:PORT, remove NAME, or replace OLD NAME=HOST:PORT")
-    with reach.explained():
-        asyncio.run(_change(reach, frozenset(old), new))
-    say("done")
+    with connection.explained():
+        asyncio.run(_change(connection, frozenset(old), new))
+    notify("done")
     return SUCCESS
 
 
-async def _change(reach: Reach, old: frozenset[NodeId], new: Members) -> None:
-    """Change the nodes of all groups, one after the other."""
+async def _change(connection: Connection, old: frozenset[NodeId], new: Members) -> None:
+    """Apply the membership change to each group in turn."""
     for _, address in new:
         parse(address)
-    async with reach.client(codec_of_clients()) as client:
+    async with connection.client(codec_of_clients()) as client:
         groups = range((await client.welcome()).groups)
         known = {node for group in groups for node, _ in (await client.welcome(group)).nodes}
-        if strange := old - known:
-            raise RefusedError(f"there is no node {', '.join(strange)}")
+        if unknown := old - known:
+            raise RefusedError(f"there is no node {', '.join(unknown)}")
         for group in groups:
             await _change_group(client, group, old, new)
 
@@ -69,7 +69,7 @@ async def _change_group(
     added = frozenset(node for node, _ in new)
     for node, address in new:
         if not await _has_applied(client, group, node, address, 0):
-            raise RefusedError(f"{node} does not run at {address}: start it first, with --join")
+            raise RefusedError(f"{node} is not running at {address}: start it first, with --join")
     if added:
         await client.change(ConfChange(learners=added, addresses=new), group)
         others = (await client.status(group)).values()
@@ -77,8 +77,8 @@ async def _change_group(
         for node, address in new:
             if not await _has_applied(client, group, node, address, index):
                 raise RefusedError(
-                    f"{node} has not received all data yet: see what it says, and give the "
-                    "command again. A node without its data needs a new name"
+                    f"{node} has not caught up yet: check its log, and run the "
+                    "command again. A node that has lost its data needs a new name"
                 )
     await client.change(ConfChange(add=added, remove=old), group)
 
@@ -86,12 +86,12 @@ async def _change_group(
 async def _has_applied(
     client: AsyncClient, group: int, node: NodeId, address: str, index: int
 ) -> bool:
-    """Wait until a new node has applied the log up to ``index``; return whether it has in time."""
+    """Wait until a new node has applied the log up to ``index``; return False on timeout."""
     with suppress(TimeoutError):
         async with asyncio.timeout(client.timeout):
             while True:
                 found = await client.status_at(address, group)
                 if found and found.node == node and found.applied >= index:
                     return True
-                await asyncio.sleep(OFTEN)
+                await asyncio.sleep(POLL_SECONDS)
     return False

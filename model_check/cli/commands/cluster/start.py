@@ -24,7 +24,7 @@ from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig, new_event_loop
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
-from paxiom.model_check.cli.output import say
+from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import within
@@ -40,27 +40,27 @@ ServiceName = Annotated[
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OneNode:
-    """Runs one node of a cluster; the others are elsewhere."""
+    """Options for running a single node of a cluster."""
 
     name: str | None = None
-    """Run only the node of this name."""
+    """Run only the node with this name."""
     peers: str = ""
-    """Where the nodes are: n1=HOST:PORT,n2=HOST:PORT,n3=HOST:PORT."""
+    """Addresses of the nodes: n1=HOST:PORT,n2=HOST:PORT,n3=HOST:PORT."""
     join: str = ""
     """HOST:PORT of any node of a running service, to join it; then use paxiom cluster member."""
     listen: str = ""
-    """HOST:PORT to listen on; default: where --peers says that this node is."""
+    """HOST:PORT to listen on; default: this node's address in --peers."""
     advertise: str = ""
-    """HOST:PORT at which others reach this node, if --peers does not say it."""
+    """HOST:PORT at which others reach this node, if it is not in --peers."""
     certificates: Path | None = None
-    """A folder with ca.pem, cert.pem and key.pem, for nodes and clients on other machines."""
+    """A directory with ca.pem, cert.pem and key.pem, for mutual TLS."""
     insecure: bool = False
-    """Listen to other machines without certificates."""
+    """Accept connections from other machines without TLS."""
     metrics: str | None = None
-    """HOST:PORT for Prometheus, which reads http://HOST:PORT/metrics."""
+    """Serve Prometheus metrics at http://HOST:PORT/metrics."""
 
     def config(self, name: str, data: Path) -> NodeConfig:
-        """Return where the node called ``name`` runs."""
+        """Return the configuration of the node called ``name``."""
         peers = {}
         for each in filter(None, self.peers.split(",")):
             node, equals, address = each.partition("=")
@@ -71,11 +71,11 @@ class OneNode:
         own = self.advertise or peers.get(NodeId(name)) or self.listen
         listen = self.listen or own
         if not own:
-            raise UserError(f"--peers does not say where {name} is; add {name}=HOST:PORT")
+            raise UserError(f"--peers has no address for {name}; add {name}=HOST:PORT")
         if not (is_local(parse(listen)[0]) or self.certificates or self.insecure):
             raise UserError(
-                f"other machines can reach {listen}, and anybody there could read and write: name "
-                "a folder with --certificates, or say --insecure"
+                f"other machines can reach {listen}, and anybody there could read and write: pass "
+                "--certificates, or --insecure"
             )
         if self.metrics and not (is_local(parse(self.metrics)[0]) or self.insecure):
             raise UserError(f"other machines can reach {self.metrics}: allow it with --insecure")
@@ -102,20 +102,20 @@ def start(
     how: Replication = Replication(),
     one: OneNode = OneNode(),
 ) -> int:
-    """Run a replicated SERVICE.
+    """Start a replicated SERVICE.
 
-    All its nodes run on this machine, to try it; or one node does, which --name names. Ctrl-C ends
-    them. The data is kept, and found again.
+    By default, all nodes run on this machine; with --name, only that node does. Ctrl-C stops them.
+    Data persists across restarts.
 
-    Exit codes: 0 ended, 1 a node had to stop, 2 the command, an address or the data is wrong.
+    Exit codes: 0 clean shutdown, 1 a node failed, 2 invalid command, address or data directory.
 
     :param nodes: How many nodes to run on this machine.
-    :param port: The port of the first node; the others have those that follow.
-    :param data: The folder for the data; default: one named after the service.
-    :param upgrade: Accept data that another version of SERVICE has written: see docs/how-to/members.md.
+    :param port: The port of the first node; the others use consecutive ports.
+    :param data: The data directory; default: SERVICE-data.
+    :param upgrade: Accept data written by another version of SERVICE (docs/how-to/members.md).
     """
     if one.name is None and one != OneNode():
-        raise UserError("only one node by itself has options such as --listen: add --name")
+        raise UserError("options such as --listen apply to a single node: add --name")
     title, made = find_service(service)
     directory = data or Path(f"{title.rpartition(':')[2]}-data")
     try:
@@ -126,7 +126,7 @@ def start(
         elif (first := founders_of(directory / names[0])) and set(first) != set(names):
             raise UserError(
                 f"{directory} has the data of another cluster, with nodes {', '.join(first)}. Name "
-                "another folder with --data"
+                "another directory with --data"
             )
         running = how.cluster(title, made, names)
         running.code  # noqa: B018 - rejects an invalid service before any process starts
@@ -145,20 +145,18 @@ def _run_all(processes: Processes) -> int:
     try:
         for node, address in processes.addresses.items():
             processes.start(node)
-            say(f"{node} at {address}, process {processes.running[node].pid}")
-        say(f"data in {processes.data}; Ctrl-C ends all")
+            notify(f"{node} at {address}, process {processes.running[node].pid}")
+        notify(f"data in {processes.data}; Ctrl-C ends all")
         while True:
             time.sleep(0.5)
             for node, process in processes.running.items():
                 code = process.poll()
                 if code is not None and code > 0:
-                    say(f"{node} has failed; stopping all nodes")
+                    notify(f"{node} has failed; stopping all nodes")
                     return code
                 if code is not None:
                     processes.start(node)
-                    say(
-                        f"{node} was killed; it starts again, process {processes.running[node].pid}"
-                    )
+                    notify(f"{node} was killed; restarted as process {processes.running[node].pid}")
     except KeyboardInterrupt:
         return SUCCESS
     finally:
@@ -177,7 +175,7 @@ def _run_one(running: Cluster, config: NodeConfig, *, upgrade: bool) -> int:
         loop.add_signal_handler(signal.SIGTERM, node.leave)
         orphaned = loop.create_task(parent_is_gone())
         orphaned.add_done_callback(lambda _: node.stop())
-        gc.freeze()  # what is there now will stay: it is not searched for garbage again and again
+        gc.freeze()  # exclude long-lived start-up objects from garbage collection
         await node.run()
         orphaned.cancel()
 
@@ -185,9 +183,9 @@ def _run_one(running: Cluster, config: NodeConfig, *, upgrade: bool) -> int:
         with asyncio.Runner(loop_factory=new_event_loop) as runner:
             runner.run(serve())
     except OSError as error:
-        say(f"error: {config.node} has to stop, for its disk has failed: {error.strerror}")
+        notify(f"error: {config.node} has to stop because its disk has failed: {error.strerror}")
         return VIOLATED
     except (DivergedError, RolledBackError) as error:
-        say(f"error: {config.node} has to stop: {error}")
+        notify(f"error: {config.node} has to stop: {error}")
         return VIOLATED
     return SUCCESS

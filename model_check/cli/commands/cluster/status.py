@@ -12,30 +12,30 @@ from rich.text import Text
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.messages import Status
-from paxiom.model_check.cli.commands.cluster.call import Reach
+from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
 from paxiom.model_check.view.text.layout import table
 
 HEADS = "node", "", "term", "applied", "behind", "waiting", "last sync", "elections won", "up"
-SILENT = "does not answer"
+UNREACHABLE = "unreachable"
 PERIOD = 1.0  # seconds
 
-Found = Sequence[Mapping[NodeId, Status | None]]  # for each group
+Statuses = Sequence[Mapping[NodeId, Status | None]]  # for each group
 
 
-def status(*, as_json: AsJson = False, reach: Reach = Reach()) -> int:
-    """Show how the nodes of a running service are.
+def status(*, as_json: AsJson = False, connection: Connection = Connection()) -> int:
+    """Show the role, term and replication lag of each node of a running service.
 
-    On a terminal, the table is kept up to date until Ctrl-C is pressed. With --json, there is an
+    On a terminal, the table refreshes until Ctrl-C is pressed. With --json, there is an
     object for each group.
 
-    Exit codes: 0 all nodes answer, agree who leads and have their data, 1 they do not, 2 no node
-    can be reached.
+    Exit codes: 0 all nodes respond, agree on the leader and have intact data, 1 they do not, 2 no
+    node is reachable.
     """
-    with reach.explained():
-        found = asyncio.run(_ask(reach, watch=Console().is_terminal and not as_json))
+    with connection.explained():
+        found = asyncio.run(_poll(connection, watch=Console().is_terminal and not as_json))
     plain = to_builtins(found, enc_hook=str)
     show_result(plain, lambda _: lines(found), as_json=as_json)
     leaders = [{each and each.leader for each in group.values()} for group in found]
@@ -43,9 +43,9 @@ def status(*, as_json: AsJson = False, reach: Reach = Reach()) -> int:
     return SUCCESS if agree and not any(map(problems, found)) else VIOLATED
 
 
-async def _ask(reach: Reach, *, watch: bool) -> Found:
-    """Ask all nodes: once, or again and again until Ctrl-C is pressed."""
-    async with reach.client(codec_of_clients()) as client:
+async def _poll(connection: Connection, *, watch: bool) -> Statuses:
+    """Poll all nodes once, or with ``watch`` until Ctrl-C is pressed."""
+    async with connection.client(codec_of_clients()) as client:
         groups = range((await client.welcome()).groups)
         found = [await client.status(group) for group in groups]
         if watch:
@@ -57,13 +57,13 @@ async def _ask(reach: Reach, *, watch: bool) -> Found:
         return found
 
 
-def lines(found: Found) -> Iterator[Text]:
+def lines(found: Statuses) -> Iterator[Text]:
     """Write a line for each node, in each group if there are several."""
     rows, good = [], []
     for number, group in enumerate(found):
         for row in rows_of(group):
             rows.append((str(number), *row) if len(found) > 1 else row)
-            good.append(row[1] != SILENT and row[0] not in problems(group))
+            good.append(row[1] != UNREACHABLE and row[0] not in problems(group))
     yield from table(("group", *HEADS) if len(found) > 1 else HEADS, rows, good)
     for line in dict.fromkeys(each for group in found for each in problems(group).values()):
         yield Text(line, "red")
@@ -87,7 +87,7 @@ def rows_of(group: Mapping[NodeId, Status | None]) -> Iterator[tuple[str, ...]]:
     furthest = max((each.applied for each in group.values() if each), default=0)
     for node, each in group.items():
         if each is None:
-            yield node, SILENT, *[""] * (len(HEADS) - 2)
+            yield node, UNREACHABLE, *[""] * (len(HEADS) - 2)
             continue
         role = "leads" if each.leader == node else f"follows {each.leader or 'nobody'}"
         log = [str(each.term), str(each.applied), str(furthest - each.applied)]

@@ -26,12 +26,12 @@ def compare(
     as_json: AsJson = False,
     quiet: Quiet = False,
 ) -> int:
-    """Compare the protocols: message delays, messages, and how many nodes may stop.
+    """Compare the protocols: message delays, message counts and fault tolerance.
 
-    Exit codes: 0 success, 1 exploration contradicts the measurements, 2 the command is wrong, 3 a
+    Exit codes: 0 success, 1 model checking contradicts the measurements, 2 invalid command, 3 a
     search is incomplete, 130 interrupted.
 
-    :param faults: Explore whether each protocol survives up to this many stops, and not one more.
+    :param faults: Check each protocol's tolerance of up to this many crash-stop faults.
     :param rounds: Number of ballots, terms or views to explore.
     """
     protocols, reads = measure_all(), measure_reads()
@@ -53,7 +53,7 @@ def compare(
 
 
 def exit_code_of(searches: Iterable[ToleranceRecord]) -> int:
-    """Return the exit code: a contradiction counts more than an incomplete search."""
+    """Return the exit code: a contradiction takes precedence over an incomplete search."""
     wrong = [each for each in searches if each.verdict is not each.expected]
     if any(each.verdict is not Verdict.INCOMPLETE for each in wrong):
         return VIOLATED

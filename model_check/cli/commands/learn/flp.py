@@ -9,13 +9,13 @@ from paxiom.model_check.learn.flp.valency import INPUTS, explore
 
 
 def flp(*, html: OutputFile | None = None) -> None:
-    """Show the theorem of Fischer, Lynch and Paterson on a protocol.
+    """Demonstrate the impossibility result of Fischer, Lynch and Paterson (FLP).
 
-    No deterministic protocol always decides if messages may take any time and one node may stop.
-    The protocol is Ben-Or's, which decides with the help of a coin, without that coin.
+    No deterministic protocol guarantees consensus in an asynchronous system where one node may
+    crash. The demonstration uses Ben-Or's randomized protocol with its coin removed.
 
-    :param html: Save all states to this file, as a page for the browser on which you are the
-        network and choose which message arrives next.
+    :param html: Save the state graph to this file as an HTML page on which you choose the order
+        of message delivery.
     """
     maps = [explore(inputs) for inputs in INPUTS]
     (undecided,) = (each for each in maps if each.bivalent)

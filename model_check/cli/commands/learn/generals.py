@@ -24,17 +24,17 @@ def generals(
     signed: bool = False,
     as_json: AsJson = False,
 ) -> int:
-    """Ask whether loyal generals can agree, whatever the traitors among them say.
+    """Check whether the loyal generals agree despite the traitors.
 
-    n1 commands. The algorithms are OM(m) and SM(m) of Lamport, Shostak and Pease. Every strategy of
-    the traitors is tried, wherever they are.
+    The algorithms are OM(m) and SM(m) of Lamport, Shostak and Pease, and n1 is the commander. Every
+    placement and strategy of the traitors is tried.
 
-    Exit codes: 0 they agree, 1 the traitors can succeed, 2 the command is wrong.
+    Exit codes: 0 they agree, 1 the traitors can succeed, 2 invalid command.
 
-    :param number: Number of generals, with the commander.
+    :param number: Number of generals, including the commander.
     :param traitors: How many of them are traitors.
-    :param rounds: How often an order is passed on; by default as often as there are traitors.
-    :param signed: Messages are signed, and nobody can change what another one said.
+    :param rounds: Number of relay rounds, m; default: the number of traitors.
+    :param signed: Use unforgeable signed messages: SM(m) instead of OM(m).
     """
     if traitors > number:
         raise UserError(f"--traitors {traitors}: there are only {count(number, 'general')}")

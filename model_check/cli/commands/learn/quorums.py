@@ -12,7 +12,7 @@ from paxiom.model_check.targets.search import within
 def quorums(
     *, nodes: Annotated[int, within(1, MAX_NODES)] = MAX_NODES, as_json: AsJson = False
 ) -> None:
-    """Compare quorum systems: which quorums intersect, and how many nodes each system can lose.
+    """Compare quorum systems: which quorums intersect, and how many failures each tolerates.
 
     Every set of nodes is tried. To check whether a protocol is safe with such quorums, use the
     options --phase1, --phase2 and --grid-rows of the Paxos models of paxiom check.

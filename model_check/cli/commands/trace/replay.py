@@ -6,8 +6,8 @@ from paxiom.model_check.analyses.replay import compared, mismatch_text, replayed
 from paxiom.model_check.analyses.saved_model import as_recorded, model_of
 from paxiom.model_check.cli.commands.trace.show import TraceFile, read_trace
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
-from paxiom.model_check.cli.options import ModelWords, TraceOptions
-from paxiom.model_check.cli.output import save_run, say, show, view_of
+from paxiom.model_check.cli.options import ModelArgs, TraceOptions
+from paxiom.model_check.cli.output import notify, save_trace, show, view_of
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.unbounded import unbounded
@@ -18,14 +18,14 @@ from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
 from paxiom.model_check.view.text.trace import trace_lines
 
 
-def replay(file: TraceFile, /, *model: ModelWords, run: TraceOptions = TraceOptions()) -> int:
+def replay(file: TraceFile, /, *model: ModelArgs, output: TraceOptions = TraceOptions()) -> int:
     """Replay the steps in FILE on the current model.
 
     If the model is in a file of your own, name it after FILE, as for paxiom check; its bounds are
-    ignored. If the run departs from the recorded one, the first difference is shown.
+    ignored. If the replay diverges from the recording, the first difference is shown.
 
-    Exit codes: 0 the property holds in this run, 1 it is violated, 2 a step is no longer possible,
-    or the run can no longer go on for ever as it did, 3 what should happen is still to come.
+    Exit codes: 0 the property holds on this trace, 1 it is violated, 2 a step is no longer enabled,
+    or the lasso is no longer a fair cycle, 3 a liveness property is still pending.
     """
     document = read_trace(file)
     with model_of(document.origin, model) as made:
@@ -39,20 +39,20 @@ def replay(file: TraceFile, /, *model: ModelWords, run: TraceOptions = TraceOpti
         return [*departure_lines("On the current model", document, second, width), Text()]
 
     if again.mismatch:
-        say(as_text(difference(WIDTH_PIPED)))
+        notify(as_text(difference(WIDTH_PIPED)))
         raise TraceMismatchError(mismatch_text(free, document, again.mismatch))
     if again.changed:
-        say(as_text(difference(WIDTH_PIPED)))
+        notify(as_text(difference(WIDTH_PIPED)))
         raise TraceMismatchError(again.changed)
     if again.violation is None:
-        save_run(run, None, str)
+        save_trace(output, None, str)
         show(difference)
         name = document.property.name if document.property else "every property"
         steps = count(len(document.steps), "step")
-        verdict = "is still to come" if again.is_pending else "holds"
+        verdict = "is still pending" if again.is_pending else "holds"
         show(lambda _: [Text(plain(f"{name} {verdict}: {steps} of {made.name}"))])
         return INCOMPLETE if again.is_pending else SUCCESS
     trace = trace_document(free, again.violation, shortest=False)
-    save_run(run, trace, page_of)
-    show(lambda width: [*difference(width), *trace_lines(trace, width, view_of(run.detail))])
+    save_trace(output, trace, page_of)
+    show(lambda width: [*difference(width), *trace_lines(trace, width, view_of(output.detail))])
     return VIOLATED

@@ -33,11 +33,12 @@ def show(
     diff: Path | None = None,
     detail: HowDetailed = Detail.LANES,
 ) -> None:
-    """Show the counterexample in FILE, or convert it to another format.
+    """Print the trace in FILE, or convert it to another format.
 
-    A test repeats the steps, which are saved beside it, and fails until the bug is fixed.
+    The format test writes a pytest test and a JSON trace. The test replays the trace, and fails
+    until the bug is fixed.
 
-    :param form: Format: text, html, test, json, mermaid or itf; default: that of OUT.
+    :param form: text, html, test, json, mermaid or itf; default: inferred from the name of OUT.
     :param out: Write to this file instead of standard output.
     :param diff: A second trace to show side by side in html.
     """

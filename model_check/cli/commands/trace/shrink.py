@@ -8,8 +8,8 @@ from paxiom.model_check.analyses.minimise_bounds import AXES, Shrinking, require
 from paxiom.model_check.analyses.replay import replayed
 from paxiom.model_check.analyses.saved_model import as_recorded, family_of, model_of
 from paxiom.model_check.cli.commands.trace.show import TraceFile, read_trace
-from paxiom.model_check.cli.options import ModelWords, Quiet, TraceOptions
-from paxiom.model_check.cli.output import save_run, search, show, view_of
+from paxiom.model_check.cli.options import ModelArgs, Quiet, TraceOptions
+from paxiom.model_check.cli.output import save_trace, search, show, view_of
 from paxiom.model_check.explore.rerun import TraceMismatchError, shortened
 from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.model.model import Model
@@ -20,22 +20,22 @@ from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.text.minimised import shrink_lines
 from paxiom.model_check.view.text.trace import trace_lines
 
-STATES_MAX = 1_000_000  # of each search, by default
+STATES_MAX = 1_000_000  # the default limit of each search
 
 
 def shrink(
     file: TraceFile,
     /,
-    *model: ModelWords,
+    *model: ModelArgs,
     only: tuple[str, ...] = (),
     how: SearchOptions = SearchOptions(),
-    run: TraceOptions = TraceOptions(),
+    output: TraceOptions = TraceOptions(),
     quiet: Quiet = False,
 ) -> None:
-    """Find the smallest bounds that show the counterexample in FILE, and its shortest run.
+    """Find the smallest bounds that reproduce the violation in FILE, and the shortest trace.
 
     If the model is in a file of your own, name it after FILE, as for paxiom check. Its bounds are
-    lowered one after the other: nodes, ballots or terms, log, values, requests, faults, losses,
+    lowered one at a time: nodes, ballots or terms, log, values, requests, faults, losses,
     messages in flight. By default each search stops after a million states.
 
     :param only: Lower only this option of the model; may be repeated.
@@ -46,7 +46,7 @@ def shrink(
     def searched(smaller: Model) -> Result:
         result = search(smaller, how, quiet=quiet)
         if result.stopped == INTERRUPTED:
-            raise KeyboardInterrupt  # ends the searches that would follow, too
+            raise KeyboardInterrupt  # also cancels the remaining searches
         return result
 
     with model_of(document.origin, model) as made:
@@ -57,11 +57,11 @@ def shrink(
         violation = replayed(free, document).violation
         if violation is None:
             raise TraceMismatchError(
-                "this run no longer violates anything: there is nothing to shrink"
+                "this trace no longer violates anything: there is nothing to shrink"
             )
         done = Shrinking(family, searched, shortened(free, violation), only or tuple(AXES))
         done.run()
     shorter = trace_document(done.model(), done.violation, shortest=done.is_shortest)
-    save_run(run, shorter, page_of)
+    save_trace(output, shorter, page_of)
     show(lambda width: shrink_lines(done, len(document.steps), width))
-    show(lambda width: [Text(), *trace_lines(shorter, width, view_of(run.detail))])
+    show(lambda width: [Text(), *trace_lines(shorter, width, view_of(output.detail))])

@@ -19,7 +19,7 @@ test("rows show or fold each step once, in order, and the last is shown", () => 
   }
 });
 
-test("only the steps that matter are shown, on request", () => {
+test("only relevant steps are shown, on request", () => {
   const run = ofBug("R01");
   const shown = rowsOf([run], true).filter(({ hidden }) => !hidden);
   assert.deepEqual(

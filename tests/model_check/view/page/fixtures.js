@@ -1,4 +1,4 @@
-// Page data of some runs, written by test_scripts.py: every bug of the zoo, and random runs.
+// Page data of some traces, written by test_scripts.py: every mutant's, and random ones.
 
 import { readFileSync } from "node:fs";
 

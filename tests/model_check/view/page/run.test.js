@@ -7,7 +7,7 @@ import { same } from "./values.js";
 
 const traceOf = (number) => structuredClone(traces.find(({ title }) => title === number));
 
-test("a node is after a step what the last step at it has left", () => {
+test("a node keeps the state that its latest step left", () => {
   for (const run of runs) {
     const locals = new Map(run.document.initial.nodes.map((each) => [each.node, each]));
     for (const { number, node, after } of run.moments) {
@@ -20,7 +20,7 @@ test("a node is after a step what the last step at it has left", () => {
   }
 });
 
-test("a property has the steps that violate it, and a witness the step that it was seen at", () => {
+test("a property lists the steps that violate or reach it", () => {
   const run = ofBug("P03");
   const steps = (number, name) => run.properties(number).find((each) => each.name === name).steps;
   assert.deepEqual(steps(17, "agreement"), []);
@@ -35,7 +35,7 @@ test("a leader is a node that is up and shows the progress of its peers", () => 
   assert.equal(leaders.length, 2);
 });
 
-test("a run that takes only some steps of a schedule has them under their numbers there", () => {
+test("a partial replay keeps the step numbers of the original schedule", () => {
   const trace = traceOf("R01");
   trace.document.steps = trace.document.steps.slice(0, 4);
   trace.taken = [1, 2, 5, 6];
@@ -63,7 +63,7 @@ test("quorums are those found up to a step, each once", () => {
   assert.equal(new Set(keys).size, keys.length);
 });
 
-test("quorums that share no node are found, of two purposes or of the only one", () => {
+test("disjoint quorums are found, across quorum systems or within the only one", () => {
   const quorum = (step, field, ...members) => ({ step, node: "n1", field, members });
   const phases = [
     quorum(1, "phase1", "a"),

@@ -16,7 +16,7 @@ test("a difference is shown at the field that it is in", () => {
   assert.deepEqual(differences(server({}), server({})), []);
 });
 
-test("things of different kinds are compared as wholes", () => {
+test("values of different classes are not compared field by field", () => {
   for (const [before, after] of [
     [null, { $: "A", x: 1 }],
     [{ $: "A", x: 1 }, null],

@@ -1,4 +1,4 @@
-"""The page in Chromium, as a reader uses it."""
+"""The page in Chromium, as a user operates it."""
 
 import json
 from pathlib import Path
@@ -23,7 +23,7 @@ from support.zoo_runs import zoo_run
 pytestmark = pytest.mark.browser
 
 
-def test_a_page_opens_at_the_violation_and_says_why(reader: Reader) -> None:
+def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
     tab = reader.show(zoo_run("P03"))
 
     assert tab.title() == "Shortest counterexample to agreement: 18 steps of paxos"
@@ -70,8 +70,8 @@ def test_steps_that_are_not_relevant_can_be_hidden(reader: Reader) -> None:
     assert linked.locator("#steps-1 .fold").count() == 0
 
 
-def test_a_loop_begins_again_after_its_last_step(reader: Reader) -> None:
-    """With what fairness asks of it, and where that happens."""
+def test_a_lasso_wraps_around_after_its_last_step(reader: Reader) -> None:
+    """The page also lists the fairness constraints and the steps that satisfy them."""
     models: dict[str, Any] = {}
     exec(FOR_EVER, models)  # noqa: S102 - our own file
     violation = explore(models["polite"]).violation
@@ -120,7 +120,7 @@ def beside_its_rule(number: str, folder: Path) -> str:
     return file.as_uri()
 
 
-def test_a_bug_is_shown_beside_the_same_schedule_with_the_rule(
+def test_a_mutant_is_shown_beside_the_same_schedule_with_the_rule(
     reader: Reader, tmp_path: Path
 ) -> None:
     tab = reader.visit(beside_its_rule("P03", tmp_path))
@@ -129,8 +129,8 @@ def test_a_bug_is_shown_beside_the_same_schedule_with_the_rule(
     tab.locator("#why").get_by_role("button", name="step 8").last.click()
     assert now(tab) == "8"
     absent = tab.locator("#steps-2 .absent[aria-selected=true]")
-    assert "not possible" in absent.inner_text()
-    assert "the runs differ" in absent.inner_text()
+    assert "not enabled" in absent.inner_text()
+    assert "the traces differ" in absent.inner_text()
     assert rows(tab, 1) == rows(tab, 2)
     press(tab, "ArrowRight", "c")
     assert now(tab) == "9"
@@ -139,7 +139,7 @@ def test_a_bug_is_shown_beside_the_same_schedule_with_the_rule(
 
 @pytest.mark.parametrize("width", [1280, 1600])
 @pytest.mark.parametrize("number", ["P03", "R01"])
-def test_two_runs_leave_room_to_say_what_each_step_is_about(
+def test_headlines_stay_readable_beside_a_second_trace(
     number: str, width: int, reader: Reader, tmp_path: Path
 ) -> None:
     tab = reader.visit(beside_its_rule(number, tmp_path), width=width)
@@ -193,11 +193,11 @@ def test_logs_quorums_and_leaders_are_shown(reader: Reader) -> None:
     assert tab.locator(".logs th", has_text="♛").count() == 1
     assert "leads" in tab.locator(".card.own h3").inner_text()
     flexible = reader.show(zoo_run("P13"))
-    assert "share no node" in flexible.locator(".section.quorum").inner_text()
+    assert "do not intersect" in flexible.locator(".section.quorum").inner_text()
 
 
 @pytest.mark.slow
-def test_every_bug_of_the_zoo_is_shown(reader: Reader) -> None:
+def test_every_mutant_of_the_zoo_is_shown(reader: Reader) -> None:
     for bug in zoo.BUGS:
         document = zoo_run(bug.number)
         tab = reader.show(document)

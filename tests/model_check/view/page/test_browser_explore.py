@@ -1,4 +1,4 @@
-"""``paxiom explore`` in Chromium, as a reader uses it."""
+"""``paxiom explore`` in Chromium, as a user operates it."""
 
 import json
 import threading
@@ -37,7 +37,7 @@ def server(request: pytest.FixtureRequest) -> Iterator[Server]:
 
 @pytest.fixture
 def tab(chromium: "Browser", tmp_path: Path, server: Server) -> Iterator["Page"]:
-    """The explorer at the start; at the end it asked nobody but its server, and nothing failed."""
+    """The explorer at the start; it must contact only its server and report no error."""
     reader = Reader(chromium, tmp_path)
     yield reader.visit(server.address)
     reader.close(server.address)
@@ -75,7 +75,7 @@ def test_the_browser_goes_back_while_the_page_is_drawn(tab: "Page") -> None:
     now(tab, 1)
     take(tab, "n2 receives RequestVote")
     now(tab, 2)
-    # Between this event and "hashchange", a click draws the page, as an answer of the server may.
+    # Between this event and "hashchange", a click draws the page, as a response from the server may.
     draw = "addEventListener('popstate', () => document.querySelector('[data-step=\"2\"]').click())"
     tab.evaluate(draw)
 
@@ -84,7 +84,7 @@ def test_the_browser_goes_back_while_the_page_is_drawn(tab: "Page") -> None:
     now(tab, 1)
 
 
-def test_an_answer_that_comes_too_late_is_not_shown(tab: "Page") -> None:
+def test_a_stale_response_is_ignored(tab: "Page") -> None:
     for step in (1, 2, 3):
         tab.locator(".choice:not(:disabled):not(.taken)").first.click()
         now(tab, step)
@@ -103,7 +103,7 @@ def test_an_answer_that_comes_too_late_is_not_shown(tab: "Page") -> None:
     assert "#step=1&" in tab.url
 
 
-def test_steps_beyond_a_bound_are_listed_and_cannot_be_taken(tab: "Page") -> None:
+def test_pruned_steps_are_listed_and_cannot_be_taken(tab: "Page") -> None:
     take(tab, "timer ELECTION fires at n1")
     now(tab, 1)
     tab.locator(".section.cut > summary").click()
@@ -114,7 +114,7 @@ def test_steps_beyond_a_bound_are_listed_and_cannot_be_taken(tab: "Page") -> Non
     assert cut.first.is_disabled()
 
 
-def test_keys_are_enough(tab: "Page") -> None:
+def test_the_explorer_works_by_keyboard_alone(tab: "Page") -> None:
     for step in range(1, 3):
         tab.locator(".choice:not(:disabled):not(.taken)").first.wait_for()
         tab.locator(".choice:not(:disabled)").first.focus()
@@ -123,7 +123,7 @@ def test_keys_are_enough(tab: "Page") -> None:
         tab.locator(".choice:focus").wait_for()
 
 
-def test_a_search_finds_a_witness_or_says_that_there_is_none(tab: "Page") -> None:
+def test_a_search_finds_an_example_or_reports_that_there_is_none(tab: "Page") -> None:
     tab.get_by_label("property").select_option("some commit")
     tab.get_by_role("button", name="Find from here").click()
     tab.locator("#panel .witnessed", has_text="some commit").wait_for()
@@ -151,15 +151,15 @@ def test_a_link_leads_to_the_same_path_and_step(tab: "Page", server: Server) -> 
     now(other, 1, "fires at n1")
     assert "n2 receives" in other.locator("#step-1-2").inner_text()
     other.goto(f"{server.address}#step=1&path=999")
-    other.locator("#problem", has_text="step 1 of this path is not possible").wait_for()
+    other.locator("#problem", has_text="step 1 of this path is not enabled").wait_for()
 
 
-def test_the_run_is_saved_as_a_trace(tab: "Page", tmp_path: Path) -> None:
+def test_the_trace_can_be_saved(tab: "Page", tmp_path: Path) -> None:
     take(tab, "timer ELECTION fires at n1")
     now(tab, 1)
 
     with tab.expect_download() as download:
-        tab.get_by_role("button", name="Save run").click()
+        tab.get_by_role("button", name="Save trace").click()
 
     download.value.save_as(tmp_path / "run.json")
     document = parse("run.json", (tmp_path / "run.json").read_bytes())
@@ -177,7 +177,7 @@ def test_a_handler_that_raises_is_shown(tab: "Page") -> None:
 
     assert "ValueError: <b>bang</b>" in tab.locator("#panel .step").inner_text()
     assert "✗ no handler raises" in tab.locator("#step-1-2").inner_text()
-    tab.locator(".section.next", has_text="nothing: the run ends here").wait_for()
+    tab.locator(".section.next", has_text="none: the trace ends here").wait_for()
 
 
 @pytest.mark.parametrize("server", [zoo.bug("R12").broken()], indirect=True, ids=["R12"])

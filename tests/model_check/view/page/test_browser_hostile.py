@@ -17,7 +17,7 @@ ATTACK = '<img src=x onerror="window.hacked=1"></script><script>window.hacked=1<
 
 
 def poisoned(value: Json) -> Json:
-    """Put an attack into every text, and every name of a field that is not of the format."""
+    """Put an attack into every string, and every field name that the format does not define."""
     match value:
         case str():
             return value + ATTACK

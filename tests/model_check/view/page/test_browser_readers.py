@@ -1,4 +1,4 @@
-"""The page in Chromium for every reader: by keyboard alone, without colours, narrow, long."""
+"""The page in Chromium is accessible: keyboard, contrast, narrow screens, long traces."""
 
 import pytest
 
@@ -139,14 +139,14 @@ def test_a_narrow_screen_scrolls_down_only(reader: Reader) -> None:
     assert now(tab) in tab.locator("#steps-1 [aria-selected=true]").inner_text()
 
 
-def test_nothing_moves_by_itself(reader: Reader) -> None:
+def test_nothing_is_animated(reader: Reader) -> None:
     tab = reader.show(zoo_run("P03"))
     press(tab, "Home", "ArrowRight", "?")
 
     assert tab.evaluate("document.getAnimations().length") == 0
 
 
-def test_a_run_of_a_thousand_steps_is_shown_and_searched_by_the_browser(reader: Reader) -> None:
+def test_a_trace_of_a_thousand_steps_is_shown_and_searched_by_the_browser(reader: Reader) -> None:
     tab = reader.show(ring(nodes=7, steps=1000))
 
     press(tab, "Home", "ArrowRight", "End", "ArrowLeft")

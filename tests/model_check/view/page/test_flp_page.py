@@ -1,4 +1,4 @@
-"""The page of paxiom learn flp: the run that it follows never decides, and its buttons may."""
+"""The page of paxiom learn flp: its default path never decides, but other choices do."""
 
 import pytest
 
@@ -16,7 +16,7 @@ def found() -> ValencyMap:
 
 
 @pytest.mark.thorough
-def test_the_next_step_stays_undecided_as_long_as_possible(found: ValencyMap) -> None:
+def test_the_next_step_stays_bivalent_as_long_as_possible(found: ValencyMap) -> None:
     states = map_data(found)["states"]
     assert isinstance(states, list)
     ends = {len(states) - 2: "0", len(states) - 1: "1"}
@@ -30,18 +30,18 @@ def test_the_next_step_stays_undecided_as_long_as_possible(found: ValencyMap) ->
 
 
 @pytest.mark.browser
-def test_a_reader_follows_the_run_and_leaves_it(reader: Reader, found: ValencyMap) -> None:
+def test_a_user_can_follow_the_lasso_and_leave_it(reader: Reader, found: ValencyMap) -> None:
     file = reader.folder / "flp.html"
     file.write_text(page_of_map(found), encoding="utf-8")
     tab = reader.visit(file.as_uri())
 
-    assert "0 or 1 is possible" in tab.inner_text("#panel .step")
+    assert "bivalent" in tab.inner_text("#panel .step")
     press(tab, *["ArrowRight"] * 6)
-    assert "All is as after step 0" in tab.inner_text("#panel")
+    assert "The same state as after step 0" in tab.inner_text("#panel")
     press(tab, "ArrowLeft", "ArrowLeft")
     assert tab.locator("#position").inner_text() == "step 4"
     tab.locator(".choice:has(.zero)").click()
-    assert "only 0 is possible" in tab.inner_text("#panel .step")
+    assert "0-valent" in tab.inner_text("#panel .step")
     while tab.locator("#next").is_enabled():
         press(tab, "ArrowRight")
     assert "0 is decided" in tab.inner_text("#panel")

@@ -1,4 +1,4 @@
-"""The page as a file: it needs nothing else, and what a trace says stays data."""
+"""The page as a file: it is self-contained, and trace contents are never executed."""
 
 import base64
 import hashlib
@@ -20,7 +20,7 @@ from support.zoo_runs import zoo_run
 
 
 class Parts(HTMLParser):
-    """What a browser makes of a page."""
+    """The parsed elements of a page."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -39,7 +39,7 @@ class Parts(HTMLParser):
         self.texts[at] = self.texts.get(at, "") + data
 
     def text(self, tag: str, **wanted: str) -> str:
-        """What is in the one element of this tag that has these attributes."""
+        """Return the content of the only element with this tag and these attributes."""
         (at,) = [
             at
             for at, (name, attributes) in enumerate(self.found)
@@ -119,7 +119,7 @@ def test_two_traces_are_shown_side_by_side(paxiom: Run, tmp_path: Path) -> None:
     assert [each["title"] for each in traces] == ["paxos", "other.json"]
 
 
-def test_a_page_that_cannot_be_made_is_refused(paxiom: Run, tmp_path: Path) -> None:
+def test_a_page_that_cannot_be_made_is_rejected(paxiom: Run, tmp_path: Path) -> None:
     (tmp_path / "run.json").write_text(dumps(zoo_run("P03")))
 
     strange = zoo_run("P03")
@@ -153,7 +153,7 @@ def test_a_search_writes_its_counterexample_as_a_page(
     assert trace["document"]["origin"]["bug"]["number"] == "Q6"
 
 
-def test_a_bug_is_written_beside_the_same_schedule_with_the_rule(
+def test_a_mutant_is_written_beside_the_same_schedule_with_the_rule(
     paxiom: Run, tmp_path: Path
 ) -> None:
     found = paxiom("bugs", "Q6", "-q", "--html", "it.html")

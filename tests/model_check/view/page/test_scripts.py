@@ -52,7 +52,7 @@ ODD = [
 
 
 def walk(model: Model, seed: int, steps: int = 60) -> TraceDocument:
-    """Take steps at random: first of which kind, so that the rare ones are among them."""
+    """Take steps at random: choose the action first, so that rare ones occur."""
     state = initial = initial_state(model)
     chance = random.Random(seed)  # noqa: S311 - no secret
     taken: list[Transition] = []

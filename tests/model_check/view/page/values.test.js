@@ -17,7 +17,7 @@ test("odd values are shown, whatever they are", () => {
   assert.equal(short({ $: "Ping", on: true, off: false }), "Ping(on=True)");
 });
 
-test("what is invisible or turns text around is escaped", () => {
+test("non-printable and bidirectional control characters are escaped", () => {
   assert.equal(plain("a\u202eb\u0007\u200b\n"), "a\\u202eb\\x07\\u200b\\n");
   assert.equal(plain("plain text, für alle ✓"), "plain text, für alle ✓");
 });

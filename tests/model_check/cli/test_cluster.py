@@ -59,7 +59,7 @@ nothing = 7
 
 
 @pytest.mark.parametrize(
-    ("words", "message"),
+    ("args", "message"),
     [
         (
             "locks",
@@ -78,20 +78,20 @@ nothing = 7
         ("kv --witness n9", "n9 cannot be a witness: the nodes are n1, n2, n3"),
         (
             "kv --witness n2,n3",
-            "a witness decides between others: two nodes at least must have",
+            "a cluster with witnesses needs at least two nodes that store data",
         ),
-        ("kv --witness n3 --protocol vr", "vr has no witnesses; raft has"),
+        ("kv --witness n3 --protocol vr", "vr does not support witnesses; raft does"),
         ("kv --protocol paxos", 'invalid value "paxos" for --protocol.'),
         (
             "kv --mutant raft.may_comit",
             "there is no rule 'raft.may_comit'; did you mean raft.may_",
         ),
-        ("kv --mutant paxos.may_vote", "paxos.may_vote is no rule of raft, on which this cluster"),
+        ("kv --mutant paxos.may_vote", "paxos.may_vote is not a rule of raft, which this cluster"),
         (
             "kv --listen 127.0.0.1:1",
-            "only one node by itself has options such as --listen: add --nam",
+            "options such as --listen apply to a single node: add --nam",
         ),
-        ("kv --name n1", "--peers does not say where n1 is; add n1=HOST:PORT"),
+        ("kv --name n1", "--peers has no address for n1; add n1=HOST:PORT"),
         ("kv --name n1 --peers n1", "--peers has 'n1'; write NAME=HOST:PORT"),
         (
             "kv --name n1 --peers n1=here",
@@ -105,13 +105,13 @@ nothing = 7
         ("kv --name n1 --listen 127.0.0.1:1 --metrics :::1", "':::1' is not an address"),
     ],
 )
-def test_what_cannot_run_is_refused(paxiom: Run, args: str, message: str) -> None:
+def test_an_invalid_cluster_is_rejected(paxiom: Run, args: str, message: str) -> None:
     Path("counter.py").write_text(COUNTER)
     ran = paxiom("cluster", "start", *args.split())
     assert refused(ran).startswith(f"error: {message}")
 
 
-def test_a_call_to_nobody(paxiom: Run) -> None:
+def test_a_call_to_an_unreachable_endpoint_is_reported(paxiom: Run) -> None:
     (address,) = free_addresses(1)
     for args in (("call", "Get('x')"), ("status",)):
         ran = paxiom("cluster", *args, "--endpoints", address)
@@ -119,8 +119,8 @@ def test_a_call_to_nobody(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_a_service_of_ones_own(tmp_path: Path) -> None:
-    """Three processes; the data is found again, but not by a cluster that lacks a rule."""
+def test_a_user_defined_service(tmp_path: Path) -> None:
+    """Three processes; the data survives a restart, but a mutant cluster rejects it."""
     (tmp_path / "counter.py").write_text(COUNTER)
     port = port_of_three()
     args = "counter.py:Counter", "--port", str(port)
@@ -148,8 +148,8 @@ def test_a_service_of_ones_own(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-def test_a_service_in_groups(tmp_path: Path) -> None:
-    """Each has a leader; who adds a node adds it to all of them."""
+def test_a_sharded_service(tmp_path: Path) -> None:
+    """Each group has its own leader, and a membership change applies to all groups."""
     port = port_of_three()
     (new,) = free_addresses(1)
 
@@ -168,7 +168,7 @@ def test_a_service_in_groups(tmp_path: Path) -> None:
         assert [store.call(Get(key)) for key in "abc"] == ["a", "b", "c"]
 
 
-def test_a_node_that_is_behind_or_silent_is_seen() -> None:
+def test_a_node_that_lags_or_is_unreachable_is_shown() -> None:
     n1, n2, n3 = node_ids(3)
     facts: dict[str, Any] = dict.fromkeys((each.name for each in fields(Status)), 0)
     facts |= {"leader": n1, "last_sync": 0.0021, "up": 61.2, "rolled_back": ()}
@@ -181,7 +181,7 @@ def test_a_node_that_is_behind_or_silent_is_seen() -> None:
     assert rows == [
         ["n1", "leads", "0", "9", "0", "0", "2.1", "ms", "0", "61", "s"],
         ["n2", "follows", "n1", "0", "7", "2", "0", "2.1", "ms", "0", "61", "s"],
-        ["n3", "does", "not", "answer"],
+        ["n3", "unreachable"],
     ]
 
 
@@ -205,19 +205,21 @@ def test_a_node_that_is_terminated_restarts_and_the_others_serve(tmp_path: Path)
         pid = int(running.stderr.readline().rpartition("process ")[2])
         store.call(Put("x", "1"))
         os.kill(pid, signal.SIGTERM)
-        assert any(line.startswith("n1 was killed; it starts again") for line in running.stderr)
+        assert any(
+            line.startswith("n1 was killed; restarted as process") for line in running.stderr
+        )
         assert store.call(Get("x")) == "1"
 
 
 class Colour(Enum):
-    """An enum in operations and answers."""
+    """An enum in operations and results."""
 
     RED = 1
 
 
 @dataclass(frozen=True)
 class Paint:
-    """A class in operations and answers."""
+    """A class in operations and results."""
 
     colour: Colour
     cells: frozenset[int]
@@ -225,7 +227,7 @@ class Paint:
 
 
 class Canvas:
-    """Answers with the operation."""
+    """Echoes the operation."""
 
     initial = 0
 
