@@ -1,1 +1,1 @@
-"""What can be concluded from runs and results: replay, minimise, compare, verify."""
+"""Analyses of traces and results: replay, shrinking, comparison and end-to-end verification."""

@@ -1,4 +1,4 @@
-"""Mutants as records, and the search for one: the JSON of ``paxiom bugs``."""
+"""Records of mutants and of searches for them: the JSON of ``paxiom bugs``."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ Options = dict[str, Json]
 
 
 class BugRecord(Struct, frozen=True, kw_only=True):
-    """A :class:`Bug`, with the options of the protocol's model that show it and hide it."""
+    """A :class:`Bug`, with the model options at which a search finds it and misses it."""
 
     number: str
     protocol: str
@@ -44,7 +44,7 @@ class BugRecord(Struct, frozen=True, kw_only=True):
 
 
 class SurvivorRecord(Struct, frozen=True):
-    """A deviation that breaks nothing."""
+    """A surviving mutant: one that violates no property."""
 
     number: str
     protocol: str
@@ -59,7 +59,7 @@ class OmittedRecord(Struct, frozen=True):
 
 
 class Document(Struct, frozen=True, kw_only=True):
-    """The head of a document about bugs."""
+    """The header of a JSON document about mutants."""
 
     format: str = BUG_FORMAT
     version: int = VERSION
@@ -103,7 +103,7 @@ def zoo_record() -> ZooRecord:
 
 
 def options(bug: Bug, arguments: Mapping[str, Any]) -> Options:
-    """Return arguments of the bug's model as options, without those that have their default."""
+    """Convert arguments of the bug's model to options, omitting fields that have their default."""
     found: Options = {}
     known = options_of(bug.model)
     for option in known:
@@ -138,7 +138,7 @@ class BugSearch:
 
     @cached_property
     def late(self) -> PointOfNoReturn | None:
-        """The step after which the violation cannot be avoided; whole runs have none."""
+        """The step after which the violation is unavoidable; None for a temporal property."""
         assert self.result.violation is not None
         if self.result.liveness:
             return None

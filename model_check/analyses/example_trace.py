@@ -1,4 +1,4 @@
-"""A tour of a model: one run to all that its properties call reachable."""
+"""An example trace: one trace that satisfies each ``@reachable`` property of a model in turn."""
 
 from dataclasses import dataclass, replace
 
@@ -16,9 +16,10 @@ from paxiom.spec.property import Kind
 
 @dataclass(frozen=True, slots=True)
 class ExampleTrace:
-    """A run, and what it ``missed``: the names of properties, and why a search for one stopped.
+    """A trace, and the ``@reachable`` properties that it ``missed``.
 
-    If it did not stop, the property cannot be reached from there within the bounds.
+    ``missed`` maps each name to the reason that its search stopped, or to None if the search
+    completed: the property is then unreachable from that point within the bounds.
     """
 
     trace: Trace
@@ -26,7 +27,7 @@ class ExampleTrace:
 
 
 def example_trace(model: Model) -> ExampleTrace:
-    """Go to the nearest state with each property in turn, at last on a calm network if any."""
+    """Extend a trace to the nearest example of each property; those after GST come last."""
     first = _continued(replace(model, after_gst=None), Trace(initial_state(model), ()))
     if not model.after_gst:
         return first

@@ -1,9 +1,9 @@
-"""A counterexample at the smallest bounds that show it: fewer nodes, terms, crashes, messages.
+"""Shrink a counterexample to the smallest bounds: fewer nodes, terms, crashes and messages.
 
-The options of a model are the axes of the search. On each axis every smaller value is tried, the
-smallest first, until one shows the violation: the known run may be possible there, or else every
-state within those bounds is visited. The search ends when no axis can be lowered. For the values
-below the result it is known whether the property holds there, or the search was incomplete.
+Each option of the model is an axis. Along each axis, smaller values are tried in ascending order
+until one reproduces the violation, either by replaying the known trace or by an exhaustive search.
+Shrinking ends when no axis can be lowered. For each value below the result, the outcome is
+recorded: the property holds, or the search was incomplete.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -28,7 +28,7 @@ Values = dict[Option, object]
 
 
 class ShrinkError(UserError):
-    """The search for smaller bounds cannot begin; the message says why."""
+    """Shrinking cannot start; the message explains why."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,11 +42,11 @@ class Tried:
 
 @dataclass(frozen=True)
 class Family:
-    """Models that differ in their options; ``values`` are those of the model to begin with."""
+    """Models that differ only in their options; ``values`` are the options to start from."""
 
     values: Values
     make: Callable[[Values], Model]
-    fixed: frozenset[str] = frozenset()  # parameters that are the bug, and not bounds
+    fixed: frozenset[str] = frozenset()  # parameters that define the mutant, and are not bounds
 
 
 @dataclass
@@ -61,12 +61,13 @@ class Shrinking:
 
     def __post_init__(self) -> None:
         self.values = dict(self.family.values)
-        self.is_shortest = False  # until a search says so
+        self.is_shortest = False  # until a search confirms it
 
     def run(self) -> None:
-        """Lower the axes until none can be lowered: first as far as the known run is possible.
+        """Lower the axes until none can be lowered: first by replay alone, then by search.
 
-        Raises ShrinkError if the property is not violated within the bounds to begin with.
+        Raises:
+            ShrinkError: The property is not violated within the initial bounds.
         """
         first = self._try(self.values, None, searching=True)
         if first.verdict is not Verdict.VIOLATED:
@@ -84,7 +85,7 @@ class Shrinking:
 
     @property
     def is_smallest(self) -> bool:
-        """Whether no smaller value of a single axis shows the violation."""
+        """Whether the result is minimal: lowering any single axis removes the violation."""
         tried = (each for values in self.tried.values() for each in values)
         return all(each.verdict in (Verdict.HOLDS, None) for each in tried)
 
@@ -106,7 +107,7 @@ class Shrinking:
         ]
 
     def _lower(self, axis: Option, *, searching: bool) -> bool:
-        """Lower an axis to the smallest value that shows the violation, if there is one."""
+        """Lower an axis to the smallest value that reproduces the violation, if there is one."""
         tried: list[Tried] = []
         for value in smaller(axis, self.values[axis], self.violation.trace):
             found = self._try({**self.values, axis: value}, value, searching=searching)
@@ -119,7 +120,7 @@ class Shrinking:
         return False
 
     def _try(self, values: Values, value: object, *, searching: bool) -> Tried:
-        """Find out whether the property is violated within some bounds."""
+        """Check whether the property is violated with the given option values."""
         try:
             model = self._model(values)
         except (UserError, ValueError) as error:
@@ -147,14 +148,14 @@ class Shrinking:
         return Tried(value, Verdict.INCOMPLETE, result.stopped or why)
 
     def _model(self, values: Values) -> Model:
-        """Return the model with the violated property alone."""
+        """Return the model with only the violated property."""
         model = self.family.make(values)
         kept = tuple(prop for prop in model.properties if prop.name == self.violation.name)
         return replace(model, properties=kept)
 
 
 def require_axes(family: Family, names: Sequence[str]) -> None:
-    """Refuse axes that the models do not have."""
+    """Raise ShrinkError if one of ``names`` is not an axis of the family."""
     known = [option.name for option in family.values if option.parameter not in family.fixed]
     for name in names:
         if name not in known:
@@ -163,9 +164,9 @@ def require_axes(family: Family, names: Sequence[str]) -> None:
 
 
 def smaller(axis: Option, value: object, trace: Trace) -> Iterator[object]:
-    """Yield the values of an axis below ``value``, the smallest first.
+    """Yield the values of an axis below ``value``, in ascending order.
 
-    If ``value`` is no limit, they go up to what ``trace`` needs.
+    If ``value`` is None (unlimited), yield values up to the one that ``trace`` needs.
     """
     match value:
         case bool():
@@ -173,7 +174,7 @@ def smaller(axis: Option, value: object, trace: Trace) -> Iterator[object]:
         case int():
             yield from range(min(value, VALUES_MAX))
         case None if axis.name == "capacity":
-            yield from range(1, _fullest(trace) + 1)
+            yield from range(1, _max_inbox(trace) + 1)
         case None if axis.name == "drops":
             losses = sum(isinstance(step.event, Lose) for step in trace.steps)
             yield from range(losses + 1)
@@ -181,7 +182,7 @@ def smaller(axis: Option, value: object, trace: Trace) -> Iterator[object]:
             pass
 
 
-def _fullest(trace: Trace) -> int:
+def _max_inbox(trace: Trace) -> int:
     """Return the largest number of messages in flight to one node."""
     global_states = [trace.initial, *(step.target for step in trace.steps if step.target)]
     return max(longest_inbox(state.flight) for state in global_states)

@@ -1,4 +1,4 @@
-"""The nearest state that violates a property, or shows what should be reachable."""
+"""Find the nearest state that violates a property or satisfies a ``@reachable`` one."""
 
 from dataclasses import replace
 
@@ -13,9 +13,10 @@ MAX_SECONDS = 30.0
 
 
 def nearest(model: Model, prop: Property | None, start: GlobalState) -> Result:
-    """Search from ``start``; what is found is a violation. Without ``prop``, a handler must raise.
+    """Search from ``start`` and report a match as a violation; without ``prop``, an exception.
 
-    The engine searches from the initial state, the slower reference explorer from all others.
+    The engine is used if ``start`` is the initial state, and the slower reference explorer
+    otherwise.
     """
     model = replace(model, properties=(_violated_when_found(prop),) if prop else ())
     if start == initial_state(model) and model.synchrony is None:

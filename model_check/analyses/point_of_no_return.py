@@ -1,10 +1,11 @@
-"""The point of no return: the step of a counterexample after which it is too late.
+"""The point of no return: the step of a counterexample after which the violation is unavoidable.
 
-A state is *doomed* if every state that can be reached from it can still reach a violation. Once a
-run is doomed it stays so; the point of no return is the first of its states that is.
+A state is *doomed* if a violation is reachable from every state reachable from it (in CTL, ``AG EF
+violation``). Every successor of a doomed state is doomed; the point of no return is the first
+doomed state of the trace.
 
-All of this is within the model's bounds: a step outside of them does not count as a way out. A
-state that violates the property is not left again.
+The analysis stays within the model's bounds: a pruned step does not count as an escape. Violating
+states are treated as terminal.
 """
 
 from dataclasses import dataclass, replace
@@ -22,10 +23,13 @@ VIOLATION = -1
 
 @dataclass(frozen=True, slots=True)
 class PointOfNoReturn:
-    """``step`` is the first after which the violation is inevitable; None if that is unknown.
+    """The result of :func:`no_return`.
 
-    0 is the initial state. ``doomed`` is the earliest step known to be too late: the same, or a
-    later one. ``states`` is how many were visited.
+    Attributes:
+        step: The first step after which the violation is unavoidable (0 for the initial state), or
+            None if the state limit was reached first.
+        doomed: The earliest step known to be doomed; equal to ``step`` if that is known.
+        states: The number of states visited.
     """
 
     step: int | None
@@ -36,14 +40,14 @@ class PointOfNoReturn:
 def no_return(model: Model, violation: Violation, limit: int = STATES_MAX) -> PointOfNoReturn:
     """Find the point of no return of a counterexample, visiting at most ``limit`` states.
 
-    The states of the run are examined from the last backwards: what is found doomed stays so.
+    The trace is examined backwards, so that states already found to be doomed are not revisited.
     """
     violated = tuple(prop for prop in model.properties if prop.name == violation.name)
     graph = _Graph(replace(model, properties=violated), violation.name, limit)
     global_states = [violation.trace.initial, *(step.target for step in violation.trace.steps)]
     for doomed in range(len(global_states) - 1, 0, -1):
         before = global_states[doomed - 1]
-        assert before is not None, "only the last step of a run leads nowhere"
+        assert before is not None, "only the last step of a trace can lack a successor"
         is_doomed = graph.is_doomed(before)
         if not is_doomed:
             return PointOfNoReturn(None if is_doomed is None else doomed, doomed, graph.visited)
@@ -51,9 +55,9 @@ def no_return(model: Model, violation: Violation, limit: int = STATES_MAX) -> Po
 
 
 class _Graph:
-    """The states found so far, by number. An edge to VIOLATION is a step that violates.
+    """The states found so far, by number. An edge to ``VIOLATION`` is a violating step.
 
-    A state that is not visited yet has such an edge too, for it may have such a step.
+    An unexpanded state conservatively has such an edge too.
     """
 
     def __init__(self, model: Model, name: str, limit: int) -> None:
@@ -66,10 +70,10 @@ class _Graph:
         self.visited = 0
 
     def is_doomed(self, start: GlobalState) -> bool | None:
-        """Whether all that can be reached from ``start`` can reach a violation; None: unknown.
+        """Whether ``start`` is doomed, or None if the state limit is reached.
 
-        The states are visited depth first. Whether one of them is a way out is examined each time
-        that they are a fifth more, so that it is found without visiting the rest.
+        States are visited depth-first. The graph is checked for an escape whenever it has grown by
+        a fifth, so that an escape is found without visiting every state.
         """
         waiting, next_check = self._found(start), self.visited + 1
         while waiting:

@@ -19,17 +19,17 @@ from paxiom.spec.property import Kind
 
 
 class PropertyRecord(Struct, frozen=True):
-    """A property and what this search says of it."""
+    """A property and this search's verdict on it."""
 
     name: str
     description: str
     kind: str
     verdict: str
-    pending: int | None = None  # of a property of whole runs: states that had yet to satisfy it
+    pending: int | None = None  # for a temporal property: the states in which it was pending
 
 
 class Walks(Struct, frozen=True, kw_only=True):
-    """The numbers that only a simulation has; see :class:`SimulationResult`."""
+    """The statistics that only a simulation has; see :class:`SimulationResult`."""
 
     walks: int
     limit: int
@@ -40,7 +40,7 @@ class Walks(Struct, frozen=True, kw_only=True):
 
 
 class SearchCounts(Struct, frozen=True, kw_only=True):
-    """What a search has counted; see :class:`Result`."""
+    """The statistics of a search; see :class:`Result`."""
 
     actions: dict[str, int]
     pruned: dict[str, int]
@@ -77,7 +77,7 @@ class ResultRecord(SearchCounts, frozen=True, kw_only=True):
     stopped: str | None
     warnings: list[str]
     properties: list[PropertyRecord]
-    trace: TraceDocument | None  # of the violation, or to a dead end
+    trace: TraceDocument | None  # the counterexample, or a trace to a deadlock
     simulation: Walks | None = None
 
 
@@ -107,18 +107,18 @@ def _trace(model: Model, result: Result) -> TraceDocument | None:
     if result.deadlock:
         return behaviour_document(model, result.deadlock)
     if result.liveness and result.liveness.exit:
-        owed = next(
+        pending = next(
             prop
             for prop in model.all_properties
-            if (asked := result.liveness.properties.get(prop.name))
-            and asked.verdict is Verdict.INCONCLUSIVE
+            if (checked := result.liveness.properties.get(prop.name))
+            and checked.verdict is Verdict.INCONCLUSIVE
         )
-        return inconclusive_document(model, Violation.of(owed, result.liveness.exit))
+        return inconclusive_document(model, Violation.of(pending, result.liveness.exit))
     return None
 
 
 def _properties(model: Model, result: Result) -> list[PropertyRecord]:
-    """Return the verdict on each property that this search allows, and no better one."""
+    """Return the strongest verdict on each property that this search justifies."""
     violated = result.violation.name if result.violation else None
     complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE)
     # Temporal properties are checked once every state is visited, but GST starts another search.
@@ -127,7 +127,7 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
         result.liveness and each.name in result.liveness.properties
         for each in last.temporal_properties
     )
-    obligations = result.liveness.properties if result.liveness else {}
+    temporal = result.liveness.properties if result.liveness else {}
     properties = [(each.name, each.description, each.kind) for each in model.all_properties]
     properties.append((RAISED, "No handler raises an exception.", Kind.STEP))
     found = []
@@ -138,33 +138,33 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
         if kind is Kind.REACHABLE:
             verdict = "never reached" if complete else "not reached yet"
             verdict = "reached" if result.examples.get(name) else verdict
-        owed = None
+        pending = None
         if kind.is_temporal:
-            verdict = "not asked yet"
-            if obligation := obligations.get(name):
-                verdict = obligation.verdict.value.lower()
-                owed = None if obligation.verdict is Verdict.INCOMPLETE else obligation.pending
+            verdict = "not checked yet"
+            if checked := temporal.get(name):
+                verdict = checked.verdict.value.lower()
+                pending = None if checked.verdict is Verdict.INCOMPLETE else checked.pending
         verdict = "violated" if name == violated else verdict
-        found.append(PropertyRecord(name, description, kind.value, verdict, owed))
+        found.append(PropertyRecord(name, description, kind.value, verdict, pending))
     return found
 
 
-def _idle_questions(result: Result) -> Iterator[str]:
-    """Say which properties of whole runs were satisfied without anything being asked of a run."""
+def _vacuity_warnings(result: Result) -> Iterator[str]:
+    """Warn about temporal properties that hold vacuously."""
     if result.liveness:
         for name, each in result.liveness.properties.items():
             if not each.pending:
-                yield f"{name!r} was owed in no state: it holds whatever the protocol does"
+                yield f"{name!r} was pending in no state: it holds whatever the protocol does"
         if not result.liveness.has_fair_behaviour:
             yield "every fair run leaves the bounds: raise them, since none was judged"
 
 
 class ModelCheckWarning(UserWarning):
-    """A model or a test passes, but that says less than it seems to."""
+    """A model or a test passes, but the result is weaker than it appears."""
 
 
 def warnings(model: Model, result: Result) -> list[str]:
-    """List what makes a result weaker than it looks, and what to do about it."""
+    """List the reasons that a result is weaker than it appears, with remedies."""
     if result.verdict is Verdict.VIOLATED:
         return []
     if result.verdict is Verdict.INCOMPLETE:
@@ -190,7 +190,7 @@ def warnings(model: Model, result: Result) -> list[str]:
         for action in sorted(result.actions)
         if ", " in action and action.split(", ")[0] not in result.actions
     ]
-    found += _idle_questions(result)
+    found += _vacuity_warnings(result)
     found += result.warnings
     if not (result.transitions or found):
         why = f": all were cut off ({', '.join(result.pruned)})" if result.pruned else ""

@@ -1,7 +1,7 @@
-"""Replaying a recorded run on the current version of its model, or on another model.
+"""Replay a recorded trace on the current version of its model, or on another model.
 
-The first shows whether a bug is still there. The second shows what a rule is for: the run of a bug
-is replayed on the protocol that has the rule.
+The first is a regression test for a bug. The second shows the purpose of a rule, by replaying a
+mutant's counterexample on the correct protocol.
 """
 
 from dataclasses import dataclass, replace
@@ -20,13 +20,15 @@ from paxiom.spec.property import Kind, Property
 
 @dataclass(frozen=True, slots=True)
 class ReplayComparison:
-    """A replayed run, compared with the recorded one.
+    """A replayed trace, compared with the recorded one.
 
-    ``taken`` are the numbers of its steps in the recorded run. ``departs_at`` is the first
-    recorded step with another outcome now, None if there is none, and 0 if the initial states
-    differ.
-    ``instead`` is the step taken now, None if the step is not possible or the node ignores it.
-    If all steps agree, ``changed`` says why they no longer form a fair lasso.
+    Attributes:
+        document: The replayed trace.
+        taken: The numbers of its steps in the recorded trace.
+        departs_at: The first recorded step whose outcome differs; 0 if the initial states differ,
+            and None if nothing does.
+        instead: The step taken in its place; None if it is disabled or the node ignores it.
+        changed: If all steps agree, why they no longer form a fair lasso.
     """
 
     document: TraceDocument
@@ -37,12 +39,14 @@ class ReplayComparison:
 
 
 def replay(model: Model, recorded: TraceDocument) -> Violation | None:
-    """Take the recorded steps; return the violation if the same property is violated.
+    """Replay the recorded steps; return the violation if the same property is violated.
 
-    None means that every step was taken and the property held. A handler that raises ends the run,
-    and is a violation whatever the property. The model's bounds apply, see
-    :func:`~paxiom.model_check.model.unbounded.unbounded`. Raises TraceMismatchError if a step is not
-    possible.
+    None means that every step was taken and the property held. An exception in a handler ends the
+    trace and is always a violation. The model's bounds apply; see
+    :func:`~paxiom.model_check.model.unbounded.unbounded`.
+
+    Raises:
+        TraceMismatchError: A recorded step is not enabled.
     """
     again = replayed(model, recorded)
     if again.mismatch:
@@ -53,7 +57,7 @@ def replay(model: Model, recorded: TraceDocument) -> Violation | None:
 
 
 def replayed(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> Rerun:
-    """Take the recorded steps, up to one that is not possible if ``exactly``."""
+    """Replay the recorded steps; with ``exactly``, stop at the first that is not enabled."""
     name = recorded.property.name if recorded.property else RAISED
     if name not in {RAISED, *(prop.name for prop in model.all_properties)}:
         raise TraceMismatchError(f"{model.name} has no property {name!r}")
@@ -64,11 +68,11 @@ def replayed(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> 
     prop = next((prop for prop in model.all_properties if prop.name == name), None)
     if prop is None or not prop.kind.is_temporal or again.violation or again.mismatch:
         return again
-    return _for_ever(model, recorded, again, prop)
+    return _check_lasso(model, recorded, again, prop)
 
 
-def _for_ever(model: Model, recorded: TraceDocument, again: Rerun, prop: Property) -> Rerun:
-    """Repeat the loop of a run, if it still is one, and judge a property of whole runs."""
+def _check_lasso(model: Model, recorded: TraceDocument, again: Rerun, prop: Property) -> Rerun:
+    """Check that the replayed trace is still a fair lasso, and evaluate a temporal property."""
     if prop.kind is Kind.STAYS_REACHABLE:
         raise TraceMismatchError(
             f"{prop.name!r} is about all that can follow a run, and a replay sees one: "
@@ -85,15 +89,15 @@ def _for_ever(model: Model, recorded: TraceDocument, again: Rerun, prop: Propert
         steps = f"steps {loop.first} to {last} do" if loop.first < last else f"step {last} does"
         how = f"{steps} not lead back to where the loop begins"
         return replace(again, changed=f"{how}: the run no longer goes on for ever")
-    if owed := next((each for each in fairness_constraints(*part) if each.is_pending), None):
-        how = f"{owed.step.outcome.action!r} at {owed.step.node} is possible"
+    if starved := next((each for each in fairness_constraints(*part) if each.is_pending), None):
+        how = f"{starved.step.outcome.action!r} at {starved.step.node} is possible"
         return replace(again, changed=f"the run is not fair: {how}, and never happens")
     is_violated = verdict_on(*part, prop) is Verdict.VIOLATED
     return replace(again, trace=trace, violation=Violation.of(prop, trace) if is_violated else None)
 
 
 def mismatch_text(model: Model, recorded: TraceDocument, number: int) -> str:
-    """Describe a recorded step that is not possible."""
+    """Describe a recorded step that is not enabled."""
     step = recorded.steps[number - 1]
     fault = f" after {len(step.effects)} of its effects" if step.fault else ""
     return (
@@ -103,7 +107,7 @@ def mismatch_text(model: Model, recorded: TraceDocument, number: int) -> str:
 
 
 def compared(model: Model, recorded: TraceDocument, again: Rerun) -> ReplayComparison:
-    """Find the first difference between a replayed run and its record."""
+    """Find the first difference between a replayed trace and the recorded one."""
     document = behaviour_document(model, again.trace)
     states = [[(n.status, n.state, n.disk) for n in d.initial.nodes] for d in (recorded, document)]
     if states[0] != states[1] or recorded.initial.flight != document.initial.flight:
@@ -117,21 +121,22 @@ def compared(model: Model, recorded: TraceDocument, again: Rerun) -> ReplayCompa
 
 
 def outcome_of(step: StepRecord) -> tuple[object, ...]:
-    """Return what to compare of two steps.
+    """Return the parts of a step to compare.
 
-    What a faulty node sends is not part of it: a trace has only the lies that arrive later.
+    The sends of a Byzantine node are excluded, because a trace records only those that are
+    delivered.
     """
-    lies = step.after is not None and step.after.status is Status.BYZANTINE
-    effects = None if lies else step.effects
+    is_byzantine = step.after is not None and step.after.status is Status.BYZANTINE
+    effects = None if is_byzantine else step.effects
     return step.node, step.event, step.fault, step.error, effects, step.after
 
 
 def compare_replay(model: Model, recorded: TraceDocument) -> ReplayComparison:
-    """Take the recorded steps that are possible in ``model``, whose bounds are removed."""
+    """Replay the recorded steps that are enabled in ``model``, ignoring its bounds."""
     free = unbounded(model, len(recorded.steps))
     return compared(free, recorded, replayed(free, recorded, exactly=False))
 
 
 def with_the_rule(bug: Bug, recorded: TraceDocument) -> ReplayComparison:
-    """Take the recorded steps of a bug with the rule in place."""
+    """Replay a mutant's counterexample on the correct protocol."""
     return compare_replay(bug.correct(), recorded)

@@ -1,7 +1,7 @@
-"""The rules of the built-in protocols: their text, their place, and the bugs that remove them.
+"""The rules of the built-in protocols: their text, their location, and their mutants.
 
-The rules of a protocol are the methods of its class, and of those it extends, that precede the
-handlers; also every other method, or argument of the model, that a mutant changes.
+A protocol's rules are the methods that precede the handlers in its class and base classes, plus any
+other method or model argument that a mutant changes.
 """
 
 import inspect
@@ -58,8 +58,8 @@ class Rule:
 
     @property
     def bugs(self) -> tuple[Bug, ...]:
-        """The bugs that remove this rule, those with the shortest run first."""
-        return tuple(sorted(self._among(zoo.BUGS), key=_ease))
+        """The mutants of this rule, shortest counterexample first."""
+        return tuple(sorted(self._among(zoo.BUGS), key=_cost))
 
     @property
     def parts(self) -> tuple["Rule", ...]:
@@ -71,27 +71,27 @@ class Rule:
 
     @property
     def without_it(self) -> tuple[Bug, ...]:
-        """The bugs that remove this rule, or else a part of it."""
+        """The mutants of this rule or, if it has none, of the rules that it calls."""
         if self.bugs:
             return self.bugs
         found = {bug.number: bug for part in self.parts for bug in part.bugs}
-        return tuple(sorted(found.values(), key=_ease))
+        return tuple(sorted(found.values(), key=_cost))
 
     @property
     def survivors(self) -> tuple[Bug, ...]:
-        """The harmless deviations from this rule."""
+        """The surviving mutants of this rule."""
         return self._among(zoo.SURVIVORS)
 
     def _among(self, bugs: Iterable[Bug]) -> tuple[Bug, ...]:
         return tuple(b for b in bugs if b.original is self.protocol and b.rule == self.name)
 
 
-def _ease(bug: Bug) -> tuple[bool, int]:
+def _cost(bug: Bug) -> tuple[bool, int]:
     return bug.slow, bug.length
 
 
 def protocols() -> dict[str, AnyProtocol]:
-    """Return the protocols of the built-in models, each by the name of its first one."""
+    """Return the protocols of the built-in models, each under the name of its first model."""
     found: dict[str, AnyProtocol] = {}
     for name, factory in load.built_in().items():
         parameter = inspect.signature(factory).parameters.get("protocol")
@@ -102,7 +102,7 @@ def protocols() -> dict[str, AnyProtocol]:
 
 
 def name_of(bug: Bug) -> str:
-    """Return the name of the protocol that ``bug`` is of."""
+    """Return the name of the protocol that ``bug`` mutates."""
     names = [name for name, protocol in protocols().items() if protocol is bug.original]
     return names[0] if names else bug.original.__name__.lower()
 
@@ -177,7 +177,7 @@ def _hint(name: str, known: dict[str, AnyProtocol]) -> str:
 
 
 def with_the_rules(model: Model) -> Model:
-    """Return ``model`` with the protocol that its own extends."""
+    """Return ``model`` with its protocol replaced by the base class, undoing the overrides."""
     kind = type(changed_part(model.protocol))
     original = kind.__mro__[1]
     if not overridden(kind) or inspect.isabstract(original) or not is_dataclass(original):

@@ -20,25 +20,24 @@ MEASURE_EVERY = 1_000  # states between two measurements of memory
 
 
 class BreadthFirstSearch:
-    """The states visited so far, from ``starts`` on, and what was found."""
+    """A search from ``starts``: the visited states, the frontier and the violations found."""
 
     def __init__(self, model: Model, starts: Iterable[GlobalState]) -> None:
         self.model, self.states = model, States(model)
         self.starts = starts
         self.parents: dict[GlobalState, tuple[GlobalState, Transition] | None] = {}
-        self.frontier, self.following = deque[GlobalState](), deque[GlobalState]()
+        self.frontier, self.next_level = deque[GlobalState](), deque[GlobalState]()
         self.depth = self.transitions = 0
         self.actions, self.pruned = Counter[str](), Counter[str]()
-        self.found: list[
-            tuple[int, GlobalState, Transition | None]
-        ] = []  # property, where, its step
-        self.deadlocks: list[GlobalState] = []  # without a next step
+        # The index of the violated property, the state, and the violating step from it, if any.
+        self.found: list[tuple[int, GlobalState, Transition | None]] = []
+        self.deadlocks: list[GlobalState] = []  # states without a successor
         self.began, self.stopped = time.monotonic(), ""
 
     def visit_all(
         self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
     ) -> None:
-        """Visit state after state, until a level has a violation or a limit is reached."""
+        """Explore level by level, until a level has a violation or a limit is reached."""
         measured = 0
 
         def limit_reached() -> str:
@@ -63,8 +62,8 @@ class BreadthFirstSearch:
                 while self.frontier and not self.stopped:
                     self.visit_next()
                     self.stopped = limit_reached()
-                self.depth += bool(self.following)
-                self.frontier, self.following = self.frontier + self.following, deque()
+                self.depth += bool(self.next_level)
+                self.frontier, self.next_level = self.frontier + self.next_level, deque()
                 self.stopped = self.stopped if self.frontier else ""
         except KeyboardInterrupt:
             self.stopped = result.INTERRUPTED
@@ -73,10 +72,10 @@ class BreadthFirstSearch:
         if (start := self.states.begin(start)) not in self.parents:
             self.parents[start] = None
             self.frontier.append(start)
-            self._judge(global_state.violated_by_state(self.model, start), start, None)
+            self._record_violations(global_state.violated_by_state(self.model, start), start, None)
 
     def visit_next(self) -> None:
-        """Take every step from the next state of the frontier."""
+        """Expand the next state of the frontier."""
         here, leaves = self.frontier.popleft(), False
         self.states.probe(here)
         for step in self.states.successors(here):
@@ -88,20 +87,26 @@ class BreadthFirstSearch:
             else:
                 self.transitions += 1
                 self.actions[step.outcome.action] += 1
-                self._judge(global_state.violated_by_step(self.model, here, step), here, step)
+                self._record_violations(
+                    global_state.violated_by_step(self.model, here, step), here, step
+                )
                 there = self.states.renamed(step.target)
                 if there not in self.parents:
                     self.parents[there] = here, step
-                    self.following.append(there)
-                    self._judge(global_state.violated_by_state(self.model, there), there, None)
+                    self.next_level.append(there)
+                    self._record_violations(
+                        global_state.violated_by_state(self.model, there), there, None
+                    )
         if not leaves:
             self.deadlocks.append(here)
 
-    def _judge(self, violated: list[Property], where: GlobalState, last: Transition | None) -> None:
+    def _record_violations(
+        self, violated: list[Property], where: GlobalState, last: Transition | None
+    ) -> None:
         self.found += [(self.model.properties.index(prop), where, last) for prop in violated]
 
-    def run(self, where: GlobalState, last: Transition | None = None) -> Trace:
-        """Return a shortest run to a state, followed by ``last`` if given."""
+    def trace_to(self, where: GlobalState, last: Transition | None = None) -> Trace:
+        """Return a shortest trace to a state, followed by ``last`` if given."""
         steps = [last] if last else []
         while (origin := self.parents[where]) is not None:
             where, step = origin
@@ -114,14 +119,14 @@ class BreadthFirstSearch:
             return None
         rank, where, last = min(self.found, key=lambda found: found[0])
         prop = self.model.properties[rank] if rank >= 0 else None
-        return Violation.of(prop, self.run(where, last))
+        return Violation.of(prop, self.trace_to(where, last))
 
     def result(self, *, deadlock: bool) -> Result:
-        """Return what the search says."""
-        violation, runs = self.violation(), None
+        """Check the temporal properties if the search is complete, and return the result."""
+        violation, liveness = self.violation(), None
         stopped = None if violation else self.stopped or None
         if not (violation or stopped):
-            runs, violation = check_liveness(self.states, self.parents)
+            liveness, violation = check_liveness(self.states, self.parents)
         wanted = [prop for prop in self.model.properties if prop.kind is Kind.REACHABLE]
         seen = {
             prop.name: any(global_state.satisfied(self.model, each, prop) for each in self.parents)
@@ -131,18 +136,18 @@ class BreadthFirstSearch:
         return Result(
             model=self.model.name,
             explorer="reference",
-            verdict=result.verdict_of(violation, stopped, seen, runs),
+            verdict=result.verdict_of(violation, stopped, seen, liveness),
             states=len(self.parents),
             transitions=self.transitions,
             depth=self.depth,
             violation=violation,
             stopped=stopped,
             examples=seen,
-            liveness=runs,
+            liveness=liveness,
             actions=dict(self.actions),
             pruned=dict(self.pruned),
             deadlocks=len(ends),
-            deadlock=self.run(ends[0]) if ends and deadlock else None,
+            deadlock=self.trace_to(ends[0]) if ends and deadlock else None,
             copies=max(
                 (global_state.max_multiplicity(each.flight) for each in self.parents), default=0
             ),

@@ -1,6 +1,6 @@
-"""What never made a difference in a search: messages, timers, requests, overridden rules.
+"""Coverage warnings: messages, timers, requests and overridden rules that had no effect.
 
-Diagnostics only listen to the calls that a search makes, so they cannot change what is searched.
+These diagnostics only observe the calls that a search makes, so they cannot change the search.
 """
 
 from collections import deque
@@ -33,20 +33,20 @@ IDLE = {
     "request": "request {} never changes anything; does request() return a Step?",
 }
 HANDLERS = (*IDLE, "start", "timers", "tick", "recover", "byzantine_messages", "byzantine_receive")
-LATEST = 1000  # states, in which growth without end shows
+LATEST = 1000  # most recent states, examined for unbounded growth
 
 
 def covered(
     explore: Callable[Concatenate[Model, Limits], Result],
 ) -> Callable[Concatenate[Model, Limits], Result]:
-    """Decorate an explorer to reject impure models, and to warn of what made no difference."""
+    """Decorate an explorer to reject impure models and to add coverage warnings to its result."""
 
     @wraps(explore)
     def explored(model: Model, /, *limits: Limits.args, **more: Limits.kwargs) -> Result:
         coverage = _Coverage(model)
         with requiring_purity(model, coverage.record) as log:
             result = explore(replace(model), *limits, **more)  # a copy has empty caches
-            if result.stopped:  # it claims nothing, and should end now
+            if result.stopped:  # an incomplete search claims nothing, so skip the purity check
                 log.calls.clear()
         if result and not coverage.observed:
             require_no_observations_needed(model)
@@ -63,21 +63,21 @@ def covered(
 
 
 def too_many_byzantine(model: Model) -> Iterator[str]:
-    """Say if more nodes may be Byzantine than the protocol is designed for."""
-    faulty, borne = (
+    """Warn if more nodes may be Byzantine than the protocol tolerates."""
+    faulty, tolerated = (
         model.faults.byzantine,
         model.adversary.tolerates if model.faults.byzantine else None,
     )
-    if borne is not None and faulty > borne:
+    if tolerated is not None and faulty > tolerated:
         nodes = len(model.nodes)
-        yield f"{faulty} Byzantine of {nodes} nodes: {nodes} tolerate {borne or 'none'}"
+        yield f"{faulty} Byzantine of {nodes} nodes: {nodes} tolerate {tolerated or 'none'}"
 
 
 class _Coverage:
     def __init__(self, model: Model) -> None:
         self.model, self.kind = model, type(model.protocol)
-        self.events: dict[tuple[str, str], bool] = {}  # handler and kind of event -> it mattered
-        # Whether a rule ever answered otherwise; None: it was never called.
+        self.events: dict[tuple[str, str], bool] = {}  # handler and kind of event -> had effect
+        # Whether each override ever differed from the original; None if it was never called.
         self.rules: dict[Override, bool | None] = dict.fromkeys(
             rule for part in parts(model.protocol) for rule in overrides(type(part))
         )
@@ -89,7 +89,7 @@ class _Coverage:
         self.observed = False  # whether observe= ever returned something
 
     def record(self, call: Invocation, result: object) -> None:
-        """Note a call of the search; of a handler, whether it changes anything."""
+        """Record a call made by the search and, for a handler, whether it had an effect."""
         self.called.add(key := identity(call.function))
         self.observed |= call.function is self.model.observe and result is not None
         if (name := self.handlers.get(key)) and self.rules:
@@ -113,7 +113,7 @@ class _Coverage:
         )
 
     def _compare_rules(self) -> None:
-        """Repeat calls on a copy of the protocol, until each rule has made a difference."""
+        """Repeat calls on a copy of the protocol until every override has made a difference."""
         protocol = with_parts(self.model.protocol, self._with_comparisons) if self.rules else None
         for name, call in self.calls:
             if all(self.rules.values()):
@@ -125,9 +125,10 @@ class _Coverage:
         return _with(part, rules) if rules else part
 
     def _compared(self, rule: Override) -> Any:
-        """Record whether a rule ever answers differently from the one that it overrides.
+        """Wrap a rule to record whether it ever differs from the rule that it overrides.
 
-        Only paxiom's own rules are known to be safe to call: a user's overridden method never runs.
+        Only paxiom's own rules are known to be safe to call, so an overridden user method never
+        runs.
         """
         mine, other = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
         part = RAW.get(type(mine), "")
@@ -135,28 +136,28 @@ class _Coverage:
 
         @wraps(own)
         def comparing(*arguments: Any, **named: Any) -> Any:
-            answer = own(*arguments, **named)
+            returned = own(*arguments, **named)
             if is_users(rule.original):
                 self.rules[rule] = True
             elif not self.rules[rule]:
                 try:
-                    self.rules[rule] = bool(inherited(*arguments, **named) != answer)
+                    self.rules[rule] = bool(inherited(*arguments, **named) != returned)
                 except KeyboardInterrupt:
                     raise
                 except BaseException:  # noqa: BLE001 - raised by a rule that is overridden
                     self.rules[rule] = True
-            return answer
+            return returned
 
         return type(mine)(comparing) if part else comparing
 
     def unchecked(self, result: Result) -> Iterator[str]:
-        """Name properties that were never evaluated."""
+        """Yield a warning for each property that was never evaluated."""
         for prop in self.model.properties if result.transitions else ():
             if prop.kind is not Kind.REACHABLE and identity(prop.predicate) not in self.called:
                 yield f"{prop.name!r} was never evaluated: no state has enough nodes that are up"
 
     def unused(self, result: Result) -> Iterator[str]:
-        """Name what never made a difference, and what to do about it."""
+        """Yield a warning, with a remedy, for each part of the protocol that had no effect."""
         for (handler, kind), mattered in sorted(self.events.items()):
             if not mattered:
                 yield IDLE[handler].format(kind)
@@ -198,11 +199,11 @@ def _switched_off(model: Model) -> list[str]:
 def _with(protocol: Any, methods: dict[str, Any]) -> Any:
     """Copy a protocol, or a part of one, into a class with other methods and the same name."""
     kind: Any = type(protocol)
-    twin = copy(protocol)
+    clone = copy(protocol)
     named = {name: getattr(kind, name) for name in ("__module__", "__qualname__", "__doc__")}
     made = type(kind)(kind.__name__, (kind,), {"__slots__": (), **named, **methods})
-    object.__setattr__(twin, "__class__", made)
-    return twin
+    object.__setattr__(clone, "__class__", made)
+    return clone
 
 
 def declared(protocol: type) -> list[str]:

@@ -1,4 +1,4 @@
-"""Signs that an incomplete search would never have ended."""
+"""Heuristic warnings that the state space of an incomplete search is infinite."""
 
 from collections.abc import Hashable, Iterable, Iterator
 
@@ -7,18 +7,18 @@ from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.model import Delivery, Model
 from paxiom.model_check.semantics.global_state import initial_state
 
-FEW = 3  # no sign of growth
+GROWTH_THRESHOLD = 3  # smaller increases are not reported
 
 
 def growing(model: Model, result: Result, latest: Iterable[Hashable]) -> Iterator[str]:
-    """Describe what grew with the depth of a search: messages in flight, or a part of a state."""
-    few = max(FEW, result.depth // 3)
-    if result.copies > few and result.states_after_gst:
+    """Report what grew with the search depth: the messages in flight, or a field of a state."""
+    threshold = max(GROWTH_THRESHOLD, result.depth // 3)
+    if result.copies > threshold and result.states_after_gst:
         yield (
             f"up to {result.copies} messages pile up after GST: "
             "after_gst(..., network=Network(..., capacity=...)) bounds them"
         )
-    elif result.copies > few and model.network.capacity is None:
+    elif result.copies > threshold and model.network.capacity is None:
         if model.network.delivery is Delivery.FIFO:
             yield f"up to {result.copies} messages in one queue: Network(capacity=...) bounds them"
         else:
@@ -29,12 +29,12 @@ def growing(model: Model, result: Result, latest: Iterable[Hashable]) -> Iterato
     first = _largest(local.state for local in initial_state(model).locals)
     grown = {path: size - first.get(path, 0) for path, size in _largest(latest).items()}
     path = max(grown, key=grown.__getitem__, default="")
-    if path and grown[path] > few:
+    if path and grown[path] > threshold:
         yield f"{path} grew by {grown[path]} in {result.depth} steps: a Bound on it would end that"
 
 
 def _largest(states: Iterable[Hashable]) -> dict[str, int]:
-    """Return the largest value of each number in the states, and length of each collection."""
+    """Return the maximum of each integer field and each collection's length over ``states``."""
     sizes = [size for state in states for size in _sizes(to_json(state), "state")]
     return dict(sorted(sizes))
 

@@ -1,4 +1,4 @@
-"""What a model does once its network is calm: a second search, from every state of the first."""
+"""The search after GST: a second search that starts from every state of the first."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -22,15 +22,15 @@ def continued(
     before: Result,
     model: Model,
     reached: Iterable[GlobalState],
-    run_to: Callable[[GlobalState], Trace],
+    trace_to: Callable[[GlobalState], Trace],
     max_states: int | None,
     max_seconds: float | None,
     max_memory: int | None = None,
 ) -> Result:
-    """Search after GST, from all states that the search ``before`` it has ``reached``.
+    """Search after GST from the states ``reached`` by the first search, and merge the results.
 
-    ``run_to`` returns a trace to one of them. ``max_states`` limits each search, the other limits
-    both together.
+    ``before`` is the result of the first search, and ``trace_to`` returns a trace to one of its
+    states. ``max_states`` applies to each search separately, the other limits to both together.
     """
     assert model.after_gst
     search = BreadthFirstSearch(model.after_gst, reached)
@@ -42,27 +42,29 @@ def continued(
             "remove empty_at_gst=True"
         )
 
-    def whole(run: Trace) -> Trace:
-        """Return the same run from the initial state on."""
-        way = run_to(run.initial)
-        steps = retaken(model.reconnected, reconnected(model, way.end), run.steps)
-        loop = None if run.cycle_start is None else len(way) + run.cycle_start
-        return replace(way, steps=(*way.steps, *steps), cycle_start=loop, gst=len(way))
+    def with_prefix(suffix: Trace) -> Trace:
+        """Prepend the steps before GST to a trace of the second search."""
+        prefix = trace_to(suffix.initial)
+        steps = retaken(model.reconnected, reconnected(model, prefix.end), suffix.steps)
+        cycle_start = None if suffix.cycle_start is None else len(prefix) + suffix.cycle_start
+        return replace(
+            prefix, steps=(*prefix.steps, *steps), cycle_start=cycle_start, gst=len(prefix)
+        )
 
     after = search.result(deadlock=False)
-    violation, runs = after.violation, after.liveness
+    violation, liveness = after.violation, after.liveness
     if violation:
-        violation = replace(violation, trace=whole(violation.trace))
-    if runs and runs.exit:
-        runs = replace(runs, exit=whole(runs.exit))
-    if runs and before.liveness:
-        owed = before.liveness.properties | runs.properties
-        runs = replace(runs, properties=owed, exit=before.liveness.exit or runs.exit)
+        violation = replace(violation, trace=with_prefix(violation.trace))
+    if liveness and liveness.exit:
+        liveness = replace(liveness, exit=with_prefix(liveness.exit))
+    if liveness and before.liveness:
+        merged = before.liveness.properties | liveness.properties
+        liveness = replace(liveness, properties=merged, exit=before.liveness.exit or liveness.exit)
     return replace(
         before,
         verdict=min(before.verdict, after.verdict, key=WORST_FIRST.index),
         violation=violation,
-        liveness=runs or before.liveness,
+        liveness=liveness or before.liveness,
         stopped=after.stopped,
         examples=before.examples | after.examples,
         copies=after.copies if after.stopped else before.copies,

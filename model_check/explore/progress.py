@@ -1,4 +1,4 @@
-"""Snapshots of a search or a simulation under way."""
+"""Progress reports of a running search or simulation."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """How far a search is, or a simulation, which counts walks and steps instead of states."""
+    """A progress report. A search counts states; a simulation counts walks and steps."""
 
     phase: str  # starting, reference, compiling, exploring, judging, walking or tracing
     states: int = 0

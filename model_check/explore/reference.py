@@ -1,6 +1,6 @@
 """The reference explorer: breadth-first search on global states, in plain Python.
 
-It is slow and obvious, and serves as the oracle of the engine.
+It is slow but simple, and serves as the test oracle for the engine.
 """
 
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
@@ -38,7 +38,7 @@ def explore(
         found,
         model,
         reached,
-        lambda each: search.run(reached[each]),
+        lambda each: search.trace_to(reached[each]),
         max_states,
         max_seconds,
         max_memory,

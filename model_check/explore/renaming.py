@@ -1,4 +1,4 @@
-"""Renaming: exchanging labels everywhere inside immutable values."""
+"""Apply a permutation of labels throughout an immutable value."""
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import fields, is_dataclass
@@ -14,10 +14,10 @@ from paxiom.model_check.semantics.values import rebuilt
 
 REMEDY = "Remove symmetry= from the model or run with --no-symmetry."
 
-MOST_REMEMBERED = 1 << 14  # images, of each class of values
+MAX_CACHED = 1 << 14  # images per class of values
 
-Anything = TypeVar("Anything")
-Key = tuple[type, str]  # labels of two classes are different labels, though they may be equal text
+Value = TypeVar("Value")
+Key = tuple[type, str]  # labels of different classes are distinct even if their text is equal
 
 
 def key(label: Label) -> Key:
@@ -26,12 +26,12 @@ def key(label: Label) -> Key:
 
 
 def remembered(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Remember the results of a function for the objects that it was last called with."""
-    known = dict[int, tuple[Any, Any]]()  # by identity; the object is kept alive beside its result
+    """Cache a function's results by the identity of its argument."""
+    known = dict[int, tuple[Any, Any]]()  # keyed by id(); the entry keeps the object alive
 
     def call(value: Any) -> Any:
         if (found := known.get(id(value))) is None:
-            if len(known) == MOST_REMEMBERED:
+            if len(known) == MAX_CACHED:
                 known.clear()
             found = known[id(value)] = value, function(value)
         return found[1]
@@ -40,12 +40,11 @@ def remembered(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
 
 class Renaming:
-    """A permutation of labels; calling it renames them inside a value.
+    """A permutation of labels; calling it renames the labels inside a value.
 
-    A value in which nothing changes is returned as the same object. Results are remembered for
-    objects, not for values: two parts may be equal although one holds a node and the other a value
-    of the same text. Records are built through their constructors, so that one that normalizes its
-    fields still does.
+    An unchanged value is returned as the same object. Results are cached by identity, not equality,
+    because a node and a value with the same text compare equal. Records are rebuilt through their
+    constructors, so any normalization of their fields still applies.
     """
 
     def __init__(self, model_name: str, images: Mapping[Key, Label]) -> None:
@@ -54,7 +53,7 @@ class Renaming:
         self._by_class: dict[type, Callable[[Any], Any]] = {}
         self._texts = {text for _, text in self._moved}
 
-    def __call__(self, value: Anything) -> Anything:
+    def __call__(self, value: Value) -> Value:
         """Rename inside ``value``."""
         return self._renamed(value) if self._moved else value
 
@@ -65,7 +64,7 @@ class Renaming:
         return f"renaming {', '.join(most)} and {last}" if most else f"renaming {last}"
 
     def error(self, what: str) -> ModelError:
-        """Return the error that refuses the model because of ``what``."""
+        """Return a ModelError that rejects the model because of ``what``."""
         return ModelError(f"model {self._model_name!r}: {what}")
 
     def _renamed(self, value: Any) -> Any:
@@ -95,9 +94,9 @@ class Renaming:
                 names = [field.name for field in fields(kind)]
                 return remembered(partial(self._record_renamed, names))
             case Shape.UNKNOWN:
-                return self._refused
+                return self._reject
 
-    def _refused(self, value: object) -> NoReturn:
+    def _reject(self, value: object) -> NoReturn:
         what = (
             f"symmetry cannot look inside {type(value).__qualname__} values; use frozen "
             f"dataclasses, tuples, frozensets, frozendicts and enums. {REMEDY}\n  {value!r}"
@@ -105,7 +104,7 @@ class Renaming:
         raise self.error(what)
 
     def _checked_text(self, value: str) -> str:
-        """Refuse a text that equals a label: states with one or the other would be equal."""
+        """Reject a string that equals a label: it would make distinct states compare equal."""
         if value in self._texts:
             what = (
                 f"the text {value!r} equals the interchangeable label {value}: keep "
@@ -208,5 +207,5 @@ def declared_types(annotations: Iterable[Any]) -> list[Any]:
 def _field_types(kind: Any) -> tuple[Any, ...]:
     try:
         return tuple(get_type_hints(kind).values())
-    except Exception:  # noqa: BLE001 - a name that does not resolve: the values met will tell
+    except Exception:  # noqa: BLE001 - unresolved name: the search checks the values instead
         return ()

@@ -1,7 +1,7 @@
-"""Repeating a run: in the same model, in one that has changed, or with steps left out.
+"""Replay a schedule: in the same model, in a changed one, or with steps removed.
 
-A step is found again by its node and event, and if a fault struck, by the fault and the effects
-before it. The current handlers decide its outcome.
+A step is identified by its node and event and, if a fault interrupted it, by the fault and the
+effects executed before it. The current handlers determine its outcome.
 """
 
 from collections.abc import Sequence
@@ -30,11 +30,11 @@ from paxiom.model_check.semantics.trace import Trace, same_step
 
 
 class TraceMismatchError(UserError):
-    """A saved run is not possible in the model; the message says why."""
+    """A saved trace is not a behaviour of the model; the message explains why."""
 
 
 class ScheduledStep(NamedTuple):
-    """What identifies a step; event and effects are in their JSON form, as in a trace file."""
+    """The identity of a step. Event and effects are in JSON form, as in a trace file."""
 
     node: str
     event: Json
@@ -44,12 +44,16 @@ class ScheduledStep(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Rerun:
-    """A repeated run.
+    """The result of replaying a schedule.
 
-    ``taken`` are the numbers of the steps that were possible, ``left_out`` is the first other one,
-    and ``mismatch`` the step at which an exact rerun had to stop. ``changed`` says why the run can no
-    longer go on for ever as it did. If ``is_pending``, it ended before it satisfied a property of
-    whole runs.
+    Attributes:
+        trace: The steps that were taken.
+        taken: Their numbers in the schedule.
+        violation: The violation that ended the replay, if any.
+        left_out: The number of the first step that was not enabled.
+        mismatch: The number of the step at which an exact replay had to stop.
+        changed: Why the trace is no longer a fair lasso.
+        is_pending: Whether the trace ended before a temporal property was satisfied.
     """
 
     trace: Trace
@@ -62,7 +66,7 @@ class Rerun:
 
 
 def steps_of(trace: Trace) -> list[ScheduledStep]:
-    """Return what identifies the steps of ``trace``."""
+    """Return the schedule of ``trace``."""
     return [
         ScheduledStep(
             str(step.node),
@@ -82,17 +86,17 @@ def rerun(
     exactly: bool = False,
     gst: int | None = None,
 ) -> Rerun:
-    """Take the steps of ``schedule`` until the property ``name`` is violated or a handler raises.
+    """Replay ``schedule`` until the property ``name`` is violated or a handler raises.
 
-    Steps that are not possible are left out. Where an earlier step is missing, numbers in messages
-    may differ; so a message of the same kind on the same route will do. If ``exactly``, the run
-    stops at a step that is not possible, unless the node merely ignores the message now. After step
-    number ``gst`` of the schedule, the network is calm.
+    Disabled steps are skipped. Skipping a step can change the numbers in later messages, so any
+    message of the same kind, sender and receiver matches. With ``exactly``, the replay stops at the
+    first disabled step instead, unless it delivers a message that the node now ignores. GST occurs
+    after step number ``gst`` of the schedule.
     """
     state: GlobalState | None
     state = initial = initial_state(model)
-    quiet: GlobalState | None = None  # the same state as ``state``, on the calm network
-    freely = model.after_gst and unbounded(model.after_gst, len(schedule))
+    synchronous: GlobalState | None = None  # the same state as ``state``, in the model after GST
+    after_gst = model.after_gst and unbounded(model.after_gst, len(schedule))
     steps: list[Transition] = []
     taken: list[int] = []
     left_out = began = None
@@ -101,17 +105,19 @@ def rerun(
         if violation or state is None:
             break
         if model.after_gst and gst == number - 1:
-            quiet, began = state_at_gst(model, state), len(steps)
-            if at_gst := violation_at_end(model.after_gst, quiet, Trace(quiet, ()), name):
+            synchronous, began = state_at_gst(model, state), len(steps)
+            if at_gst := violation_at_end(
+                model.after_gst, synchronous, Trace(synchronous, ()), name
+            ):
                 violation = replace(at_gst, trace=Trace(initial, tuple(steps), gst=began))
             state = reconnected(model, state)
             model = model.reconnected
         if violation or wanted is None:
             break
         step = _same_step(model, state, wanted, exactly=exactly)
-        if step and quiet and freely:
-            also = same_step(freely, quiet, step)
-            step, quiet = (step, also.target) if also else (None, quiet)
+        if step and synchronous and after_gst:
+            also = same_step(after_gst, synchronous, step)
+            step, synchronous = (step, also.target) if also else (None, synchronous)
         if step is None:
             left_out = left_out or number
             if exactly and not _ignores(model, state, wanted):
@@ -120,9 +126,9 @@ def rerun(
             continue
         steps.append(step)
         taken.append(number)
-        asked = model.after_gst if quiet and model.after_gst else model
+        checked = model.after_gst if synchronous and model.after_gst else model
         trace = Trace(initial, tuple(steps), gst=began)
-        violation = violation_at_end(asked, state, trace, name)
+        violation = violation_at_end(checked, state, trace, name)
         state = step.target
     return Rerun(Trace(initial, tuple(steps), gst=began), tuple(taken), violation, left_out)
 
@@ -130,10 +136,10 @@ def rerun(
 def violation_at_end(
     model: Model, before: GlobalState, trace: Trace, name: str | None
 ) -> Violation | None:
-    """Return the violation of ``name`` by the last step of ``trace``, taken in ``before``.
+    """Return the violation of ``name`` by the last step of ``trace``, taken from ``before``.
 
-    A handler that raises is a violation whatever the property. Without a step, the initial state is
-    evaluated.
+    An exception in a handler is always a violation. For an empty trace, the initial state is
+    checked.
     """
     if not trace.steps:
         violated = violated_by_state(model, before)
@@ -146,11 +152,11 @@ def violation_at_end(
 
 
 def shortened(model: Model, violation: Violation) -> Violation:
-    """Leave out every step that can be left out alone.
+    """Shrink a counterexample until no single step can be removed.
 
-    Steps are left out many at a time and then one by one, as long as the rest violates the same
-    property: "delta debugging" (Zeller and Hildebrandt, IEEE TSE 28(2), 2002). A shorter
-    counterexample of another kind may exist.
+    This is delta debugging (Zeller and Hildebrandt, IEEE TSE 28(2), 2002): remove chunks of
+    decreasing size while the rest still violates the same property. The result is a local minimum;
+    a shorter counterexample may exist.
     """
     best, chunk = violation, max(1, len(violation.trace) // 2)
     while True:
@@ -167,18 +173,18 @@ def shortened(model: Model, violation: Violation) -> Violation:
             return best
 
 
-# --- finding a step again ----------------------------------------------------------------------
+# --- matching steps ----------------------------------------------------------------------------
 
 
-_json = lru_cache(2**16)(to_json)  # of events: the same ones are compared at every step
+_json = lru_cache(2**16)(to_json)  # the same events are compared at every step
 
 
 def _same_step(
     model: Model, state: GlobalState, wanted: ScheduledStep, *, exactly: bool
 ) -> Transition | None:
-    """Return the possible step that is closest to ``wanted``: by its event, then by its effects.
+    """Return the enabled step that best matches ``wanted``: by event first, then by effects.
 
-    If ``exactly``, the event must be the same, and a fault must strike after the same effects.
+    With ``exactly``, the event must be equal, and a fault must occur after the same effects.
     """
     if wanted.node not in model.nodes:
         return None
@@ -187,8 +193,8 @@ def _same_step(
         event, outcome = _json(step.event), step.outcome
         interrupted = outcome.fault is not None and not isinstance(step.event, Fail)
         effects = len(outcome.done if interrupted else wanted.effects)
-        struck = outcome.fault.phrase if outcome.fault else None, effects
-        if step.pruned_by or struck != (wanted.fault, len(wanted.effects)):
+        interruption = outcome.fault.phrase if outcome.fault else None, effects
+        if step.pruned_by or interruption != (wanted.fault, len(wanted.effects)):
             continue
         if _kind(event) == _kind(wanted.event):
             other_effects = to_json(outcome.done) != list(wanted.effects)
@@ -202,7 +208,7 @@ def _same_step(
 
 
 def _kind(event: Json) -> object:
-    """Return what events have in common that stand for each other: of messages, kind and route."""
+    """Return the key by which events match; for messages, their kind, sender and receiver."""
     if "envelope" not in event:
         return event
     envelope = event["envelope"]

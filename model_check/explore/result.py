@@ -1,4 +1,4 @@
-"""What a search may claim."""
+"""Verdicts, counterexamples and statistics of a search."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -8,27 +8,46 @@ from typing import Protocol
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
 
-RAISED = "no handler raises"  # the property that every model has
-MANIFEST = "manifest.json"  # in the directory of a saved search, written last
+RAISED = "no handler raises"  # the implicit property of every model
+MANIFEST = "manifest.json"  # the file of a checkpoint that is written last
 INTERRUPTED = "interrupted"  # why a search stopped: Ctrl-C
 
 
 class Verdict(Enum):
-    """HOLDS is reserved for a search that asked about every reachable state within its bounds."""
+    """The conclusion of a search or a simulation.
+
+    Attributes:
+        HOLDS: Every property holds in every reachable state within the bounds. Only an exhaustive
+            search returns this.
+        PASSED: Random walks found no violation. This proves nothing.
+        INCONCLUSIVE: A behaviour leaves the bounds while a temporal property is pending.
+        UNREACHED: No property is violated, but no state satisfies some ``@reachable`` property.
+        VIOLATED: A property is violated, or a handler raised an exception.
+        INCOMPLETE: The search reached a limit or was interrupted.
+
+    Example:
+        >>> Verdict("HOLDS") is Verdict.HOLDS
+        True
+    """
 
     HOLDS = "HOLDS"
-    PASSED = "PASSED"  # random runs found no violation, which proves nothing
-    INCONCLUSIVE = (
-        "INCONCLUSIVE"  # a run leaves the bounds before it does what every fair run must do
-    )
-    UNREACHED = "UNREACHED"  # as HOLDS, but no state satisfies some reachable property
+    PASSED = "PASSED"
+    INCONCLUSIVE = "INCONCLUSIVE"
+    UNREACHED = "UNREACHED"
     VIOLATED = "VIOLATED"
     INCOMPLETE = "INCOMPLETE"
 
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """A property that does not hold, and a shortest trace that shows it."""
+    """A violated property and its counterexample.
+
+    Attributes:
+        name: The name of the property, or ``"no handler raises"``.
+        description: The property's description, or the exception that the handler raised.
+        trace: The counterexample. For a safety property and an exhaustive search, it is a shortest
+            one. For a liveness property, it is a lasso.
+    """
 
     name: str
     description: str
@@ -36,7 +55,7 @@ class Violation:
 
     @classmethod
     def of(cls, prop: Property | None, trace: Trace) -> "Violation":
-        """Return the violation of ``prop`` by the last state or step; if None, a handler raised."""
+        """Return the violation of ``prop`` by ``trace``; if ``prop`` is None, a handler raised."""
         if prop is None:
             return cls(RAISED, str(trace.steps[-1].outcome.error), trace)
         return cls(prop.name, prop.description, trace)
@@ -44,33 +63,35 @@ class Violation:
 
 @dataclass(frozen=True, slots=True)
 class TemporalResult:
-    """What a search says of a property of whole runs."""
+    """The verdict on one temporal property."""
 
     verdict: Verdict
-    pending: int  # states in which it was still to be satisfied
+    pending: int  # the number of states in which the property was still pending
 
 
 @dataclass(frozen=True, slots=True)
 class LivenessResult:
-    """What a search says of infinite runs."""
+    """The results for all temporal properties of a model."""
 
-    properties: dict[str, TemporalResult]  # of each property
-    exit: Trace | None  # a run that leaves the bounds while something is owed
-    has_fair_behaviour: bool  # whether any fair run stays within the bounds
+    properties: dict[str, TemporalResult]  # by property name
+    exit: Trace | None  # a trace that leaves the bounds while a property is pending
+    has_fair_behaviour: bool  # whether any fair behaviour stays within the bounds
 
 
 def verdict_of(
     violation: Violation | None,
     stopped: str | None,
     examples: Mapping[str, bool],
-    runs: LivenessResult | None = None,
+    liveness: LivenessResult | None = None,
 ) -> Verdict:
-    """Return the verdict that the outcome of a search allows."""
+    """Return the strongest verdict that the outcome of a search justifies."""
     if violation:
         return Verdict.VIOLATED
     if stopped:
         return Verdict.INCOMPLETE
-    if runs and any(each.verdict is Verdict.INCONCLUSIVE for each in runs.properties.values()):
+    if liveness and any(
+        each.verdict is Verdict.INCONCLUSIVE for each in liveness.properties.values()
+    ):
         return Verdict.INCONCLUSIVE
     return Verdict.HOLDS if all(examples.values()) else Verdict.UNREACHED
 
@@ -87,10 +108,50 @@ class Display(Protocol):
 
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Result:
-    """The outcome of a search. Both explorers return the same kind.
+    """The result of a search. It is true only if the verdict is HOLDS.
 
-    ``depth`` is the number of steps to the farthest state visited. A search that finds a
-    violation completes the level it is in, so that its counts do not depend on luck.
+    A search that finds a violation completes its current level, so the counts are deterministic.
+
+    Attributes:
+        model: The name of the model.
+        explorer: The name of the explorer that ran the search.
+        verdict: The conclusion.
+        states: The number of distinct states visited, up to symmetry.
+        transitions: The number of steps taken.
+        depth: The distance in steps to the farthest state visited.
+        violation: The violated property and its counterexample, if any.
+        stopped: Why an incomplete search stopped.
+        examples: For each ``@reachable`` property, whether some state satisfies it.
+        liveness: The results for temporal properties, if there are any and all states were visited.
+        actions: Action coverage: how often each action was taken.
+        pruned: The number of steps that each bound pruned.
+        deadlocks: The number of states without a successor, if all states were visited.
+        deadlock: A shortest trace to such a state, if requested.
+        copies: The highest multiplicity of a message in flight; for FIFO, the longest queue.
+        warnings: Coverage warnings, and signs of an infinite state space.
+        states_after_gst: The number of states visited by the search after GST.
+        reduced: Whether state-space reduction was used; see docs/explanation/reduction.md.
+        unreduced_reason: Why the engine could not use reduction, if it was requested.
+        symmetry: The order of the symmetry group.
+        machines: The number of machines used.
+        workers: The number of workers on all machines.
+        seconds: The duration of the search, excluding compilation.
+        compile_seconds: The time spent compiling before the search.
+        memory: The size of the visited set, in bytes.
+        disk: The part of the visited set that is stored in files, in bytes.
+        tables: The size of the engine's transition tables, in bytes.
+        handler_calls: The number of handler calls.
+        evaluations: The number of property evaluations.
+        local_states: The number of distinct local states.
+        components: The number of distinct components of global states.
+        display: Renders the result for ``print`` and for notebooks.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import paxos
+        >>> result = check(paxos(nodes=2, ballots=1), reference=True)
+        >>> result.verdict, result.violation
+        (<Verdict.HOLDS: 'HOLDS'>, None)
     """
 
     model: str
@@ -100,32 +161,28 @@ class Result:
     transitions: int
     depth: int
     violation: Violation | None = None
-    stopped: str | None = None  # why an incomplete search stopped
-    examples: dict[str, bool] = field(default_factory=dict)  # reachable property -> seen
-    liveness: LivenessResult | None = (
-        None  # if a property is about them, and every state was visited
-    )
-    actions: dict[str, int] = field(default_factory=dict)  # kind of step -> times taken
-    pruned: dict[str, int] = field(default_factory=dict)  # bound -> steps cut off
-    deadlocks: int = 0  # states without a next step, if every state was visited
-    deadlock: Trace | None = None  # a shortest run to one, on request
-    copies: int = 0  # of one message in flight at once; if FIFO, messages in one queue
-    warnings: tuple[str, ...] = ()  # of what made no difference or may never end: see covered()
-    states_after_gst: int = 0  # visited after the network became calm
-    reduced: bool = False  # each state stands for many: see docs/explanation/reduction.md
-    unreduced_reason: str = (
-        ""  # why the engine did not reduce the search, unless it was asked not to
-    )
-    symmetry: int = 1  # size of the group; states are then orbits
+    stopped: str | None = None
+    examples: dict[str, bool] = field(default_factory=dict)
+    liveness: LivenessResult | None = None
+    actions: dict[str, int] = field(default_factory=dict)
+    pruned: dict[str, int] = field(default_factory=dict)
+    deadlocks: int = 0
+    deadlock: Trace | None = None
+    copies: int = 0
+    warnings: tuple[str, ...] = ()
+    states_after_gst: int = 0
+    reduced: bool = False
+    unreduced_reason: str = ""
+    symmetry: int = 1
     machines: int = 1
-    workers: int = 1  # on all of them
+    workers: int = 1
     seconds: float = 0.0
-    compile_seconds: float = 0.0  # spent before the search; not in seconds
-    memory: int = 0  # bytes for the visited set
-    disk: int = 0  # bytes of it in files
-    tables: int = 0  # bytes for all that is known of the protocol
+    compile_seconds: float = 0.0
+    memory: int = 0
+    disk: int = 0
+    tables: int = 0
     handler_calls: int = 0
-    evaluations: int = 0  # of properties
+    evaluations: int = 0
     local_states: int = 0
     components: int = 0
     display: Display | None = field(default=None, compare=False)

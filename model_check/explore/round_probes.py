@@ -1,11 +1,11 @@
-"""A test that a model depends on the order of rounds only, as renumbering them requires.
+"""Test that a model depends only on the order of rounds, which renumbering them requires.
 
-The search visits low rounds only, so it would never reach a branch such as ``term >= 100``.
-Each distinct call of the model's code is therefore repeated with much higher rounds and wider gaps,
-and must give the corresponding result. These rounds are of a subclass of ``int`` that rejects
-comparisons with constants and most arithmetic.
+The search visits only low rounds, so it would never reach a branch such as ``term >= 100``. Each
+distinct call of the model's code is therefore repeated with much higher rounds and wider gaps, and
+must return the corresponding result. These rounds are instances of an ``int`` subclass that rejects
+most arithmetic and comparisons with constants.
 
-A lookup such as ``term in {7, 9}`` calls no operator of the round. To find those, the first calls
+A lookup such as ``term in {7, 9}`` calls no operator of the round. To detect those, the first calls
 of each kind are also repeated with each of the next ``NEARBY`` rounds.
 """
 
@@ -115,7 +115,7 @@ def _opaque_type(period: int, max_increment: int) -> type[int]:
 
 
 class Probes:
-    """Repeats the calls that a search makes, in higher rounds."""
+    """Repeats the calls of a search with higher round numbers."""
 
     def __init__(self, model: Model, rounds: UnboundedRounds) -> None:
         self.model, self.period = model, rounds.period
@@ -129,7 +129,7 @@ class Probes:
         Args:
             state: A state of the search.
             steps: Its outgoing transitions.
-            lowest: The lowest round above which a node may start its next one.
+            lowest: The lowest current round of any running node.
 
         Raises:
             ModelError: If one of them depends on more than the order of rounds.
@@ -166,7 +166,7 @@ class Probes:
         function: Callable[..., Hashable],
         *arguments: Hashable,
     ) -> None:
-        """Require that raising the rounds of the arguments raises those of the result."""
+        """Require that shifting the rounds in the arguments shifts those in the result likewise."""
         if (what, key, lowest) in self._done:
             return
         self._done.add((what, key, lowest))
@@ -198,7 +198,7 @@ class Probes:
             )
 
     def _raise(self, value: Hashable, shift: int, lowest: int | None) -> Any:
-        """Raise rounds by ``shift`` periods; if that is FAR, each gap up to ``lowest`` too."""
+        """Shift rounds by ``shift`` periods; for ``FAR``, also widen gaps up to ``lowest``."""
 
         def image(old: int) -> int:
             if shift == FAR:
@@ -214,12 +214,12 @@ class Probes:
         return tuple(bound.within(state) for bound in self.model.bounds)
 
     def _observe(self, state: Hashable) -> None:
-        """Drop the result, whose rounds need not be declared: the properties test it."""
+        """Call ``observe`` but drop the result, whose rounds may be undeclared."""
         self.model.observe(state)
 
     def _values(self, prop: Property, history: Hashable, *nodes: LocalState) -> Hashable:
-        """Evaluate a property and its premise; for a step, the nodes after it follow."""
-        if prop.subject is Subject.HISTORY:  # which has no rounds
+        """Evaluate a property and its premise; for a step, ``nodes`` holds both states."""
+        if prop.subject is Subject.HISTORY:  # histories contain no rounds
             return None
         count = len(self.model.nodes)
         seen = [self.model.observe(n.state) if n.status is Status.UP else DOWN for n in nodes]

@@ -1,4 +1,4 @@
-"""The result of random walks through a model, which never says that it holds."""
+"""The result of a simulation: random walks through a model."""
 
 from dataclasses import dataclass
 
@@ -7,17 +7,18 @@ from paxiom.model_check.explore.result import Result
 
 @dataclass(frozen=True, kw_only=True, repr=False)
 class SimulationResult(Result):
-    """The outcome of a simulation.
+    """The result of a simulation.
 
-    Its verdict is PASSED, INCOMPLETE, or VIOLATED with a trace that need not be a shortest one.
-    ``states`` is the number of distinct states seen: ``exact``, as far as 64-bit fingerprints
-    tell states apart, or else estimated from a sample. ``transitions`` counts all steps taken,
-    ``depth`` those of the longest walk, ``pruned`` how often a walker was at a bound's edge.
+    The verdict is PASSED, INCOMPLETE or VIOLATED, never HOLDS, and a counterexample need not be a
+    shortest one. ``states`` is the number of distinct states seen; it is counted by 64-bit
+    fingerprint if ``exact``, and estimated from a sample otherwise. ``transitions`` counts all
+    steps taken, ``depth`` the steps of the longest walk, and ``pruned`` the steps that each bound
+    pruned.
     """
 
-    walks: int  # that have come to an end
-    limit: int  # of the steps of one walk
+    walks: int  # completed walks
+    limit: int  # maximum length of a walk
     seed: int
-    rarity: int  # how many times rarer faults, losses and steps that change nothing were
-    stuck: int  # walks that ended where no step was possible
+    rarity: int  # the factor by which faults, losses and stuttering steps were less likely
+    stuck: int  # walks that ended where no step was enabled
     exact: bool

@@ -1,16 +1,15 @@
-"""Symmetry: labels that can be permuted without changing anything else.
+"""Symmetry reduction: checking that interchangeable labels really are interchangeable.
 
 A model may declare sets of interchangeable labels. Its *group* consists of all permutations of the
-labels within each set. A renaming applies one everywhere, in states, disks, messages, histories and
-budgets, and nodes change places with their names. States that are renamings of each other form an
-*orbit*; the engine visits one state of each.
+labels within each set. A renaming applies one permutation to states, disks, messages, histories and
+budgets, and permutes the nodes accordingly. States that are renamings of each other form an
+*orbit*, and the engine visits one state per orbit.
 
-This is sound only if handlers, monitor, bounds and properties treat the labels alike: renaming the
-arguments of a call must rename its result. So the engine evaluates each call together with its
-whole orbit, which it explores by *generators*: two renamings for each set, of which all others are
-products. If every generator maps the result of each call in the orbit to the result of the renamed
-call, then so does every renaming. These are the same calls that a search without symmetry would
-make.
+This is sound only if handlers, monitor, bounds and properties are equivariant: renaming the
+arguments of a call must rename its result. The engine therefore evaluates each call on its entire
+orbit, which it traverses using two *generators* per set. If every generator maps the result of each
+call in the orbit to the result of the renamed call, then so does every permutation. A search
+without symmetry would make the same calls.
 """
 
 from collections import Counter
@@ -45,17 +44,17 @@ from paxiom.model_check.semantics.global_state import GlobalState, add_messages,
 
 MAX_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
 
-Anything = TypeVar("Anything")
+Value = TypeVar("Value")
 Member = TypeVar("Member", bound=Hashable)
 
 
 def walk(
     start: Member,
-    results: dict[Member, Anything],
-    evaluate: Callable[[Member], Anything],
+    results: dict[Member, Value],
+    evaluate: Callable[[Member], Value],
     image: Callable[[int, Member], Member],
     generators: int,
-) -> Iterator[tuple[int, Member, Anything, Anything]]:
+) -> Iterator[tuple[int, Member, Value, Value]]:
     """Explore the orbit of ``start``, and store the result for each member in ``results``.
 
     Yields (generator, member, its result, the result of its image), for each member and generator.
@@ -81,9 +80,9 @@ class Symmetry:
 
     @classmethod
     def of(cls, model: Model) -> "Symmetry":
-        """Build the group of ``model``; refuse one that contradicts the initial state."""
-        for complaint in _complaints(model):
-            raise ModelError(f"model {model.name!r}: {complaint}")
+        """Build the group of ``model``; raise ModelError if the initial state is not symmetric."""
+        for problem in _problems(model):
+            raise ModelError(f"model {model.name!r}: {problem}")
         sets = tuple(each for each in model.symmetry if len(each) > 1)
         generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
         symmetry = cls(model, sets, generators)
@@ -101,7 +100,7 @@ class Symmetry:
         return tuple(label for labels in self.sets for label in labels)
 
     def refuse(self, what: str, rename: Renaming, *, expected: object, got: object) -> NoReturn:
-        """Refuse the model because ``rename`` changes ``what``."""
+        """Raise ModelError because ``rename`` changes ``what``."""
         raise ModelError(
             f"model {self.model.name!r}: {rename} changes {what}. "
             f"{REMEDY}\n  expected: {expected!r}\n  got:      {got!r}"
@@ -110,14 +109,14 @@ class Symmetry:
     def require(
         self, what: str, rename: Renaming, expected: Iterable[Hashable], got: Iterable[Hashable]
     ) -> None:
-        """Refuse unless ``expected`` and ``got`` have the same items, in any order."""
+        """Raise ModelError unless ``expected`` and ``got`` are equal as multisets."""
         wanted, found = Counter(expected), Counter(got)
         if wanted != found:
             missing, surplus = wanted - found, found - wanted
             self.refuse(what, rename, expected=[*missing.elements()], got=[*surplus.elements()])
 
     def check_initial_state(self) -> None:
-        """Refuse an initial state, budgets or client commands that a renaming changes.
+        """Reject an initial state, budgets or client commands that a renaming changes.
 
         It suffices to check the generators.
         """
@@ -134,7 +133,7 @@ class Symmetry:
             self.require("the clients' commands", rename, commands, map(rename, commands))
 
     def check_local_events(self, rename: Renaming, node: NodeId, local: LocalState) -> None:
-        """Refuse a model whose timers or events at ``node`` are not symmetric."""
+        """Reject a model whose timers or events at ``node`` are not symmetric."""
         model, events = self.model, [*local_events(self.model, local)]
         got = local_events(model, rename(local))
         self.require(f"timers({local.state!r})", rename, map(rename, events), got)
@@ -144,10 +143,10 @@ class Symmetry:
     def check_outcomes(
         self, rename: Renaming, node: NodeId, local: LocalState, event: Event
     ) -> None:
-        """Refuse if the outcomes of the renamed event are not the renamed outcomes.
+        """Reject the model unless the outcomes of the renamed event are the renamed outcomes.
 
-        The order of messages to different nodes does not matter; that of happenings that the
-        monitor watches does.
+        The order of messages to different nodes is ignored, but the order of the events that the
+        monitor watches is not.
         """
         model, found = self.model, [*outcomes(self.model, node, local, event)]
         for outcome in found:
@@ -169,16 +168,14 @@ class Symmetry:
         )
 
 
-def move(
-    nodes: Sequence[NodeId], rename: Renaming, by_node: Iterable[Anything]
-) -> tuple[Anything, ...]:
+def move(nodes: Sequence[NodeId], rename: Renaming, by_node: Iterable[Value]) -> tuple[Value, ...]:
     """Permute one item per node as ``rename`` permutes the nodes; the items are not renamed."""
     placed = dict(zip(map(rename, nodes), by_node, strict=True))
     return tuple(placed[node] for node in nodes)
 
 
 def rename_state(model: Model, rename: Renaming, state: GlobalState) -> GlobalState:
-    """Rename a global state: the nodes change places, and everything in it is renamed."""
+    """Rename a global state: permute the nodes, and rename every label in it."""
     return GlobalState(
         move(model.nodes, rename, map(rename, state.locals)),
         rename(state.flight),
@@ -188,7 +185,7 @@ def rename_state(model: Model, rename: Renaming, state: GlobalState) -> GlobalSt
 
 
 def _generators(sets: Iterable[tuple[Label, ...]]) -> Iterator[dict[tuple[type, str], Label]]:
-    """Yield, for each set, the exchange of its first two labels, and the cycle of all labels."""
+    """Yield two generators per set: the swap of its first two labels, and the full cycle."""
     for labels in sets:
         first, second, *more = labels
         yield {key(first): second, key(second): first}
@@ -197,7 +194,7 @@ def _generators(sets: Iterable[tuple[Label, ...]]) -> Iterator[dict[tuple[type, 
 
 
 def _effect(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
-    """Return the parts of ``outcome`` that must agree; not its texts, which may quote labels."""
+    """Return the parts of ``outcome`` to compare; strings are omitted, as they may quote labels."""
     return (
         outcome.local,
         add_messages(model, frozenset(), outcome.sent),
@@ -220,10 +217,10 @@ def _handler(model: Model, event: Event) -> str:
     return f"{type(model.protocol).__name__}.{name} of {event!r}" if name else repr(event)
 
 
-# --- refusals before anything runs ---------------------------------------------------------------
+# --- static checks -------------------------------------------------------------------------------
 
 
-def _complaints(model: Model) -> Iterable[str]:
+def _problems(model: Model) -> Iterable[str]:
     """List the problems with the sets of labels of ``model``, most basic first."""
     taken: set[tuple[type, str]] = set()
     nodes = {key(node) for node in model.nodes}
@@ -237,8 +234,8 @@ def _complaints(model: Model) -> Iterable[str]:
         if len(keys) < len(labels) or keys & taken:
             yield f"a label may be in one interchangeable set only, and only once: {labels}"
         taken |= keys
-        if strange := [text for kind, text in keys - nodes if issubclass(kind, NodeId)]:
-            yield f"symmetry= names unknown nodes: {', '.join(sorted(strange))}"
+        if unknown := [text for kind, text in keys - nodes if issubclass(kind, NodeId)]:
+            yield f"symmetry= names unknown nodes: {', '.join(sorted(unknown))}"
     count = sum(len(labels) for labels in model.symmetry if len(labels) > 1)
     if count > MAX_LABELS:
         yield (
@@ -249,10 +246,10 @@ def _complaints(model: Model) -> Iterable[str]:
 
 
 def _declared_orders(model: Model) -> Iterable[str]:
-    """List ordered classes of states and messages with a node in a field, by their types.
+    """Report ordered state and message classes that declare a field of type NodeId.
 
-    Only if all nodes are interchangeable: otherwise types do not tell which nodes a field holds,
-    and only the values met in the search do.
+    This applies only if all nodes are interchangeable. Otherwise the type does not determine which
+    nodes a field can hold, and the check is left to the search.
     """
     nodes = {key(node) for node in model.nodes}
     sets = [{key(label) for label in labels} for labels in model.symmetry]

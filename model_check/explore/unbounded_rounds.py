@@ -1,13 +1,13 @@
-"""Runs that count rounds for ever, in finitely many states.
+"""Unbounded rounds in a finite state space, by renumbering them.
 
-A protocol that only compares rounds, and starts the next one above a round that it knows, behaves
-the same if all rounds are higher by one. Nor can it tell how far apart the rounds are that lie
-below every round from which a next one may still be started: no new round comes between them. So
-every state is renamed: below the lowest such round, gaps are closed; above it, distances are kept.
-Tallies, which only bounds read, are set back to 0.
+A protocol that only compares rounds, and starts each new round above one that it knows, behaves the
+same if all rounds are shifted by a constant. The gaps between rounds below the lowest current round
+of any node are irrelevant too, because no new round can fall into them. Every state is therefore
+normalized: gaps below the lowest current round are closed, and distances above it are kept.
+Tallies, which only bounds read, are reset to 0.
 
-The search holds the protocol to this: each renamed state must allow the same steps, and satisfy the
-same properties, as the original. :mod:`~paxiom.model_check.explore.round_probes` tests the higher
+The search checks this assumption: each normalized state must enable the same steps and satisfy the
+same properties as the original. :mod:`~paxiom.model_check.explore.round_probes` tests the higher
 rounds that the search never visits.
 """
 
@@ -35,26 +35,26 @@ Images = tuple[tuple[int, int], ...]  # (round, its new number), in order
 
 
 class States:
-    """The states of a model; if rounds have no limit, they are renamed to be as low as possible."""
+    """The state space of a model; with unbounded rounds, states are normalized."""
 
     def __init__(self, model: Model) -> None:
         self.model, self.rounds = model, model.rounds
-        self.starts: dict[GlobalState, GlobalState] = {}  # as renamed -> as they were
+        self.starts: dict[GlobalState, GlobalState] = {}  # representative -> original
         self._probes = model.rounds and Probes(model, model.rounds)
         self._low: dict[GlobalState, GlobalState] = {}
-        self._compared = set[GlobalState]()  # with what stands for them
+        self._compared = set[GlobalState]()  # already compared with their representatives
         self._steps: dict[GlobalState, tuple[Transition, ...]] = {}
         self._found: dict[Any, frozenset[int]] = {}
         self._renamed: dict[tuple[Any, Images], Any] = {}
 
     def begin(self, start: GlobalState) -> GlobalState:
-        """Return what stands for a state that runs begin with."""
+        """Register an initial state and return its representative."""
         renamed = self.renamed(start)
         self.starts.setdefault(renamed, start)
         return renamed
 
     def renamed(self, state: GlobalState) -> GlobalState:
-        """Return what stands for ``state``; refuse a protocol that can tell the difference."""
+        """Return the representative of ``state``; reject a model that distinguishes the two."""
         renamed = self.lowered(state)
         if renamed != state and state not in self._compared:
             self._compared.add(state)
@@ -78,10 +78,10 @@ class States:
         self._probes.check(state, tuple(self.successors(state)), self._lowest(state))
 
     def successors(self, state: GlobalState) -> Iterator[Transition]:
-        """Yield every step that is possible in ``state``; the states after it are not renamed."""
+        """Yield every step that is enabled in ``state``; the successors are not normalized."""
         if self.rounds is None:
             return successors(self.model, state)
-        if state not in self._steps:  # asked by the search, by its judge and for whole runs
+        if state not in self._steps:  # shared by the search, the probes and the liveness check
             self._steps[state] = tuple(self._successors(state))
         return iter(self._steps[state])
 
@@ -96,7 +96,7 @@ class States:
             yield step
 
     def taken_again(self, start: GlobalState, steps: Sequence[Transition]) -> Trace:
-        """Return a run in which no round is renamed, from steps between renamed states."""
+        """Convert steps between representatives to a trace with the original round numbers."""
         start = self.starts[start]
         if self.rounds is None:
             return Trace(start, tuple(steps))
@@ -129,7 +129,7 @@ class States:
         )
 
     def _lowest(self, state: GlobalState) -> int | None:
-        """Return the lowest round above which a node may start its next one."""
+        """Return the lowest current round of any running node."""
         assert self.rounds
         last = (
             self.rounds.current(local.state) for local in state.locals if local.state is not None
@@ -146,7 +146,7 @@ class States:
     # Renaming.
 
     def lowered(self, state: GlobalState) -> GlobalState:
-        """Return ``state`` with rounds as low as possible, without a look at the protocol."""
+        """Return the representative of ``state``, without checking that they are equivalent."""
         if self.rounds is None:
             return state
         if state not in self._low:
@@ -154,7 +154,7 @@ class States:
         return self._low[state]
 
     def _with_low_rounds(self, state: GlobalState) -> GlobalState:
-        """Close the gaps below the lowest round that matters, and shift all others down."""
+        """Close the gaps below the lowest current round, and shift all higher rounds down."""
         assert self.rounds
         lowest, images = self._lowest(state), []
         before = after = 0
@@ -180,10 +180,10 @@ class States:
             ),
         )
 
-    # What the protocol is held to.
+    # Checking the assumption.
 
     def _require_same(self, state: GlobalState, renamed: GlobalState) -> None:
-        """Refuse a model in which a renamed state is not like the original."""
+        """Reject a model in which ``state`` and its representative behave differently."""
         for prop in self.model.properties:
             if prop.kind is Kind.STEP:
                 continue
@@ -205,10 +205,10 @@ class States:
             node, action, *_ = next(iter(different))
             for step in self.successors(state):
                 if (step.node, step.outcome.action) == (node, action):
-                    self._require_no_fall(state, step)
+                    self._require_monotonic(state, step)
             raise self._error(f"{action!r} at {node} distinguishes", state)
 
-    def _require_no_fall(self, state: GlobalState, step: Transition) -> None:
+    def _require_monotonic(self, state: GlobalState, step: Transition) -> None:
         before, after = (
             self._lowest(state),
             self._lowest(replace(state, locals=(step.outcome.local,))),
@@ -216,9 +216,9 @@ class States:
         if before is not None and after is not None and after < before:
             raise ModelError(
                 f"model {self.model.name!r}: with {step.outcome.action!r} at {step.node}, the "
-                f"lowest Rounds.current of the running nodes fell from {before} to {after}, so rounds "
-                "cannot be renamed: never lower a round and persist it across restarts, or remove "
-                f"rounds= and bound them instead\n  {step.outcome.local.state!r}"
+                f"lowest Rounds.current of the running nodes fell from {before} to {after}, so "
+                "rounds cannot be renamed: never lower a round and persist it across restarts, or "
+                f"remove rounds= and bound them instead\n  {step.outcome.local.state!r}"
             )
 
     def _error(self, what: str, state: GlobalState) -> ModelError:

@@ -1,1 +1,1 @@
-"""Checking that an implementation refines its spec, within bounds."""
+"""Bounded checking that an implementation refines its spec."""

@@ -1,7 +1,7 @@
-"""What the monitor of a refinement records: facts of the spec, and announcements without a fact.
+"""The history variable of a refinement mapping: a set of facts, or tuples of the spec's relations.
 
-Whatever a node announces to clients or to the application must be a fact of the spec. Otherwise a
-protocol could decide anything, as long as the monitor ignores it.
+Every output of a node to clients or to the application must map to a fact of the spec. Otherwise a
+protocol could decide anything, as long as the monitor ignored it.
 """
 # ruff: noqa: D102 - the methods are those of Monitor, explained there
 
@@ -14,7 +14,7 @@ from paxiom.spec.property import Explanation, Kind, Property, Subject
 
 
 class Fact(NamedTuple):
-    """A relation of the spec holds for ``terms``."""
+    """A tuple of one of the spec's relations: ``relation`` holds for ``terms``."""
 
     relation: str
     terms: tuple[Hashable, ...]
@@ -28,12 +28,12 @@ COVERED = "announcements are covered"  # the property that there are no such fac
 
 
 def unknown(effect: Effect) -> Facts:
-    """Record an announcement that no relation of the spec covers."""
+    """Return the fact that marks an output which no relation of the spec covers."""
     return frozenset({Fact(UNKNOWN, (type(effect).__name__,))})
 
 
 class StrictMonitor(Monitor):
-    """Wraps ``monitor`` to also record announcements that it ignores."""
+    """Wraps ``monitor`` to also record the outputs that it ignores."""
 
     def __init__(self, monitor: Monitor) -> None:
         self.monitor = monitor
@@ -42,7 +42,7 @@ class StrictMonitor(Monitor):
         return self.monitor.initial()
 
     def watches(self, event: MonitorEvent) -> bool:
-        """All effects visible outside the nodes, except Lead, which announces no value."""
+        """Watch every externally visible effect except Lead, which carries no value."""
         match event:
             case Emitted(effect=effect) if not isinstance(effect, Send | Persist | Lead):
                 return True
@@ -58,7 +58,7 @@ class StrictMonitor(Monitor):
 
 
 def covered(spec: str) -> Property:
-    """Return the property that every announcement is a fact of this spec."""
+    """Return the invariant that every output maps to a fact of ``spec``."""
 
     def uncovered(facts: Facts) -> Explanation:
         effects = sorted(str(fact.terms[0]) for fact in facts if fact.relation == UNKNOWN)

@@ -19,17 +19,20 @@ from paxiom.spec.logic.structure import Row, Rows, Scope
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import element
 
-MOST_SETS = 5_000  # each pair is tried: the axiom that quorums intersect says so
+MAX_SETS = 5_000  # the quorum intersection axiom is checked for every pair
 
 Elements = Mapping[type[Sort], tuple[Hashable, ...]]
 
 
 def instance(system: System, **numbers: int | None) -> Scope:
-    """Return a scope: ``instance(system, node=3, round=3, value=2, phase1=2, phase2=2)``.
+    """Return a finite scope: ``instance(system, node=3, round=3, value=2, phase1=2, phase2=2)``.
 
-    A sort takes its number of elements; a sort of sets takes the number of members of each set, by
-    default a majority; a unary rigid relation takes the number of elements, from the first, for
-    which it holds, by default all. ModelError if an axiom is violated.
+    Each keyword names a sort or a unary rigid relation. For a sort, it gives the number of
+    elements. For a sort of sets, it gives the size of each set (default: a majority). For a
+    relation, it gives the number of leading elements that satisfy it (default: all).
+
+    Raises:
+        ModelError: The instance violates an axiom.
     """
     wanted = numbers_of(system)
     if unknown := [name for name in numbers if name not in wanted]:
@@ -40,19 +43,19 @@ def instance(system: System, **numbers: int | None) -> Scope:
         if sort not in sets:
             sizes[sort] = _number(system, wanted, _name(sort), default=1)
     for sort, member in sets.items():
-        most = sizes[member.sorts[0]]
-        count = _number(system, wanted, _name(sort), most, default=most // 2 + 1)
-        if comb(most, count) > MOST_SETS:
+        maximum = sizes[member.sorts[0]]
+        count = _number(system, wanted, _name(sort), maximum, default=maximum // 2 + 1)
+        if comb(maximum, count) > MAX_SETS:
             raise ModelError(
-                f"{system.name}: there are more than {MOST_SETS:,} sets of {count} of {most}; "
+                f"{system.name}: there are more than {MAX_SETS:,} sets of {count} of {maximum}; "
                 f"choose a smaller {_name(member.sorts[0])}, or {_name(sort)} nearer to an end"
             )
-        chosen = list(combinations(range(most), count))
+        chosen = list(combinations(range(maximum), count))
         sizes[sort] = len(chosen)
         rigid[member.name] = frozenset((at, n) for n, own in enumerate(chosen) for at in own)
     for name, relation in _flags(system).items():
-        most = sizes[relation.sorts[0]]
-        count = _number(system, wanted, name, most, default=most)
+        maximum = sizes[relation.sorts[0]]
+        count = _number(system, wanted, name, maximum, default=maximum)
         rigid[name] = frozenset((at,) for at in range(count))
     functions = {
         name: {
@@ -68,13 +71,13 @@ def _number(
     system: System,
     wanted: Mapping[str, int | None],
     name: str,
-    most: int = MAX_LABELS,
+    maximum: int = MAX_LABELS,
     *,
     default: int,
 ) -> int:
     number = wanted[name]
     number = default if number is None else number
-    require_counts(system.name, 1, most, **{name: number})
+    require_counts(system.name, 1, maximum, **{name: number})
     return number
 
 
@@ -84,10 +87,10 @@ def _scope(
     rigid: Mapping[str, Rows],
     functions: Mapping[str, Mapping[Row, int]],
 ) -> Scope:
-    unsaid = [name for name in system.rigid if name not in rigid and not name.endswith(LE)]
-    if unsaid:
+    undetermined = [name for name in system.rigid if name not in rigid and not name.endswith(LE)]
+    if undetermined:
         raise ModelError(
-            f"{system.name}: sizes do not say where {unsaid[0]} holds. Make a Scope by hand, and "
+            f"{system.name}: sizes do not say where {undetermined[0]} holds. Make a Scope by hand, and "
             "of that a model: paxiom.model_check.refinement.spec_model.spec_model(scope)"
         )
     try:
@@ -104,9 +107,10 @@ def numbers_of(system: System) -> dict[str, int | None]:
             f"{system.name}: two sizes would be called {twice[0]}: rename a sort or a relation"
         )
     sets = sets_of(system)
-    gathered = {member.sorts[0] for member in sets.values()}
+    member_sorts = {member.sorts[0] for member in sets.values()}
     sizes: dict[str, int | None] = {
-        _name(sort): None if sort in sets else 3 if sort in gathered else 2 for sort in system.sorts
+        _name(sort): None if sort in sets else 3 if sort in member_sorts else 2
+        for sort in system.sorts
     }
     return sizes | dict.fromkeys(_flags(system))
 
@@ -114,7 +118,7 @@ def numbers_of(system: System) -> dict[str, int | None]:
 def sets_of(system: System) -> dict[type[Sort], Rigid[Any]]:
     """Return the sorts whose elements are sets, such as quorums, with their membership relation.
 
-    Such a sort has no order, and occurs in no other rigid symbol.
+    Such a sort is unordered and occurs in no other rigid symbol.
     """
     others = {sort for each in system.functions.values() for sort in (*each.sorts, each.result)}
     found: dict[type[Sort], Rigid[Any]] = {}
@@ -152,7 +156,7 @@ def elements_of(scope: Scope) -> Elements:
 
 
 def described(scope: Scope, elements: Elements) -> Iterator[str]:
-    """Yield what no step changes: elements, rigid relations, functions."""
+    """Describe the rigid part of an instance: its elements, rigid relations and functions."""
 
     def named(sorts: tuple[type[Sort], ...], row: Row) -> str:
         names = [elements[sort][at] for sort, at in zip(sorts, row, strict=True)]

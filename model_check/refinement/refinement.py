@@ -1,20 +1,20 @@
 """Refinement: every step of an implementation is a step of its spec, within the model's bounds.
 
-A monitor records, as facts, the tuples of the spec's relations: what was sent, promised, voted for.
-This must be a history and not a function of the nodes, because nodes forget and messages are
-consumed, while the relations of a spec remember. The facts define a state of the spec. Explorers
-check two kinds of properties of this history:
+The refinement mapping is a monitor that records facts, the tuples of the spec's relations: what was
+sent, promised or voted for. It must be a history variable rather than a function of the current
+state, because nodes forget and messages are consumed while the spec's relations persist. The facts
+define a state of the spec, and explorers check two kinds of properties on it:
 
-- each step leaves the state of the spec unchanged or is an action whose guards hold (or several
-  actions in a row, if the refinement allows it);
-- each state satisfies the invariants and safety properties that are proved of the spec.
+- each step is a stuttering step of the spec or an action whose guards hold (or a sequence of
+  actions, if the refinement allows it);
+- each state satisfies the invariants and safety properties proved for the spec.
 
-Results are cached by state of the spec, so the cost depends on the number of these, not on the
-number of global states.
+Results are cached per spec state, so the cost depends on the number of spec states rather than
+global states.
 
-The monitor is trusted to record what the relations mean. If it recorded nothing, everything would
-hold. So each relation must become non-empty, and whatever a node announces to clients or to the
-application must be recorded.
+The monitor is trusted to record the intended meaning of each relation. If it recorded nothing,
+everything would hold vacuously. Each relation must therefore become non-empty, and every output to
+clients or to the application must be recorded.
 """
 
 from collections.abc import Container, Hashable, Iterator, Mapping
@@ -55,8 +55,8 @@ from paxiom.spec.logic.system import Action, System
 from paxiom.spec.logic.text import text
 from paxiom.spec.property import Explanation, Kind, Property, Subject
 
-LONGEST = 100  # characters of a guard quoted in a message
-MOST_FAILING = 2  # guards of one action, by which a step is explained
+MAX_GUARD_LENGTH = 100  # characters of a guard quoted in a message
+MAX_FAILING = 2  # failing guards of one action to consider when explaining a violation
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +68,7 @@ class SpecStep:
 
 
 class NoInstanceError(ModelError):
-    """The model is not an instance of the spec: it violates an axiom, such as that quorums intersect."""
+    """The model violates an axiom of the spec, such as quorum intersection."""
 
     def __init__(self, message: str, scope: Scope) -> None:
         super().__init__(message)
@@ -76,11 +76,11 @@ class NoInstanceError(ModelError):
 
 
 class Refinement:
-    """Maps the facts that a monitor records to states of a spec.
+    """A refinement mapping from the facts that a monitor records to the states of a spec.
 
-    ``elements`` lists the elements of each sort, in the order of ordered sorts. A step may consist
-    of up to ``steps`` actions, none of which undoes another, except in the relations ``passing``:
-    these may take other values in between.
+    ``elements`` lists the elements of each sort, in ascending order if the sort is ordered. One
+    step of the implementation may map to up to ``steps`` actions. None of them may undo another,
+    except in the relations named in ``passing``, which may take intermediate values.
     """
 
     def __init__(
@@ -93,7 +93,7 @@ class Refinement:
         steps: int = 1,
         passing: Container[str] = (),
     ) -> None:
-        """Fix the scope; ModelError if it violates an axiom."""
+        """Build the scope; raise ModelError if it violates an axiom."""
         sizes = {sort: len(names) for sort, names in elements.items()}
         self.elements, self.steps = elements, steps
         try:
@@ -106,10 +106,12 @@ class Refinement:
             sort: {name: place for place, name in enumerate(names)}
             for sort, names in elements.items()
         }
-        self._actions = [_Steps(self.scope, action) for action in self.scope.actions.values()]
+        self._actions = [
+            _ActionMatcher(self.scope, action) for action in self.scope.actions.values()
+        ]
         self._relations = {name: place for place, name in enumerate(system.relations)}
-        self._lasting = [place for name, place in self._relations.items() if name not in passing]
-        self._rows: dict[Fact, tuple[int, Row]] = {}  # which relation, and of what
+        self._monotonic = [place for name, place in self._relations.items() if name not in passing]
+        self._rows: dict[Fact, tuple[int, Row]] = {}  # the relation's index, and the tuple
         self._states: dict[Facts, State] = {}
         self._known: dict[tuple[State, State], tuple[SpecStep, ...] | None] = {}
 
@@ -147,7 +149,7 @@ class Refinement:
         return self._rows[fact]
 
     def begins(self, facts: Facts) -> bool:
-        """Whether the facts define an initial state of the spec, or one a step away."""
+        """Whether the facts define an initial state of the spec, or a successor of one."""
         return self._searched(self.scope.initial, self.state(facts)) is not None
 
     # Properties.
@@ -204,7 +206,7 @@ class Refinement:
         return () if before == after else self._reached(before, after).get(after)
 
     def _reached(self, before: State, after: State) -> dict[State, tuple[SpecStep, ...]]:
-        """Search breadth first, which finds the fewest actions."""
+        """Search breadth-first from ``before`` towards ``after``, to find the fewest actions."""
         reached: dict[State, tuple[SpecStep, ...]] = {before: ()}
         frontier = [before]
         for _ in range(self.steps):
@@ -222,54 +224,54 @@ class Refinement:
         return reached
 
     def _nearer(self, before: State, after: State, wrong: tuple[Rows, ...]) -> bool:
-        """Whether a step changes only tuples that are wrong."""
-        return all(after[place] ^ before[place] <= wrong[place] for place in self._lasting)
+        """Whether a step changes only tuples that still differ from the target state."""
+        return all(after[place] ^ before[place] <= wrong[place] for place in self._monotonic)
 
     # Steps that the spec does not allow.
 
     def complaint(self, before: Facts, after: Facts) -> str:
-        """Explain why a step is not one of the spec: by the guards that fail."""
+        """Explain why the spec does not allow a step, naming the guards that fail."""
         here, there = self.state(before), self.state(after)
         reached = self._reached(here, there).items()
-        for failing in range(1, MOST_FAILING + 1):
+        for failing in range(1, MAX_FAILING + 1):
             fits = [
                 fit
                 for state, done in reached
-                for fit in self._forbidden(state, there, done, failing)
+                for fit in self._near_misses(state, there, done, failing)
             ]
             if fits:
                 break
         else:
             changes = self._changes(_differences(here, there))
             return f"No action of {self.scope.system.name} changes this: {changes}."
-        best = min(fits, key=_Forbidden.distance)
+        best = min(fits, key=_DisabledAction.distance)
         guards = " and ".join(self._failing(best, place) for place in best.failing)
         return f"{self._given(best.action.ground, best.row)}: the guard {guards}."
 
-    def _forbidden(
-        self, state: State, after: State, done: tuple[SpecStep, ...], most: int
-    ) -> "Iterator[_Forbidden]":
-        """Yield the actions that would explain the step but for up to ``most`` guards."""
+    def _near_misses(
+        self, state: State, after: State, done: tuple[SpecStep, ...], limit: int
+    ) -> "Iterator[_DisabledAction]":
+        """Yield the actions that would match the step if up to ``limit`` guards were dropped."""
         wrong = _differences(state, after)
         for action in self._actions:
-            for row in action.rows_without(most, state, after, wrong):
+            for row in action.rows_without(limit, state, after, wrong):
                 result, failing = action.ground.apply(state, row), action.ground.failing(state, row)
                 near = failing and self._nearer(state, result, wrong)
                 if near and self._searched(result, after) is not None:
-                    yield _Forbidden(state, action, row, failing, len(done))
+                    yield _DisabledAction(state, action, row, failing, len(done))
 
     def _given(self, action: GroundAction, row: Row) -> str:
         pairs = zip(action.action.parameters, row, strict=True)
         given = ", ".join(f"{v.name}={self._shown(type(v), at)}" for v, at in pairs)
         return f"{action.action.name}({given})"
 
-    def _failing(self, of: "_Forbidden", place: int) -> str:
+    def _failing(self, of: "_DisabledAction", place: int) -> str:
         """Describe a guard that does not hold, and why."""
         action = of.action.ground.action
         guards, meant = action.guards, dict(zip(action.parameters, of.row, strict=True))
         numbered = f" \N{HORIZONTAL ELLIPSIS} (guard {place + 1} of {len(guards)})"
         guard = Reason(guards[place], meant).describe(self._shown)
-        failure = f"{shorten(guard, LONGEST, placeholder=numbered)} does not hold"
+        failure = f"{shorten(guard, MAX_GUARD_LENGTH, placeholder=numbered)} does not hold"
         if is_literal(guards[place]):
             return failure
         why = Reasons(self.scope, of.state).of(guards[place], meant)
@@ -303,15 +305,18 @@ def some(relation: str) -> str:
 
 
 def refines(system: System) -> str:
-    """Return the name of the property that every step is one of the spec."""
+    """Return the name of the property that every step is a step of the spec."""
     return f"refines {system.name}"
 
 
 def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
-    """Return ``model`` with the properties that it refines a spec, instead of its own.
+    """Return ``model`` with its properties replaced by those of the refinement.
 
-    ``paxiom verify`` checks its own in a second search, which avoids the product of two histories.
-    ModelError if the nodes do not start in an initial state of the spec.
+    ``paxiom verify`` checks the original properties in a second search, which avoids the product of
+    two history variables.
+
+    Raises:
+        ModelError: The nodes do not start in an initial state of the spec.
     """
     made = replace(
         model,
@@ -343,33 +348,35 @@ def _differences(one: State, other: State) -> tuple[Rows, ...]:
     return tuple(a ^ b for a, b in zip(one, other, strict=True))
 
 
-class _Steps:
+class _ActionMatcher:
     """An action, and the parameters that can account for a difference between two states."""
 
     def __init__(self, scope: Scope, ground: GroundAction) -> None:
         self.ground, self.name, self._scope = ground, ground.action.name, scope
-        self._enabled = _Making(scope, ground.action, ground.action.guards)
+        self._enabled = _ParameterSearch(scope, ground.action, ground.action.guards)
 
-        self._without: dict[int, list[_Making]] = {}
+        self._without: dict[int, list[_ParameterSearch]] = {}
 
     def rows_enabled(self, state: State, after: State, wrong: tuple[Rows, ...]) -> list[Row]:
-        """Return the parameters that correct a wrong tuple, and for which the guards hold."""
+        """Return the parameters for which the action is enabled and fixes a differing tuple."""
         return self._enabled.rows(state, after, wrong)
 
     def rows_without(
         self, count: int, state: State, after: State, wrong: tuple[Rows, ...]
     ) -> list[Row]:
-        """Return the parameters that correct a wrong tuple if so many guards are left out."""
+        """Return the parameters that fix a differing tuple if ``count`` guards are dropped."""
         if count not in self._without:
             action = self.ground.action
             rest = combinations(action.guards, max(len(action.guards) - count, 0))
-            self._without[count] = [_Making(self._scope, action, guards) for guards in rest]
+            self._without[count] = [
+                _ParameterSearch(self._scope, action, guards) for guards in rest
+            ]
         found = (each.rows(state, after, wrong) for each in self._without[count])
         return sorted(set(chain.from_iterable(found)))
 
 
-class _Making:
-    """Finds the parameters of an action, under guards, that add or remove a tuple."""
+class _ParameterSearch:
+    """Finds the parameters for which an action satisfies ``guards`` and changes a given tuple."""
 
     def __init__(self, scope: Scope, action: Action, guards: tuple[Formula, ...]) -> None:
         places = {name: place for place, name in enumerate(scope.system.relations)}
@@ -393,15 +400,15 @@ class _Making:
 
 
 @dataclass(frozen=True)
-class _Forbidden:
+class _DisabledAction:
     """An action with guards that do not hold."""
 
     state: State
-    action: _Steps
+    action: _ActionMatcher
     row: Row
     failing: list[int]
     after: int  # number of actions before it
 
     def distance(self) -> tuple[int, int, int]:
-        """Order by the number of failing guards; the later the first fails, the better."""
+        """Return a sort key: fewest failing guards, fewest prior actions, latest first failure."""
         return len(self.failing), self.after, -self.failing[0]

@@ -22,20 +22,23 @@ from paxiom.spec.property import Kind, Property, Subject
 
 def spec_model(scope: Scope, name: str = "") -> Model:
     """Return a model of a spec in ``scope``."""
-    run, system = SpecProtocol(scope), scope.system
+    protocol, system = SpecProtocol(scope), scope.system
     goals = {each: scenario.goal for each, scenario in system.scenarios.items()}
     return Model(
         name=name or system.name,
-        protocol=run,
+        protocol=protocol,
         properties=(
             *(
-                run.property_of(each, formula, Kind.ALWAYS)
+                protocol.property_of(each, formula, Kind.ALWAYS)
                 for each, formula in system.inductive.items()
             ),
-            *(run.property_of(each, formula, Kind.REACHABLE) for each, formula in goals.items()),
+            *(
+                protocol.property_of(each, formula, Kind.REACHABLE)
+                for each, formula in goals.items()
+            ),
         ),
         observe=lambda state: state,
-        assumptions=tuple(described(scope, run.elements)),
+        assumptions=tuple(described(scope, protocol.elements)),
         expected_actions=tuple(f"fire {each}" for each in system.actions),
     )
 

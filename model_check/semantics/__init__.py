@@ -1,1 +1,1 @@
-"""The meaning of a step: effects, faults, budgets, global states."""
+"""The reference semantics of a model: effects, faults, budgets and global states."""

@@ -1,4 +1,4 @@
-"""What a verdict assumes besides the network, the faults and the bounds of its model."""
+"""The assumptions of a verdict, beyond the model's network, faults and bounds."""
 
 from collections.abc import Iterator
 
@@ -8,7 +8,7 @@ from paxiom.spec.property import Kind, Subject
 
 
 def assumptions(model: Model) -> dict[str, str]:
-    """Return the assumptions of ``model`` by topic, as results and reports show them."""
+    """Return the assumptions of ``model`` by topic, as printed in results and reports."""
     topics = {
         "fairness": _fairness(model),
         "deadlock": _deadlock(model),

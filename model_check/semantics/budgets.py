@@ -1,4 +1,4 @@
-"""Budgets: how often limited things may still happen, and how far clocks may drift apart."""
+"""Budgets: the faults, losses and requests that remain, and the bound on clock skew."""
 
 from dataclasses import dataclass
 
@@ -20,12 +20,12 @@ class TickCost:
 
 @dataclass(frozen=True, slots=True)
 class FirstStep:
-    """The cost of a node's first step: no node turns out to be Byzantine later."""
+    """The cost of a node's first step, after which no more nodes can become Byzantine."""
 
 
 @dataclass(frozen=True, slots=True)
 class Turn:
-    """A patient timer of ``node`` has fired, and waits for the others: see semantics.calm."""
+    """Records that an election timer of ``node`` has fired; see :mod:`.partial_synchrony`."""
 
     node: NodeId
 
@@ -39,7 +39,7 @@ class Corrupt:
 
 @dataclass(frozen=True, slots=True)
 class Sender:
-    """A guard: enables a delivery only if its sender is Byzantine, or only if it is not."""
+    """A guard that enables a delivery only if its sender's Byzantine status is ``byzantine``."""
 
     node: NodeId
     byzantine: bool
@@ -70,13 +70,13 @@ class Clocks:
 
 @dataclass(frozen=True, slots=True)
 class Budgets:
-    """What each budget has left, and the clocks, if there are any."""
+    """The remaining budget for each cost, and the clocks if the model has any."""
 
-    left: frozenset[tuple[Cost, int]]  # at least 1 of each
+    left: frozenset[tuple[Cost, int]]  # exhausted budgets are omitted
     clocks: Clocks | None = None
 
     def spend(self, costs: tuple[Cost, ...]) -> "Budgets | None":
-        """Return what is left after ``costs``, or None if a budget does not allow them."""
+        """Return the budgets after paying ``costs``, or None if one of them is exhausted."""
         if not costs:
             return self
         left, clocks = dict(self.left), self.clocks

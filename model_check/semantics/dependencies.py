@@ -1,7 +1,7 @@
-"""What a model's code can read besides its arguments: random numbers, clocks and variables.
+"""A static scan for the hidden inputs of a model: random numbers, clocks and mutable variables.
 
-The scan follows the names in the user's functions to the objects that they refer to. Attributes are
-matched by name, whatever object they are taken from. It calls nothing of the model.
+The scan follows the names in the user's functions to the objects they refer to. Attributes are
+matched by name, regardless of the object they belong to. No model code is executed.
 """
 
 import datetime as dt
@@ -53,14 +53,14 @@ SOURCES = {  # by qualified name; "()" where an argument would make the call det
     ),
 }
 SOURCE_MODULES = {"datetime", "numpy", "numpy.random", "os", "random", "secrets", "time", "uuid"}
-# Where methods, properties and the wrappers of functools keep what they call.
+# The attributes in which methods, properties and functools wrappers store the wrapped callable.
 WRAPPED = "__func__ __self__ __wrapped__ fget func args keywords dispatcher registry".split()  # noqa: SIM905
 CONSTRUCTORS = {"__new__", "__init__", "__post_init__"}
 CONTAINERS = dict, list, set, deque, bytearray
 
 
 def describe(function: object) -> str:
-    """Name a function and its place: ``Raft.fire (raft.py, line 12)``."""
+    """Return a function's name and location: ``Raft.fire (raft.py, line 12)``."""
     name = getattr(function, "__qualname__", type(function).__name__).rpartition("<locals>.")[2]
     code = getattr(function, "__code__", None)
     return (
@@ -70,9 +70,9 @@ def describe(function: object) -> str:
     )
 
 
-def complaint(function: object, fault: tuple[str, str], through: str) -> str:
-    """Say how a function is impure, and what to do instead."""
-    return f"{describe(function)} {fault[0]}: {through}. {fault[1]}"
+def impurity_message(function: object, impurity: tuple[str, str], through: str) -> str:
+    """Return an error message that explains why a function is impure and how to fix it."""
+    return f"{describe(function)} {impurity[0]}: {through}. {impurity[1]}"
 
 
 class Container:
@@ -82,8 +82,12 @@ class Container:
         self.value, self.saved, self.name, self.reader = value, copy(value), name, reader
 
     def change(self) -> str | None:
-        """Return a complaint if it has changed since the snapshot."""
-        return None if _same(self.value, self.saved) else complaint(self.reader, STATE, self.name)
+        """Return an error message if the collection has changed since the snapshot."""
+        return (
+            None
+            if _same(self.value, self.saved)
+            else impurity_message(self.reader, STATE, self.name)
+        )
 
     def restore(self) -> None:
         """Undo all changes since the snapshot."""
@@ -94,7 +98,8 @@ class Container:
 class Bindings:
     """The variables of a module, class, instance or closure cell, with a snapshot of their values.
 
-    Only those count that are keys of ``readers``. ``template`` makes a full name of such a key.
+    Only the variables named in ``readers`` are tracked. ``template`` formats such a name for error
+    messages.
     """
 
     def __init__(self, owner: Any, template: str, readers: Mapping[str, object]) -> None:
@@ -107,9 +112,9 @@ class Bindings:
         return [name for name in read if not _same(now.get(name, ...), saved.get(name, ...))]
 
     def change(self) -> str | None:
-        """Return a complaint if one of them has changed since the snapshot."""
+        """Return an error message if a tracked variable has changed since the snapshot."""
         for name in self._changed():
-            return complaint(self.readers[name], STATE, self.template.format(name))
+            return impurity_message(self.readers[name], STATE, self.template.format(name))
         return None
 
     def restore(self) -> None:
@@ -135,7 +140,7 @@ class Bindings:
 
 
 def _variables(owner: Any) -> dict[str, Any]:
-    """Return a copy of the attributes that an object holds itself; of a dict, the items."""
+    """Return a copy of an object's own attributes, or of a dict's items."""
     if type(owner) is dict:
         return dict(owner)
     if isinstance(owner, type | FunctionType | ModuleType):
@@ -160,11 +165,11 @@ def _same(one: object, other: object) -> bool:
 
 
 class Dependencies:
-    """All that the user's code can reach from ``roots``, which are functions or objects.
+    """Everything that the user's code can reach from ``roots``, which are functions or objects.
 
     Attributes:
         functions: The user's functions.
-        sources: A complaint for each source of random numbers or time that they refer to.
+        sources: An error message for each source of randomness or time that they refer to.
         variables: The mutable objects that they read, each with a snapshot.
     """
 
@@ -197,11 +202,11 @@ class Dependencies:
         return bool(self._pending)
 
     def _visit(self, value: Any, name: str, reader: object) -> None:
-        """Visit an object that the user's function ``reader`` reads; None if a library holds it."""
+        """Visit an object. ``reader`` is the user function that reads it; None for a library."""
         if value is None or type(value) in (bool, int, float, str, bytes):
             return
-        if fault := _fault_of(value):
-            self.sources.append(complaint(reader or value, fault, name))
+        if impurity := _impurity_of(value):
+            self.sources.append(impurity_message(reader or value, impurity, name))
             return
         parts = _contents(value) if reader or not isinstance(value, CONTAINERS) else []
         if reader and isinstance(value, CONTAINERS):
@@ -303,7 +308,7 @@ class Dependencies:
         return namespace.get(name)
 
     def _follow(self, value: Any, path: Path, reader: FunctionType) -> None:
-        """Follow a path through modules and classes, as far as it is certain."""
+        """Resolve a dotted path through modules and classes, as far as is possible statically."""
         name = path[0]
         for attribute in path[1:]:
             if attribute == ARGUMENTS:
@@ -311,8 +316,8 @@ class Dependencies:
                     return
                 break
             if attribute == NO_ARGUMENTS:
-                if fault := _fault_of(value, NO_ARGUMENTS):
-                    self.sources.append(complaint(reader, fault, f"{name}()"))
+                if impurity := _impurity_of(value, NO_ARGUMENTS):
+                    self.sources.append(impurity_message(reader, impurity, f"{name}()"))
                 break
             if isinstance(value, ModuleType) and is_users(value):
                 value = self._read_global(vars(value), attribute, reader)
@@ -352,12 +357,12 @@ def _sources_in(owner: type | ModuleType) -> Iterator[tuple[str, object]]:
     """Yield the attributes of a library's module or class that lead to randomness or time."""
     for name in dir(owner) if isinstance(owner, type) else [*vars(owner)]:
         value = getattr(owner, name, None)
-        if name in ("random", "datetime", "date") or _fault_of(value):
+        if name in ("random", "datetime", "date") or _impurity_of(value):
             yield name, value
 
 
-def _fault_of(value: Any, call: str = "") -> tuple[str, str] | None:
-    """Return how using a library's object makes a function impure, if it does."""
+def _impurity_of(value: Any, call: str = "") -> tuple[str, str] | None:
+    """Return the kind of impurity that using a library object causes, if any."""
     owner = getattr(value, "__self__", value) if callable(value) else value
     if isinstance(owner, random.Random) or module_of(type(owner)).startswith("numpy.random"):
         return RANDOM
@@ -369,25 +374,25 @@ def _fault_of(value: Any, call: str = "") -> tuple[str, str] | None:
     if isinstance(owner, type) and issubclass(owner, dt.date):
         return CLOCK if name in ("now", "utcnow", "today") else None
     qualified = f"{getattr(value, '__module__', '')}.{name}{call}"
-    return next((fault for fault, names in SOURCES.items() if names.match(qualified)), None)
+    return next((impurity for impurity, names in SOURCES.items() if names.match(qualified)), None)
 
 
 _runs_user_code: dict[tuple[int, int], tuple[object, bool]] = {}  # keeps the function alive
-MAX_REMEMBERED = 1024
+MAX_CACHED = 1024
 
 
 def identity(function: object) -> tuple[int, int]:
-    """Identify a live function; a bound method is a new object each time that it is looked up."""
+    """Return a stable key for a function; bound methods are recreated on every lookup."""
     if isinstance(function, MethodType):
         return id(function.__func__), id(function.__self__)
     return id(function), 0
 
 
 def runs_user_code(function: Callable[..., Any]) -> bool:
-    """Whether ``function`` is the user's, or may call the user's, such as an overridden rule."""
+    """Whether ``function`` is user code or may call user code, such as an overridden rule."""
     key = identity(function)
     if (known := _runs_user_code.get(key)) is None:
-        if len(_runs_user_code) >= MAX_REMEMBERED:
+        if len(_runs_user_code) >= MAX_CACHED:
             _runs_user_code.clear()
         found = (
             is_users(getattr(function, "__func__", function)) or Dependencies([function]).functions

@@ -1,8 +1,8 @@
-"""What can happen to one node, and the possible outcomes.
+"""The events at a single node, and their possible outcomes.
 
-Effects, crashes and recovery are defined here and nowhere else, for one node at a time. The
-reference explorer applies them to whole states, the engine to tables of components. These two
-compositions are written independently, so that each can be tested against the other.
+This is the only definition of effects, crashes and recovery. The reference explorer lifts it to
+global states, and the engine to tables of components. The two compositions are written
+independently so that they can be tested against each other.
 """
 
 from collections import Counter, defaultdict
@@ -43,10 +43,10 @@ from paxiom.model_check.semantics.purity import (
 )
 from paxiom.model_check.semantics.values import HashedOnce, difference
 
-Anything = TypeVar("Anything", bound=Hashable)
-Question = TypeVarTuple("Question")
+Value = TypeVar("Value", bound=Hashable)
+Arguments = TypeVarTuple("Arguments")
 
-# --- a node and its surroundings ---------------------------------------------------------------
+# --- local states and messages -----------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,20 +88,20 @@ class OptionalEnvelope(Envelope):
 
 @dataclass(frozen=True, slots=True)
 class DeferredEnvelope:
-    """A message on a calm network that arrives after all those in flight."""
+    """A message sent after GST, which is delivered only after all those already in flight."""
 
     envelope: Envelope
 
 
 class ClockTimer(Enum):
-    """The timer of a clock: always enabled, within the bound on clock skew."""
+    """The timer that advances a node's clock; it is enabled within the bound on clock skew."""
 
     TICK = "tick"
 
 
 @dataclass(frozen=True, slots=True)
 class Forward(Effect):
-    """A faulty node passes on a message that ``source`` has signed."""
+    """A Byzantine node replays a message that ``source`` has signed."""
 
     source: NodeId
     to: NodeId
@@ -141,7 +141,7 @@ class ClientRequest:
 
 @dataclass(frozen=True, slots=True)
 class Fail:
-    """A fault strikes between two steps; ``label`` names its kind."""
+    """A fault occurs between two steps; ``label`` names its kind."""
 
     label: str
 
@@ -153,7 +153,7 @@ class Recover:
 
 Event = Deliver | Lose | Fire | ClientRequest | Fail | Recover
 
-# Messages to several nodes that leave in no particular order: a sequence for each receiver.
+# Messages to several nodes, sent in no particular order: one sequence per receiver.
 Concurrent = frozenset[tuple[Emitted, ...]]
 MonitorEvents = tuple[MonitorEvent | Concurrent, ...]
 
@@ -162,21 +162,21 @@ MonitorEvents = tuple[MonitorEvent | Concurrent, ...]
 class Outcome:
     """One possible outcome of an event at a node."""
 
-    action: str  # the kind of step: "receive Prepare"
+    action: str  # such as "receive Prepare"
     local: LocalState
     sent: tuple[Envelope, ...] = ()
-    seen: MonitorEvents = ()  # those that the monitor watches, in order
+    seen: MonitorEvents = ()  # the events that the monitor watches, in order
     costs: tuple[Cost, ...] = ()
-    done: tuple[Effect, ...] = ()  # the effects carried out
-    fault: Fault | None = None  # struck after those effects
+    done: tuple[Effect, ...] = ()  # the effects that were executed
+    fault: Fault | None = None  # the fault that occurred after those effects
     error: str | None = None  # the exception that the handler raised; there is no next state
 
 
 def kind_name(value: object) -> str:
-    """Return the kind of ``value`` that actions are named after: "receive Vote", "fire retry".
+    """Return the name that ``value`` contributes to an action: "receive Vote", "fire retry".
 
-    An enum member or text names itself, a tuple is named by its first item if that is an enum
-    member or text, and anything else by its class.
+    Enum members and strings are their own names. A tuple that starts with one of those is named
+    after it. Any other value is named after its class.
     """
     if type(value) is tuple and value and isinstance(value[0], Enum | str):
         value = value[0]
@@ -186,15 +186,15 @@ def kind_name(value: object) -> str:
 
 
 def memoized(
-    search: Callable[[Model, *Question], Iterable[Anything]],
-) -> Callable[[Model, *Question], tuple[Anything, ...]]:
-    """Remember, with the model, all that a function yields for the same arguments."""
+    search: Callable[[Model, *Arguments], Iterable[Value]],
+) -> Callable[[Model, *Arguments], tuple[Value, ...]]:
+    """Decorate a generator function to cache its results per model and arguments."""
 
-    def find(model: Model, *question: *Question) -> tuple[Anything, ...]:
+    def find(model: Model, *arguments: *Arguments) -> tuple[Value, ...]:
         known = model._cache[search.__qualname__]
-        if question not in known:
-            known[question] = tuple(search(model, *question))
-        found: tuple[Anything, ...] = known[question]
+        if arguments not in known:
+            known[arguments] = tuple(search(model, *arguments))
+        found: tuple[Value, ...] = known[arguments]
         return found
 
     update_wrapper(find, search)
@@ -203,7 +203,7 @@ def memoized(
 
 @memoized
 def local_events(model: Model, local: LocalState) -> Iterator[Event]:
-    """Yield the events at a node other than messages. Clocks tick even while it is down."""
+    """Yield a node's events other than deliveries and losses. Clocks tick even while it is down."""
     if model.skew:
         yield Fire(ClockTimer.TICK)
     if local.status is Status.DOWN:
@@ -239,11 +239,11 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
     return timers if ordered and isinstance(timers, tuple) else in_order(model, timers)
 
 
-def in_order(model: Model, values: Iterable[Anything]) -> list[Anything]:
+def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
     """Sort values of any kind in an order that does not depend on the hash seed."""
     known = model._cache["order"]
 
-    def key(value: Anything) -> tuple[Any, ...]:
+    def key(value: Value) -> tuple[Any, ...]:
         if value not in known:
             known[value] = sort_key(to_json(value))
         found: tuple[Any, ...] = known[value]
@@ -261,7 +261,7 @@ def _checked_timers(timers: Iterable[Hashable]) -> tuple[Hashable, ...] | frozen
 
 @dataclass(frozen=True, slots=True)
 class HandlerCall:
-    """A call of a handler, and how the environment sees it."""
+    """A handler call, with its action name, its cause and its costs."""
 
     action: str
     handler: Callable[..., Step[Any] | None]
@@ -288,7 +288,7 @@ def outcomes(
             if fault != BYZANTINE:
                 yield Outcome(name, _failed(fault, local.disk), costs=(fault,), fault=fault)
             elif is_in_initial_state(model, node, local):
-                yield _lie(model, node)
+                yield _become_byzantine(model, node)
         case Deliver(envelope) if local.status is Status.BYZANTINE:
             yield from _collect(model, node, local.state, envelope)
         case Fire(ClockTimer.TICK) if local.status is not Status.UP:
@@ -313,7 +313,7 @@ def outcomes(
 def known_outcomes(
     model: Model, node: NodeId, local: LocalState, event: Event
 ) -> Iterator[Outcome]:
-    """Yield the possible outcomes of an event at a node, whose handler is pure."""
+    """Yield the outcomes of an event at a node; a cached version of :func:`outcomes`."""
     for each in outcomes(model, node, local, event):
         sent = tuple(canonical(model, envelope) for envelope in each.sent)
         yield replace(each, local=canonical(model, each.local), sent=sent)
@@ -330,12 +330,12 @@ def _optional(envelope: Envelope) -> OptionalEnvelope:
     return OptionalEnvelope(envelope.source, envelope.to, envelope.message)
 
 
-def canonical(model: Model, value: Anything) -> Anything:
-    """Return the first part of a global state that equals this one.
+def canonical(model: Model, value: Value) -> Value:
+    """Intern a part of a global state: return the first equal value that was seen.
 
-    To compare it with itself takes no time, and explorers compare global states all the time.
+    Explorers compare global states constantly, and identical objects compare in constant time.
     """
-    first: Anything = model._cache["same"].setdefault(value, value)
+    first: Value = model._cache["same"].setdefault(value, value)
     return first
 
 
@@ -367,7 +367,7 @@ def call_for(model: Model, node: NodeId, local: LocalState, event: Event) -> Han
 def responds_with(
     model: Model, local: LocalState, envelope: Envelope, step: Step[Any] | None
 ) -> bool:
-    """Whether a running node answers a message by precisely this step; it is asked once."""
+    """Whether a running node handles a message with exactly ``step``; calls the handler once."""
     try:
         found = model.protocol.receive(local.state, envelope.source, envelope.message)
         if found is None or step is None:
@@ -379,12 +379,12 @@ def responds_with(
         )
     except KeyboardInterrupt:
         raise
-    except BaseException:  # noqa: BLE001 - outcomes() tells what is wrong
+    except BaseException:  # noqa: BLE001 - outcomes() reports the error
         return False
 
 
 def boot_node(model: Model, node: NodeId) -> Outcome:
-    """Start ``node`` for the first time. An error here is an error of the model."""
+    """Start ``node`` for the first time; raise ModelError if that fails."""
     down = LocalState(Status.DOWN, None)
     start = next(_run(model, node, down, HandlerCall("start", model.protocol.start, (node,))))
     if start.error:
@@ -403,8 +403,8 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
     """Return the name of the bound that a running node's state exceeds, if any."""
     if local.status is not Status.UP:
         return None
-    # By the identity of the state, which is kept alive beside the answer.
-    known: dict[int, tuple[Any, str | None]] = model._cache["cut"]
+    # Keyed by id(); the entry keeps the state alive so that the id stays valid.
+    known: dict[int, tuple[Any, str | None]] = model._cache["bound"]
     if id(local.state) not in known:
         exceeded = (
             bound.name
@@ -415,13 +415,13 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
     return known[id(local.state)][1]
 
 
-# --- carrying out a step -----------------------------------------------------------------------
+# --- executing a step --------------------------------------------------------------------------
 
 
 def _run(
     model: Model, node: NodeId, local: LocalState, call: HandlerCall, *, once: bool = False
 ) -> Iterator[Outcome]:
-    """Call a handler and carry out its step: completely, or interrupted by each possible fault."""
+    """Call a handler; yield its completed step, then the step interrupted by each fault."""
 
     def where() -> str:
         return f"{call.action} at {node} in state {local.state!r}"
@@ -450,10 +450,10 @@ def _run(
     sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
     ordered = ordered and any(is_watched(model, each) for each in sends)
     effects = step.effects if ordered else sort_concurrent(model.nodes, step.effects)
-    whole = _carry_out(model, node, local, effects, call.cause, ordered=ordered)
+    full = _execute(model, node, local, effects, call.cause, ordered=ordered)
     applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
-    up = LocalState(Status.UP, step.state, whole[0], next(applied, local.applied))
-    yield Outcome(call.action, up, whole[1], whole[2], call.costs, effects)
+    up = LocalState(Status.UP, step.state, full[0], next(applied, local.applied))
+    yield Outcome(call.action, up, full[1], full[2], call.costs, effects)
     if call.action == "start":
         return
     for fault in model.faults.limits:
@@ -461,7 +461,7 @@ def _run(
             continue
         seen = set()
         for done in partial_effects(effects):
-            part = _carry_out(model, node, local, done, call.cause, ordered=ordered)
+            part = _execute(model, node, local, done, call.cause, ordered=ordered)
             if part not in seen:
                 seen.add(part)
                 disk, sent, watched = part
@@ -491,7 +491,7 @@ def _channels(batch: Iterable[Effect]) -> dict[NodeId | None, list[Effect]]:
     return channels
 
 
-def interleaved(channels: Iterable[Iterable[Anything]]) -> tuple[Anything, ...]:
+def interleaved(channels: Iterable[Iterable[Value]]) -> tuple[Value, ...]:
     """Return the first item of each channel, then the second of each, and so on."""
     return tuple(each for items in zip_longest(*channels) for each in items if each is not None)
 
@@ -499,7 +499,7 @@ def interleaved(channels: Iterable[Iterable[Anything]]) -> tuple[Anything, ...]:
 def sort_concurrent(nodes: tuple[NodeId, ...], effects: Iterable[Effect]) -> tuple[Effect, ...]:
     """Put consecutive messages in a canonical order, keeping the order of each channel."""
     effects = tuple(effects)
-    if len(effects) < 2:  # noqa: PLR2004 - most steps have no more
+    if len(effects) < 2:  # noqa: PLR2004 - fast path for the common case
         return effects
     return tuple(
         each
@@ -509,9 +509,9 @@ def sort_concurrent(nodes: tuple[NodeId, ...], effects: Iterable[Effect]) -> tup
 
 
 def partial_effects(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, ...]]:
-    """Yield each selection of effects that may have been executed when a fault occurs.
+    """Yield each subset of ``effects`` that may have been executed when a fault occurs.
 
-    Batches are executed in order. Of the one that is interrupted, each channel has sent any prefix.
+    Batches execute in order. In the interrupted batch, each channel may have sent any prefix.
     """
     before: tuple[Effect, ...] = ()
     for batch in _batches(effects):
@@ -525,7 +525,7 @@ def partial_effects(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, ...]]
 
 
 def _without_send_order(model: Model, node: NodeId, step: object) -> object:
-    """Return a step without the order of those messages whose order nothing can observe."""
+    """Normalize a step by dropping the order of messages wherever it is unobservable."""
     if not (isinstance(step, Step) and isinstance(step.effects, tuple)):
         return step
     interrupted = model.faults.limits.keys() - {BYZANTINE}
@@ -539,7 +539,7 @@ def _without_send_order(model: Model, node: NodeId, step: object) -> object:
     return step.state, [{to: visible(each) for to, each in batch.items()} for batch in batches]
 
 
-def _carry_out(
+def _execute(
     model: Model,
     node: NodeId,
     local: LocalState,
@@ -548,13 +548,13 @@ def _carry_out(
     *,
     ordered: bool = True,
 ) -> tuple[Hashable, tuple[Envelope, ...], MonitorEvents]:
-    """Return the disk, the messages sent and the happenings watched, after ``effects``."""
-    source, broken = node if model.network.senders else None, model.network.partitioned
+    """Execute ``effects``; return the disk, the messages sent and the events for the monitor."""
+    source, partitioned = node if model.network.senders else None, model.network.partitioned
     sent = tuple(
         Envelope(source if isinstance(each, Send) else each.source, each.to, each.message)
         for each in effects
         if isinstance(each, Send | Forward)
-        if (node, each.to) not in broken and (each.to, node) not in broken
+        if (node, each.to) not in partitioned and (each.to, node) not in partitioned
     )
     disk = local.disk
     for effect in effects:
@@ -572,7 +572,7 @@ def _carry_out(
 
 
 def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder]:
-    """Yield a ghost effect for each Apply that does not continue a log ``applied`` that far."""
+    """Yield a ghost effect for each Apply out of sequence; ``applied`` is the last index."""
     for effect in effects:
         if isinstance(effect, Apply) and effect.index != applied + 1:
             yield OutOfOrder(effect.index, applied + 1)
@@ -611,7 +611,7 @@ def _first_boot(model: Model, node: NodeId) -> Outcome:
 def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outcome]:
     """Split the delivery of an initial message in two, by whether its sender is Byzantine.
 
-    Such a message is in flight before the Byzantine nodes are chosen, who may yet withhold it.
+    Such a message is in flight before the Byzantine nodes are chosen, and they may withhold it.
     """
     if isinstance(event, Deliver) and model.faults.byzantine and model.tracks_optional:
         source = event.envelope.source
@@ -621,15 +621,15 @@ def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outco
     return [outcome]
 
 
-def _lie(model: Model, node: NodeId) -> Outcome:
-    """Send everything that ``node`` can sign to everyone: any of it may arrive, or never."""
+def _become_byzantine(model: Model, node: NodeId) -> Outcome:
+    """Broadcast every message that ``node`` can sign; the network may deliver any subset."""
 
     def to_others(messages: Iterable[Hashable]) -> Step[None]:
         return Step(
             None, tuple(Send(to, m) for m in messages for to in model.protocol.others(node))
         )
 
-    outcome = _dishonest(
+    outcome = _byzantine_step(
         model,
         node,
         f"byzantine_messages({node})",
@@ -658,7 +658,7 @@ def _collect(
     call = Invocation(
         model.adversary.byzantine_receive, (collected, node, source, message), with_copies
     )
-    outcome = _dishonest(model, node, name, call)
+    outcome = _byzantine_step(model, node, name, call)
     if outcome.sent or outcome.local.state != collected:
         yield replace(outcome, action=f"collect {kind_name(message)}")
 
@@ -666,7 +666,7 @@ def _collect(
 def _require_sent_to_all(
     model: Model, node: NodeId, where: Callable[[], str], effects: Iterable[Effect]
 ) -> None:
-    """Refuse a message in ``broadcast_types`` that is not: a faulty node would not forward it."""
+    """Reject a ``broadcast_types`` message that is not broadcast: replay assumes that it is."""
     receivers = defaultdict[Hashable, set[NodeId]](set)
     for each in effects:
         if isinstance(each, Send) and isinstance(each.message, model.adversary.broadcast_types):
@@ -679,8 +679,8 @@ def _require_sent_to_all(
             )
 
 
-def _dishonest(model: Model, node: NodeId, name: str, call: Invocation) -> Outcome:
-    """Carry out a step of a faulty node. An error here is an error of the model."""
+def _byzantine_step(model: Model, node: NodeId, name: str, call: Invocation) -> Outcome:
+    """Execute a step of a Byzantine node; raise ModelError if it fails."""
 
     def where() -> str:
         return name
@@ -693,7 +693,7 @@ def _dishonest(model: Model, node: NodeId, name: str, call: Invocation) -> Outco
     )
     sends = (each for each in step.effects if isinstance(each, Send | Forward))
     effects = tuple(in_order(model, sends))
-    _, sent, _ = _carry_out(model, node, LocalState(Status.BYZANTINE, None), effects, None)
+    _, sent, _ = _execute(model, node, LocalState(Status.BYZANTINE, None), effects, None)
     if model.tracks_optional:
         sent = tuple(map(_optional, sent))
     return Outcome("", LocalState(Status.BYZANTINE, step.state), sent, done=effects)

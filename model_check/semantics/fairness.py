@@ -1,14 +1,13 @@
-"""What must happen sooner or later, if it can.
+"""Fairness: which enabled steps must eventually be taken.
 
-A run is *fair* if it takes every step that remains possible for ever (weak fairness), and every
-timer that is possible again and again (strong fairness). Messages thus arrive, if late, and timers
-fire. Faults and losses may happen, and never must; so may requests, unless clients repeat them
-without a limit, once the network is calm. A duplicate need not arrive, and a Byzantine node may
-withhold whatever it signs or replays.
+Deliveries are weakly fair: a continuously enabled delivery eventually occurs. Timers are strongly
+fair: a timer that is enabled infinitely often eventually fires. Faults and message losses have no
+fairness. Neither do client requests, except after GST if clients retry without limit. A duplicate
+need not arrive, and a Byzantine node may withhold any message that it signs or replays.
 
-A timer that waits for a quiet network is not possible all the time, so weak fairness would let it
-starve. With strong fairness for messages, each would arrive in time now and then, and two rivals
-for the lead could not disturb each other for ever.
+Timers need strong fairness because one that waits for an idle network is not continuously enabled,
+so weak fairness would let it starve. Deliveries must not be strongly fair: every message would then
+sometimes arrive in time, which would hide livelocks such as dueling proposers.
 """
 
 from enum import Enum
@@ -28,14 +27,14 @@ from paxiom.model_check.semantics.environment import (
 
 
 class Fairness(Enum):
-    """How often a step must be possible to be taken."""
+    """The condition under which an enabled step must eventually be taken."""
 
-    WEAK = "weak"  # from some time on always
-    STRONG = "strong"  # again and again
+    WEAK = "weak"  # if it is continuously enabled
+    STRONG = "strong"  # if it is enabled infinitely often
 
 
 def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
-    """Return how fair runs treat an event with this outcome; None if it need never happen."""
+    """Return the fairness of an event with this outcome, or None if it need never occur."""
     if outcome.fault or (
         outcome.local.status is Status.BYZANTINE and event != Fire(ClockTimer.TICK)
     ):
@@ -56,7 +55,7 @@ def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
 
 
 def is_progress(model: Model, event: Event, outcome: Outcome) -> bool:
-    """Whether a state with this step is not a deadlock: the step is fair, or a client's request."""
+    """Whether this step rules out a deadlock: it is fair, or it is a client request."""
     return bool(fairness(model, event, outcome)) or (
         isinstance(event, ClientRequest) and not outcome.fault
     )

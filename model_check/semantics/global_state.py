@@ -1,4 +1,4 @@
-"""Global states and the steps between them, in plain Python.
+"""Global states and the transitions between them, in plain Python.
 
 This is the reference semantics: the engine must agree with it, and every trace is replayed here.
 """
@@ -51,7 +51,7 @@ from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.values import HashedOnce
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 
-# Messages in flight. Unordered: (envelope, copies) pairs. FIFO: (pair of nodes, queue) pairs.
+# Messages in flight. Unordered: (envelope, multiplicity) pairs. FIFO: (pair of nodes, queue) pairs.
 Flight = frozenset[tuple[Any, Any]]
 
 
@@ -69,10 +69,10 @@ class GlobalState(HashedOnce):
 
 @dataclass(frozen=True, slots=True)
 class Transition:
-    """One step of a node, or of the network delivering to it.
+    """One step of a node, or of the network at that node.
 
-    ``target`` is None if the handler raised. ``pruned_by`` names the bound that the next state exceeds;
-    such a step is not counted.
+    ``target`` is the successor state; it is None if the handler raised or the step is pruned.
+    ``pruned_by`` names the bound that the successor would exceed. Pruned steps are not counted.
     """
 
     node: NodeId
@@ -83,7 +83,7 @@ class Transition:
 
 
 def initial_state(model: Model) -> GlobalState:
-    """Start all nodes and carry out their first effects."""
+    """Return the initial state: start all nodes and execute their first effects."""
     for command in model.requests.commands if model.requests else ():
         intern(model._cache["command"], lambda: "the command", command)
     boots = [boot_node(model, node) for node in model.nodes]
@@ -98,13 +98,13 @@ def initial_state(model: Model) -> GlobalState:
 
 
 def successors(model: Model, state: GlobalState) -> Iterator[Transition]:
-    """Yield every step that is possible in ``state``."""
+    """Yield every step that is enabled in ``state``."""
     for position in range(len(model.nodes)):
         yield from steps_at(model, state, position)
 
 
 def steps_at(model: Model, state: GlobalState, position: int) -> Iterator[Transition]:
-    """Yield the possible steps of one node, and of the network that concern it."""
+    """Yield the enabled steps of one node, including deliveries to it and losses."""
     node, local = model.nodes[position], state.locals[position]
     for event in events_at(model, state, position):
         for outcome in known_outcomes(model, node, local, event):
@@ -116,7 +116,7 @@ def steps_at(model: Model, state: GlobalState, position: int) -> Iterator[Transi
 
 
 def events_at(model: Model, state: GlobalState, position: int) -> Iterator[Event]:
-    """Yield what may happen at a node; on a calm network, nothing comes before arrivals."""
+    """Yield the enabled events at a node. After GST, deliveries take priority over all others."""
     node, local = model.nodes[position], state.locals[position]
     if model.synchrony is None:
         yield from local_events(model, local)
@@ -158,8 +158,8 @@ def transition(
     node = model.nodes[position]
     if outcome.error:
         return Transition(node, event, outcome, None)
-    if cut := violated_bound(model, outcome.local):
-        return Transition(node, event, outcome, None, cut)
+    if bound := violated_bound(model, outcome.local):
+        return Transition(node, event, outcome, None, bound)
     after = _state_after(model, state, position, event, outcome, budgets)
     if exceeds_capacity(model, after.flight):
         return Transition(node, event, outcome, None, model.network.bound)
@@ -174,11 +174,13 @@ def _state_after(
     outcome: Outcome,
     budgets: Budgets,
 ) -> GlobalState:
-    is_calm = model.synchrony is not None and model.network.delivery is Delivery.ONCE
+    in_lockstep = model.synchrony is not None and model.network.delivery is Delivery.ONCE
     sent: tuple[Envelope | DeferredEnvelope, ...] = outcome.sent
     if model.synchrony is not None:
         kept = _sent_after_gst(model, state, position, outcome)
-        sent = tuple(canonical(model, DeferredEnvelope(each)) if is_calm else each for each in kept)
+        sent = tuple(
+            canonical(model, DeferredEnvelope(each)) if in_lockstep else each for each in kept
+        )
     after = GlobalState(
         (*state.locals[:position], outcome.local, *state.locals[position + 1 :]),
         canonical(model, add_messages(model, consume(model, state.flight, event, outcome), sent)),
@@ -187,13 +189,13 @@ def _state_after(
     )
     if model.rounds and (model.rounds.is_stale or model.synchrony is None):
         after = replace(after, flight=_without_ignored(model, after))
-    return _with_arrivals(model, after) if is_calm else after
+    return _with_arrivals(model, after) if in_lockstep else after
 
 
 def _sent_after_gst(
     model: Model, state: GlobalState, position: int, outcome: Outcome
 ) -> Iterator[Envelope]:
-    """Leave out messages to stopped nodes, and retransmissions beyond ``model.backlog``."""
+    """Drop messages to crash-stopped nodes, and retransmissions beyond ``model.backlog``."""
     repeats = model.ignored is Ignored.KEPT and outcome.local == state.locals[position]
     for each in outcome.sent:
         receiver = state.locals[model.nodes.index(each.to)]
@@ -208,7 +210,7 @@ def _sent_after_gst(
 
 
 def _with_arrivals(model: Model, state: GlobalState) -> GlobalState:
-    """On a calm network, let the next messages arrive once all others have."""
+    """After GST, release the deferred messages once no other message can be delivered."""
     if _next_receiver(model, state) is not None:
         return state
     arriving = Counter[Envelope]()
@@ -226,9 +228,9 @@ def _with_arrivals(model: Model, state: GlobalState) -> GlobalState:
 
 
 def _next_receiver(model: Model, state: GlobalState) -> int | None:
-    """Return the first node that would handle a message which arrives now.
+    """Return the first node that can handle a message in flight.
 
-    Messages that arrive at the same time at different nodes do not affect each other.
+    Simultaneous deliveries to different nodes commute, so one order suffices.
     """
     for position, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
         for event in network_events(model, state.flight, node):
@@ -238,7 +240,7 @@ def _next_receiver(model: Model, state: GlobalState) -> int | None:
 
 
 def _without_ignored(model: Model, state: GlobalState) -> Flight:
-    """Return the messages in flight, except those that their receivers ignore, perhaps for ever."""
+    """Return the messages in flight, except those that :func:`is_discarded` drops."""
     nodes = dict(zip(model.nodes, state.locals, strict=True))
 
     def is_kept(each: Envelope | DeferredEnvelope) -> bool:
@@ -249,16 +251,16 @@ def _without_ignored(model: Model, state: GlobalState) -> Flight:
 
 
 def is_discarded(model: Model, local: LocalState, envelope: Envelope) -> bool:
-    """Whether a message is lost because its receiver ignores it, if there are rounds."""
+    """Whether a message is dropped because its receiver ignores it (unbounded rounds only)."""
     assert model.rounds
-    late = model.rounds.is_stale
-    if local.status is not Status.UP or (late and not late(local.state, envelope.message)):
+    is_stale = model.rounds.is_stale
+    if local.status is not Status.UP or (is_stale and not is_stale(local.state, envelope.message)):
         return False
     return not known_outcomes(model, envelope.to, local, Deliver(envelope))
 
 
 def beyond_bounds(model: Model, state: GlobalState, step: Transition) -> GlobalState:
-    """Return the state that a step would lead to if no bound cut it off."""
+    """Return the state that a pruned step would lead to without the bounds."""
     outcome, budgets = step.outcome, state.budgets.spend(step.outcome.costs)
     assert step.pruned_by
     assert budgets is not None
@@ -271,7 +273,7 @@ def beyond_bounds(model: Model, state: GlobalState, step: Transition) -> GlobalS
 
 @memoized
 def network_events(model: Model, flight: Flight, node: NodeId) -> Iterator[Event]:
-    """Yield what the network can do at ``node``: deliver or lose each message that is next."""
+    """Yield the network events at ``node``: deliver or lose each message that can arrive next."""
     if model.network.delivery is Delivery.FIFO:
         heads = [Envelope(source, to, queue[0]) for (source, to), queue in flight if to == node]
     else:
@@ -307,7 +309,7 @@ def add_messages(model: Model, flight: Flight, envelopes: tuple[Any, ...]) -> Fl
 
 
 def link_of(envelope: Envelope) -> tuple[NodeId, NodeId, Hashable]:
-    """Return what messages have in common that differ only in their rounds."""
+    """Return a key that is equal for messages that differ only in their rounds."""
     return envelope.source, envelope.to, without_rounds(envelope.message)
 
 
@@ -341,7 +343,7 @@ def consume(model: Model, flight: Flight, event: Event, outcome: Outcome) -> Fli
 
 
 def max_multiplicity(flight: Flight) -> int:
-    """Return the most copies of a message in flight; on a FIFO network, the longest queue."""
+    """Return the highest multiplicity of a message in flight; for FIFO, the longest queue."""
     return max((held if isinstance(held, int) else len(held) for _, held in flight), default=0)
 
 
@@ -361,7 +363,7 @@ def initial_history(model: Model) -> Hashable:
 
 
 def extend_history(model: Model, history: Hashable, events: MonitorEvents) -> Hashable:
-    """Return the history after ``events``."""
+    """Return the history variable after the monitor has recorded ``events``."""
     for event in events:
         if isinstance(event, frozenset):
             history = _record_concurrent(model, history, event)
@@ -379,7 +381,7 @@ def extend_history(model: Model, history: Hashable, events: MonitorEvents) -> Ha
 
 
 def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Hashable:
-    """Record messages that leave in no particular order; reject a monitor that sees an order."""
+    """Record messages sent in no particular order; reject a monitor that depends on their order."""
     channels = sorted(sends, key=lambda each: model.nodes.index(cast("Send", each[0].effect).to))
     after = extend_history(model, history, interleaved(channels))
     for first in range(len(channels)) if runs_user_code(model.monitor.record) else ():
@@ -402,10 +404,10 @@ def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
     history = state.history if model.after_gst.has_monitor else None
     due = (each for each in state.flight if not isinstance(each[0], OptionalEnvelope))
     flight = frozenset(() if model.empty_at_gst else due)
-    calm = GlobalState(state.locals, flight, history, replace(state.budgets, left=left))
+    at_gst = GlobalState(state.locals, flight, history, replace(state.budgets, left=left))
     if model.after_gst.keeps_all:
-        return replace(calm, flight=_without_ignored(model.after_gst, calm))
-    return calm
+        return replace(at_gst, flight=_without_ignored(model.after_gst, at_gst))
+    return at_gst
 
 
 def reconnected(model: Model, state: GlobalState) -> GlobalState:
@@ -417,14 +419,14 @@ def reconnected(model: Model, state: GlobalState) -> GlobalState:
     return replace(state, flight=frozenset()) if blocked else state
 
 
-# --- properties of whole states ----------------------------------------------------------------
+# --- properties --------------------------------------------------------------------------------
 
 
 def observation(model: Model, local: LocalState) -> Hashable:
     """Return the observation of a node; ``observe`` is called once for each state."""
     if local.status is not Status.UP:
         return DOWN
-    # By the identity of the state, which is kept alive beside its observation.
+    # Keyed by id(); the entry keeps the state alive so that the id stays valid.
     known: dict[int, tuple[Any, Hashable]] = model._cache["shown"]
     if id(local.state) not in known:
         # Symmetry may have renamed the state.
@@ -445,7 +447,7 @@ def evaluate_property(prop: Property, *observed: Any) -> bool:
 
 
 def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
-    """Whether a state property holds in ``state``: everywhere, or somewhere if it is reachable."""
+    """Whether ``prop`` holds in ``state``: for all groups of nodes; for ``@reachable``, for any."""
     nodes = tuple(observation(model, local) for local in state.locals)
     results = (
         evaluate_property(prop, *arguments)
@@ -456,7 +458,7 @@ def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
 
 
 def violated_by_state(model: Model, state: GlobalState) -> list[Property]:
-    """Return the properties that ``state`` violates."""
+    """Return the invariants that ``state`` violates."""
     return [
         prop
         for prop in model.properties
@@ -465,7 +467,7 @@ def violated_by_state(model: Model, state: GlobalState) -> list[Property]:
 
 
 def violated_by_step(model: Model, before: GlobalState, transition: Transition) -> list[Property]:
-    """Return the properties that a step violates."""
+    """Return the action properties that a step violates."""
     after = transition.target
     if after is None:
         return []

@@ -11,15 +11,15 @@ from paxiom.model_check.semantics.dependencies import (
     Bindings,
     Container,
     Dependencies,
-    complaint,
     describe,
+    impurity_message,
     runs_user_code,
 )
 from paxiom.model_check.semantics.purity import CallLog, Invocation, Listener, differ, logging_to
 from paxiom.model_check.semantics.user_code import module_of, never_returns
 from paxiom.spec.property import Subject
 
-MAX_WRITERS, MAX_READERS = 32, 2000  # calls that are tried in pairs
+MAX_WRITERS, MAX_READERS = 32, 2000  # limits on the calls that are tested pairwise
 
 Calls = list[tuple[Invocation, object]]  # each with the result that the search got
 
@@ -53,8 +53,8 @@ def _parts(model: Model) -> Iterator[object]:
 def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator[CallLog]:
     """Raise ModelError, before or after the search in the block, if ``model`` is impure.
 
-    ``listener`` is notified of each call of the model's code that the search makes. The calls
-    that are in the yielded log at the end of the block are repeated.
+    ``listener`` is notified of each call that the search makes to the model's code. At the end of
+    the block, the calls in the yielded log are repeated and their results compared.
     """
     before, log = Dependencies(_parts(model)), CallLog(listener)
     if before.sources:
@@ -72,28 +72,28 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
 
 
 def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None:
-    """Repeat the calls of a search. A variable that it changed must behave like a memo."""
+    """Repeat the calls of a search. Any variable that it changed must behave like a cache."""
     calls = [*log.calls.values()]
     changed = {each: change for each in before.variables if (change := each.change())}
     full = Dependencies(_parts(model)).variables if changed else []
     try:
         generator, differing = random.getstate(), _first_differing(calls[::-1])
         for call, _ in calls if random.getstate() != generator else ():
-            if _draws(call) and _draws(call):  # once could be another thread
-                raise ModelError(complaint(call.function, RANDOM, "the random module"))
+            if _draws(call) and _draws(call):  # a single change could come from another thread
+                raise ModelError(impurity_message(call.function, RANDOM, "the random module"))
         for variable in full:
-            if change := variable.change():  # a full memo does not change
+            if change := variable.change():  # a warm cache does not change
                 raise ModelError(change)
         if changed and (differing or not _are_memos([*changed], calls)):
             raise ModelError("\n".join(dict.fromkeys(changed.values())))
         if differing:
-            raise ModelError(complaint(differing.function, STATE, "a repeated call differs"))
+            raise ModelError(impurity_message(differing.function, STATE, "a repeated call differs"))
     finally:
-        _restore(changed)  # or the next search would take their contents for constants
+        _restore(changed)  # otherwise the next search would treat their contents as constants
 
 
 def _are_memos(variables: list[Container | Bindings], calls: Calls) -> bool:
-    """Whether results stay the same if the variables are reset, or hold what one call wrote."""
+    """Whether results are unchanged with the variables reset, and after any one call's writes."""
     writers, readers = Calls(), Calls()
     for call in calls:
         _restore(variables)

@@ -1,9 +1,9 @@
-"""Calling a function as if sets and mappings iterated in another order.
+"""Detect dependence on iteration order by calling a function with sets and mappings reordered.
 
-Sets and mappings in the arguments are replaced by rotated ones. To rotate those that a function
-builds itself, a copy of it is compiled from its source, in which each loop and call goes through a
-hook. The user's functions and classes are left as they are, and what a copy returns is only
-compared with the real result: it never enters a search.
+Sets and mappings in the arguments are replaced by rotated ones. To rotate those that the function
+builds itself, a copy of it is compiled from source, with a hook around each loop and call. The
+user's functions and classes are not modified. The copy's result is only compared with the real
+result and never enters a search.
 """
 
 import __future__
@@ -54,12 +54,12 @@ MEMOIZED = type(cache(len))
 
 
 class Rotation(threading.local):
-    """How the current call rotates collections, and what it has met so far."""
+    """The rotation to apply in the current call, and counters of the collections seen so far."""
 
     places = 0
     only = 0  # if not 0, rotate only those collections in the arguments whose index has this bit
     collections = 0  # in the arguments
-    orders = 0  # that it takes to let each member come first
+    orders = 0  # rotations needed for each member to come first
     unseeded = False  # whether a random generator was made with the seed None
 
 
@@ -67,9 +67,10 @@ rotation = Rotation()
 
 
 def orders() -> Iterator[tuple[int, int]]:
-    """Yield ``places`` and ``only`` for each repetition of a call, as earlier ones show the need.
+    """Yield ``places`` and ``only`` for each repetition of a call; earlier ones decide how many.
 
-    Each member comes first once. Then, of any two collections, one is rotated without the other.
+    First, each member of a collection comes first once. Then, for any two collections, one is
+    rotated without the other.
     """
     rotation.orders = 0
     yield 1, 0
@@ -283,7 +284,7 @@ HOOKS = {
 
 @lru_cache(256)
 def _memoized_copy(function: Any, _places: int) -> Callable[..., Any]:
-    """Give each order a cache of its own: the function's would hide the difference."""
+    """Give each order its own cache; the function's cache would hide the difference."""
     size: int | None = function.cache_parameters()["maxsize"]
 
     @lru_cache(size, typed=True)
@@ -332,7 +333,7 @@ def _code_with_hooks(code: CodeType) -> CodeType | None:
 
 
 class _Hooks(ast.NodeTransformer):
-    """Passes all that is iterated over, all callees and all attributes through HOOKS."""
+    """Routes every iterable, callee and attribute access through ``HOOKS``."""
 
     def visit(self, node: ast.AST) -> Any:
         if isinstance(node, ast.pattern | ast.arg):  # patterns and annotations

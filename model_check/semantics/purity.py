@@ -1,4 +1,4 @@
-"""Checks that a model follows the rules: pure handlers, immutable values, valid steps."""
+"""Run-time checks of a model's contract: pure handlers, immutable values and well-formed steps."""
 
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
@@ -12,9 +12,9 @@ from paxiom.model_check.model.json_values import text_or_none
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.dependencies import (
     RANDOM,
-    complaint,
     describe,
     identity,
+    impurity_message,
     runs_user_code,
 )
 from paxiom.model_check.semantics.iteration_order import orders, rotated, rotating, rotation
@@ -40,7 +40,7 @@ def describe_error(error: BaseException) -> str:
 def call_user_code(
     what: Callable[[], str], function: Callable[..., Result], *arguments: Any
 ) -> Result:
-    """Call a part of the model that must not raise, unlike a handler, whose errors are results."""
+    """Call model code other than a handler; convert any exception to UserCodeError."""
     try:
         return function(*arguments)
     except (ModelError, KeyboardInterrupt):
@@ -51,7 +51,7 @@ def call_user_code(
 
 @dataclass(frozen=True, slots=True)
 class Raised:
-    """An exception in place of a result; two are equal if they are of one class."""
+    """An exception in place of a result; two compare equal if their classes match."""
 
     kind: type = field(repr=False)
     error: BaseException = field(compare=False)
@@ -62,7 +62,7 @@ def _as_is(result: object) -> object:
 
 
 class Invocation(NamedTuple):
-    """A function of the model with its arguments; ``convert`` makes a value of its result."""
+    """A model function with its arguments; ``convert`` turns its result into a comparable value."""
 
     function: Callable[..., Any]
     arguments: tuple[Any, ...]
@@ -74,7 +74,7 @@ class Invocation(NamedTuple):
             return self.convert(self.function(*self.arguments))
         except (ModelError, KeyboardInterrupt):
             raise
-        except BaseException as error:  # noqa: BLE001 - the caller decides what it means
+        except BaseException as error:  # noqa: BLE001 - the caller interprets it
             return Raised(type(error), error)
 
 
@@ -123,23 +123,23 @@ def call_pure(
 
     Args:
         where: Describes the call, for errors.
-        function: What to call. Its exceptions are passed on.
+        function: The function to call. Its exceptions propagate.
         arguments: Its arguments, all hashable.
-        convert: Is applied to each result, for example to exhaust a generator.
-        unordered: Is applied to results that differ, to remove an order that does not matter.
+        convert: Applied to each result, for example to exhaust a generator.
+        unordered: Applied to results that differ, to remove an order that does not matter.
         once: Do not repeat the call.
 
     Raises:
         ModelError: The results differ, or the function modified its arguments.
     """
-    call, log, mark = Invocation(function, arguments, convert), _log.get(), hash(arguments)
+    call, log, digest = Invocation(function, arguments, convert), _log.get(), hash(arguments)
     result, is_users = call(), runs_user_code(function)
     if log and log.listener:
         log.listener(call, result)
     if log and is_users and len(log.calls) < MAX_LOGGED:
-        first, _ = log.calls.setdefault((identity(function), mark), (call, result))
+        first, _ = log.calls.setdefault((identity(function), digest), (call, result))
         once |= first is not call and unordered is _as_is and first.arguments == arguments
-    if (is_users or not once) and hash(arguments) != mark:
+    if (is_users or not once) and hash(arguments) != digest:
         raise ModelError(f"{where()} modified its arguments: use frozen dataclasses")
     if not once:
         _require_same_result(where, call, result, unordered)
@@ -172,7 +172,9 @@ def _require_same_result(
     for order in orders() if copied else [(1, 0)]:
         second = repeat(*order, copied=copied)
         if rotation.unseeded:
-            raise ModelError(complaint(call.function, RANDOM, "a generator with the seed None"))
+            raise ModelError(
+                impurity_message(call.function, RANDOM, "a generator with the seed None")
+            )
         if not differs(second):
             continue
         if differs(again := call()):
@@ -181,7 +183,7 @@ def _require_same_result(
                 "must be a pure function of its arguments, and states must compare by value "
                 "(frozen dataclasses, without nan)",
             )
-        if copied and differs(repeat(0, copied=True)):  # the source is not that of the function
+        if copied and differs(repeat(0, copied=True)):  # the source file is out of date
             second = repeat(*order, copied=False)
         if differs(second):
             reject(
@@ -199,7 +201,7 @@ def differ(one: object, other: object) -> bool:
 
 
 def checked_step(model: Model, where: Callable[[], str], step: object) -> Step[Any]:
-    """Return a step of interned values; refuse wrong types, unknown nodes, mutable values."""
+    """Validate and intern a step; reject wrong types, unknown nodes and mutable values."""
     if not isinstance(step, Step):
         hint = "; is there a return?" if step is None else ""
         raise ModelError(f"{where()}: must return a Step, not {step!r}{hint}")
@@ -226,8 +228,9 @@ def checked_step(model: Model, where: Callable[[], str], step: object) -> Step[A
 def intern(known: dict[Any, Any], what: Callable[[], str], value: Value) -> Value:
     """Return the first value in ``known`` that equals ``value``, or add it.
 
-    Explorers identify values by ``==``. So equal values that are not the same are refused here,
-    such as 1 and True, or named tuples of two classes; and so are values that cannot be compared.
+    Explorers identify values by ``==``. This function therefore rejects values that are equal but
+    distinguishable, such as 1 and True or named tuples of different classes, and values that cannot
+    be compared.
     """
     if type(value).__eq__ is object.__eq__ and value is not None and not isinstance(value, Enum):
         raise ModelError(f"{what()} is equal only to itself: use frozen dataclasses.\n  {value!r}")

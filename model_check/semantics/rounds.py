@@ -1,4 +1,4 @@
-"""Finding and replacing the rounds inside a value, by the type hints of its fields."""
+"""Find and replace the round numbers inside a value, guided by the type hints of its fields."""
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import fields, is_dataclass
@@ -25,12 +25,12 @@ def rounds_in(value: Any) -> frozenset[int]:
 
 @lru_cache(2**16, typed=True)
 def without_rounds(value: Hashable) -> Hashable:
-    """Return what values have in common that differ only in their rounds."""
+    """Return a key that is equal for values that differ only in their rounds."""
     return type(value), with_rounds(value, lambda _: 1)
 
 
 def with_rounds(value: Any, image: Callable[[int], int], hint: Any = None) -> Any:
-    """Replace each round inside ``value``, which is declared as ``hint``; reset each tally."""
+    """Apply ``image`` to each round in ``value``, whose type is ``hint``; reset each tally."""
     kind: Any = type(value)
     if kind is int:
         return 0 if _is(TALLY, hint) else image(value) if _is(ROUND, hint) else value
@@ -87,7 +87,7 @@ def _hints_of_fields(kind: Any) -> dict[str, Any]:
 
 @cache
 def _hints_of_members(hint: Any, kind: type) -> tuple[Any, ...]:
-    """Return what is declared for the members of a collection; the last one is for the rest."""
+    """Return the type hints of a collection's members; the last applies to all remaining ones."""
     for each in (hint, *get_args(hint)):
         if get_origin(each) in (kind, Mapping):
             return tuple(member for member in get_args(each) if member is not ...) or (None,)

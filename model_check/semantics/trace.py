@@ -17,10 +17,14 @@ from paxiom.model_check.semantics.global_state import (
 
 @dataclass(frozen=True, slots=True)
 class Trace:
-    """A run: an initial state and the steps taken from it.
+    """A behaviour: an initial state and the steps taken from it.
 
-    The steps from number ``cycle_start`` on, counted from 0, are repeated for ever. If there are none, the
-    run stays in its last state. From step number ``gst`` on, the network is calm.
+    Attributes:
+        initial: The first state.
+        steps: The transitions, in order.
+        cycle_start: For a lasso, the index of the first step of the cycle. If it equals the number
+            of steps, the behaviour stutters forever in its last state.
+        gst: The number of steps before GST, or None if GST does not occur.
     """
 
     initial: GlobalState
@@ -38,9 +42,9 @@ class Trace:
 
 
 def gst_suffix(model: Model, trace: Trace) -> tuple[Model, Trace]:
-    """Return the part of a run in which the network is calm, and the model that describes it.
+    """Return the model that applies after GST, and the suffix of ``trace`` from GST on.
 
-    If the network never becomes calm, that is the whole run.
+    If GST does not occur in the trace, return the arguments unchanged.
     """
     if trace.gst is None:
         return model, trace
@@ -60,9 +64,9 @@ Goal = Callable[[GlobalState, Transition], bool]
 
 
 def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> Trace:
-    """Replay a run from the initial state, taking at each step the first that meets its goal.
+    """Rebuild a trace from the initial state, taking the first step that meets each goal.
 
-    With ``lengths``, so many steps of one node lead to each goal, and the last one meets it.
+    ``lengths`` gives the number of steps in the macro-step that leads to each goal.
     """
     state = initial = initial_state(model)
     steps: list[Transition] = []
@@ -80,7 +84,7 @@ def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> 
 def retaken(
     model: Model, start: GlobalState, steps: Sequence[Transition]
 ) -> tuple[Transition, ...]:
-    """Take from ``start`` the same steps in ``model`` without its bounds."""
+    """Replay ``steps`` from ``start`` in ``model``, ignoring its bounds."""
     free, here, taken = unbounded(model, len(steps)), start, list[Transition]()
     for step in steps:
         same = same_step(free, here, step)
@@ -92,7 +96,7 @@ def retaken(
 
 
 def same_step(model: Model, here: GlobalState, wanted: Transition) -> Transition | None:
-    """Return the step with the event and outcome of another, if it is possible ``here``."""
+    """Return the step enabled ``here`` that has the event and outcome of ``wanted``, if any."""
 
     def identity(step: Transition) -> tuple[object, ...]:
         if isinstance(step.event, Deliver):  # a duplicate may stand in for the original
@@ -104,9 +108,9 @@ def same_step(model: Model, here: GlobalState, wanted: Transition) -> Transition
 
 
 def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tuple[Transition, ...]:
-    """Return so many steps that the search took as one; the last meets the goal.
+    """Expand a macro-step into ``length`` steps, the last of which meets ``goal``.
 
-    The others concern only the same node, or lose messages of any node to make room.
+    The earlier steps are invisible steps of the same node, or losses that free network capacity.
     """
     everywhere = range(len(model.nodes))
     for position in everywhere:
@@ -118,7 +122,7 @@ def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tupl
                 for here, before in reached.items()
                 for place in places
                 for step in steps_at(model, here, place)
-                if step.target and _is_taken_with_next(model, here, step)
+                if step.target and _is_invisible(model, here, step)
             }
         for here, before in reached.items():
             for step in steps_at(model, here, position):
@@ -127,8 +131,8 @@ def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tupl
     return ()
 
 
-def _is_taken_with_next(model: Model, here: GlobalState, step: Transition) -> bool:
-    """Whether a step makes room, or changes neither history, budgets nor what others receive."""
+def _is_invisible(model: Model, here: GlobalState, step: Transition) -> bool:
+    """Whether a step frees capacity, or leaves history, budgets and other inboxes unchanged."""
     if model.network.overwrites:
         return isinstance(step.event, Lose)
     return (

@@ -1,4 +1,4 @@
-"""Which code is the user's, and what a function reads according to its source."""
+"""Distinguish user code from library code, and find the names that a function's source reads."""
 
 import ast
 import linecache
@@ -99,7 +99,7 @@ class Reads:
 
 @lru_cache(4096)
 def reads_of(code: CodeType) -> Reads:
-    """Return what a function reads, other than to log it. Without source, every name counts."""
+    """Return the names a function reads, ignoring logging. Without source, every name counts."""
     node = definition(code)
     if node is None:
         names = {name for each in nested_code(code) for name in each.co_names}
@@ -135,7 +135,7 @@ class _Reader(ast.NodeVisitor):
         self.local_names = {
             n for each in nested_code(code) for n in each.co_varnames + each.co_cellvars
         }
-        # A function of the user's own counts as logging for what it does, not for its name.
+        # A user-defined function counts as a logger by its body, not by its name.
         own = [
             each for each in definitions_in(code.co_filename) if isinstance(each, ast.FunctionDef)
         ]
@@ -231,7 +231,7 @@ class _Reader(ast.NodeVisitor):
         )
 
     def _write(self, target: ast.expr, values: list[ast.expr], *, accumulates: bool) -> None:
-        """Visit a write. What accumulates in a global variable is a log, unless that is read."""
+        """Visit a write. A global that is only appended to counts as a log, not an input."""
         if isinstance(target, ast.Call) and _path(target.func)[-1:] == ("setdefault",):
             values = [*values, *target.args]
             target = target.func

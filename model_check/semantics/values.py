@@ -1,4 +1,4 @@
-"""Looking inside immutable values, where ``==`` is not precise enough."""
+"""Structural comparison and reconstruction of immutable values, where ``==`` is too coarse."""
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
@@ -12,7 +12,7 @@ Pair = tuple[Any, Any]
 
 
 class HashedOnce:
-    """A frozen dataclass that is hashed far more often than made: assign ``__hash__`` to use it."""
+    """A mixin that caches the hash of a frozen dataclass; subclasses must assign ``__hash__``."""
 
     __slots__ = ("_hash",)
     _hash: int
@@ -30,10 +30,10 @@ class HashedOnce:
 
 
 def difference(one: Any, other: Any) -> Pair | None:
-    """Return the first parts of two equal values that differ, or None.
+    """Return the first pair of parts that distinguishes two equal values, or None.
 
-    The classes of numbers, texts and named tuples are ignored, as are fields with
-    ``compare=False``.
+    ``==`` ignores the classes of numbers, strings and named tuples, and fields with
+    ``compare=False``; this function does not.
     """
     if one is other:
         return None
@@ -42,16 +42,16 @@ def difference(one: Any, other: Any) -> Pair | None:
     kind: type = type(one)
     if names := field_names(kind):
         for name in names:
-            part, its_like = getattr(one, name), getattr(other, name)
-            if part is not its_like and (found := difference(part, its_like)):
+            part, counterpart = getattr(one, name), getattr(other, name)
+            if part is not counterpart and (found := difference(part, counterpart)):
                 return found
         return None
     if isinstance(one, float):
         return None if repr(one) == repr(other) else (one, other)  # 0.0 and -0.0
     if isinstance(one, (str, int, bytes)):
         return None if one == other else (one, other)
-    for part, its_like in _parts(one, other):
-        if part is not its_like and (found := difference(part, its_like)):
+    for part, counterpart in _parts(one, other):
+        if part is not counterpart and (found := difference(part, counterpart)):
             return found
     return None
 
@@ -63,7 +63,7 @@ def _parts(one: Any, other: Any) -> Iterable[Pair]:
     if isinstance(one, (AbstractSet, Mapping)):
         here, there = _by_key(one), _by_key(other)
         return [(len(here), len(there)), *((here[key], there.get(key)) for key in here)]
-    return [(one.__reduce_ex__(2), other.__reduce_ex__(2))]  # all that a copy is made of
+    return [(one.__reduce_ex__(2), other.__reduce_ex__(2))]  # the state that copy and pickle use
 
 
 @cache

@@ -1,1 +1,1 @@
-"""Recorded runs: their file format, and what follows from a run as a whole."""
+"""Recorded traces: the file format, and analyses of a trace's messages and causality."""

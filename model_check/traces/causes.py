@@ -1,8 +1,9 @@
-"""Which step of a trace led to which.
+"""The happened-before relation between the steps of a trace.
 
-The causes of a step are the steps directly before it (Lamport, "Time, Clocks, and the Ordering of
-Events in a Distributed System", CACM 21(7), 1978): the last that changed its node, the one that
-sent what it received, and in a queue the one that took the message before it.
+The causes of a step are its immediate predecessors (Lamport, "Time, Clocks, and the Ordering of
+Events in a Distributed System", CACM 21(7), 1978): the last step that changed its node, the step
+that sent the message it receives and, on a FIFO channel, the step that removed the previous
+message.
 """
 
 from collections.abc import Iterable, Mapping
@@ -14,7 +15,7 @@ from paxiom.model_check.traces.messages import End, Message
 
 
 def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[int, set[int]]:
-    """Return the steps directly before each step; the loss of a message is no step of its node."""
+    """Return the immediate predecessors of each step. A loss is not a step of the receiver."""
     ended = {end.step: message for message in messages for end in message.ends}
     is_fifo = document.model.network.delivery is Delivery.FIFO
     ahead = _ahead(messages) if is_fifo else {}
@@ -34,7 +35,7 @@ def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[in
 
 
 def _ahead(messages: tuple[Message, ...]) -> dict[int, tuple[End, ...]]:
-    """Return the ends of the message before each one in its queue."""
+    """Map each message to the deliveries or losses of its predecessor on the same channel."""
     last: dict[tuple[str, str], Message] = {}
     found = {}
     for each in messages:
@@ -49,7 +50,7 @@ def _content(node: LocalRecord) -> tuple[Json, ...]:
 
 
 def past(seeds: Iterable[int], causes: Mapping[int, set[int]]) -> set[int]:
-    """Return ``seeds`` and all steps that led to them."""
+    """Return the causal past of ``seeds``, including the seeds themselves."""
     found, new = set[int](), set(seeds)
     while new:
         found |= new

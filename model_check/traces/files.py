@@ -1,7 +1,6 @@
-"""Trace files: JSON in the format of :mod:`paxiom.model_check.traces.format`.
+"""Read and write trace files: JSON in the format of :mod:`paxiom.model_check.traces.format`.
 
-Files may come from anywhere. One of another version is refused, and so is one that lacks a field or
-has a wrong type in it.
+Files are untrusted input. A file with another version, a missing field or a wrong type is rejected.
 """
 
 import json
@@ -21,11 +20,11 @@ SIZE_MAX = 32_000_000  # far above any trace that a person would read
 
 
 class TraceFileError(UserError):
-    """A file is not a trace that this version can show; the message says why."""
+    """A file is not a trace that this version can read; the message explains why."""
 
 
 def dumps(document: object) -> str:
-    """Return records or plain data as JSON that any terminal, editor and encoding survives."""
+    """Serialize records or plain data as ASCII-only JSON."""
     return json.dumps(document, default=msgspec.to_builtins, indent=1) + "\n"
 
 
@@ -64,11 +63,12 @@ def parse(name: str, content: bytes) -> TraceDocument:
     if found["version"] != VERSION or isinstance(found["version"], bool):
         version = json.dumps(found["version"])[:20]
         raise TraceFileError(
-            f"{name} has version {version} of the trace format; this paxiom reads {VERSION}"
+            f"{name} has version {version} of the trace format; this paxiom reads {VERSION}. "
+            "Record the trace again, or open it with the paxiom that wrote it"
         )
     try:
         return msgspec.convert(found, TraceDocument)
-    except (msgspec.ValidationError, UnicodeEncodeError) as error:  # of half a character
+    except (msgspec.ValidationError, UnicodeEncodeError) as error:  # a lone surrogate
         raise TraceFileError(f"{name} is not a valid trace: {error}") from None
 
 

@@ -30,9 +30,9 @@ def own_version() -> str:
 
 
 class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """What the network may do; without ``senders``, messages do not carry who sent them.
+    """The network model. Without ``senders``, messages do not identify their sender.
 
-    With ``newest``, a message replaces one that differs from it only in rounds. The pairs in
+    With ``newest``, a message replaces one that differs from it only in its rounds. The pairs in
     ``partitioned`` cannot reach each other.
     """
 
@@ -45,7 +45,7 @@ class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class RequestsSummary(Struct, frozen=True, kw_only=True):
-    """Which nodes receive which commands, and how many each."""
+    """The nodes that receive client requests, the commands, and the limit per node."""
 
     nodes: list[str]
     commands: list[Json]
@@ -53,7 +53,7 @@ class RequestsSummary(Struct, frozen=True, kw_only=True):
 
 
 class ModelSummary(Struct, frozen=True, kw_only=True):
-    """What was checked, and within which bounds."""
+    """The model that was checked, and its bounds."""
 
     name: str
     protocol: str
@@ -70,7 +70,7 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
 
 
 class BugSummary(Struct, frozen=True, kw_only=True):
-    """A mutant, and the rule that it leaves out."""
+    """A mutant, and the rule that it changes."""
 
     number: str
     title: str
@@ -81,7 +81,7 @@ class BugSummary(Struct, frozen=True, kw_only=True):
 
 
 class Origin(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """How to make the model again: from a target and its options, or from a mutant."""
+    """How to rebuild the model: from a target and its options, or from a mutant."""
 
     target: str | None = None
     options: dict[str, Json] = {}
@@ -98,9 +98,9 @@ class PropertySummary(Struct, frozen=True, kw_only=True):
 
 
 class ViolatedProperty(PropertySummary, frozen=True, kw_only=True):
-    """The property that is violated, or still to come.
+    """The property that is violated, or still pending.
 
-    ``parts`` are the parts of the history that contradict each other.
+    ``parts`` are the entries of the history that contradict each other.
     """
 
     explanation: str | None
@@ -111,7 +111,7 @@ class ViolatedProperty(PropertySummary, frozen=True, kw_only=True):
 
 
 class LocalRecord(Struct, frozen=True, kw_only=True):
-    """A node: ``state`` is null while it is down."""
+    """The local state of a node; ``state`` is null while it is down."""
 
     status: Status
     state: Json
@@ -119,14 +119,14 @@ class LocalRecord(Struct, frozen=True, kw_only=True):
 
 
 class NodeRecord(LocalRecord, frozen=True, kw_only=True):
-    """A node in the initial state; ``shows`` is what properties see of it."""
+    """A node in the initial state; ``shows`` is its observation, which properties read."""
 
     node: str
     shows: Json
 
 
 class InFlightRecord(Struct, frozen=True, kw_only=True):
-    """Copies of a message in flight."""
+    """A message in flight, with its multiplicity."""
 
     source: str
     to: str
@@ -152,7 +152,7 @@ class InitialRecord(Struct, frozen=True, kw_only=True):
 
 
 class EventRecord(Struct, frozen=True, kw_only=True):
-    """What happens at a node."""
+    """An event at a node."""
 
     node: str
     action: str
@@ -183,10 +183,10 @@ class StepRecord(EventRecord, frozen=True, kw_only=True):
 
 
 class FairnessRecord(EventRecord, frozen=True, kw_only=True):
-    """What fairness asks of the loop.
+    """A fairness constraint on the cycle of a lasso.
 
-    The loop takes this step at step ``taken``, or it is not possible after step ``disabled``.
-    Without ``fairness``, it may happen and need not.
+    The cycle takes the action at step ``taken``, or the action is disabled after step ``disabled``.
+    If ``fairness`` is null, the action need never be taken.
     """
 
     fairness: Fairness | None
@@ -195,10 +195,10 @@ class FairnessRecord(EventRecord, frozen=True, kw_only=True):
 
 
 class CycleRecord(Struct, frozen=True, kw_only=True):
-    """The steps from number ``first`` on are repeated for ever.
+    """The cycle of a lasso: the steps from number ``first`` on repeat forever.
 
-    If there are none, the run stays in its last state. ``raises`` is true if rounds are higher
-    after each lap.
+    If there are no such steps, the behaviour stutters in its last state. ``raises`` is true if
+    rounds increase with each repetition.
     """
 
     first: Annotated[int, Meta(ge=1)]
@@ -207,18 +207,18 @@ class CycleRecord(Struct, frozen=True, kw_only=True):
 
 
 class EvidenceRecord(Struct, frozen=True, kw_only=True):
-    """What the violated property read of a node or the history."""
+    """A value that the violated property read: a node's observation, or the history."""
 
     of: str
     value: Json
     before: Json = UNSET
 
 
-# --- the whole ---------------------------------------------------------------------------------
+# --- documents ---------------------------------------------------------------------------------
 
 
 class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="paxiom trace"):
-    """A run of a model, with enough detail to show it without the model."""
+    """A trace of a model, with enough detail to display it without the model."""
 
     version: Literal[3]
     paxiom: str
@@ -232,11 +232,11 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     steps: list[StepRecord]
     evidence: list[EvidenceRecord]
     cycle: CycleRecord | None = None
-    bound: str | None = None  # that the last step leaves
-    gst: int | None = None  # the step after which the network is calm
+    bound: str | None = None  # the bound that the last step exceeds
+    gst: int | None = None  # the step after which GST occurs
 
     def __post_init__(self) -> None:
-        """Refuse what the types alone allow; ``msgspec`` adds the place to the message."""
+        """Check constraints that the types cannot express; ``msgspec`` adds the location."""
         if any(step.number != number for number, step in enumerate(self.steps, start=1)):
             raise ValueError(f"`steps` must be numbered from 1 to {len(self.steps)}")
         if (self.property is None) != (self.verdict == "EXAMPLE"):

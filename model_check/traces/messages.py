@@ -1,4 +1,4 @@
-"""The messages of a trace: where each was sent, and whether it arrived."""
+"""Match the sends in a trace to their deliveries and losses."""
 
 import json
 from collections import defaultdict, deque
@@ -15,7 +15,7 @@ Route = tuple[str | None, str, str]  # source, receiver, message as text
 
 @dataclass(frozen=True, slots=True)
 class End:
-    """The end of a message: ``how`` is "delivered", "discarded" or "lost"."""
+    """A step that delivers or removes a message; ``how`` is "delivered", "discarded" or "lost"."""
 
     step: int
     how: str
@@ -23,7 +23,7 @@ class End:
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """A message; ``fate`` is the last of its ends, "duplicated" or "in flight".
+    """A message; ``fate`` is how it ended (see :class:`End`), "duplicated" or "in flight".
 
     Messages sent before the first step have step 0. On a duplicating network a message may be
     delivered several times, and if it is sent again it is the same message.
@@ -56,18 +56,18 @@ def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Pass
     passed, resets = [], about.delivery is Delivery.FIFO and document.model.empty_at_gst
     for step in document.steps:
         if resets and document.gst == step.number - 1:
-            network.flying.clear()  # see semantics.global_state.reconnected
+            network.in_flight.clear()  # see semantics.global_state.reconnected
         passed.append(_take(network, step))
     return tuple(each.message() for each in network.messages), passed
 
 
 def discards(step: EventRecord) -> bool:
-    """Whether a node ignores a message that arrives in its turn."""
+    """Whether a node discards the message at the head of a FIFO channel."""
     return step.event.get("$") == "Deliver" and step.action.startswith("discard ")
 
 
 @dataclass
-class _Copy:
+class _Tracked:
     """A message in flight."""
 
     number: int
@@ -75,12 +75,12 @@ class _Copy:
     to: str
     body: Json
     sent: list[int]
-    is_cut_off: bool
+    is_dropped: bool
     ends: list[End] = field(default_factory=list)
 
     def message(self) -> Message:
         ends = tuple(self.ends)
-        fate = _fate(ends) if ends or not self.is_cut_off else "lost"
+        fate = _fate(ends) if ends or not self.is_dropped else "lost"
         return Message(self.number, self.source, self.to, self.body, tuple(self.sent), ends, fate)
 
 
@@ -92,36 +92,36 @@ def _fate(ends: tuple[End, ...]) -> str:
 
 
 class _Network:
-    """The network during a run; connections are ``partitioned`` until it is ``gst``."""
+    """The network during a trace; the ``partitioned`` links drop messages until GST."""
 
     def __init__(self, delivery: Delivery, partitioned: list[list[str]], gst: int | None) -> None:
         self.delivery, self.partitioned, self.gst = delivery, partitioned, gst
-        self.messages: list[_Copy] = []
-        self.flying: defaultdict[Route, deque[_Copy]] = defaultdict(deque)
+        self.messages: list[_Tracked] = []
+        self.in_flight: defaultdict[Route, deque[_Tracked]] = defaultdict(deque)
 
     def send(self, step: int, source: str, to: str, body: Json) -> int:
         """Put a message in flight; on a duplicating network, it may be in flight already."""
-        queue = self.flying[_route(source, to, body)]
+        queue = self.in_flight[_route(source, to, body)]
         if queue and self.delivery is Delivery.DUPLICATING:
             queue[0].sent.append(step)
             return queue[0].number
-        is_broken = [source, to] in self.partitioned or [to, source] in self.partitioned
-        is_cut_off = is_broken and (self.gst is None or step <= self.gst)
-        copy = _Copy(len(self.messages) + 1, source, to, body, [step], is_cut_off)
-        self.messages.append(copy)
-        queue.append(copy)
-        return copy.number
+        is_partitioned = [source, to] in self.partitioned or [to, source] in self.partitioned
+        is_dropped = is_partitioned and (self.gst is None or step <= self.gst)
+        tracked = _Tracked(len(self.messages) + 1, source, to, body, [step], is_dropped)
+        self.messages.append(tracked)
+        queue.append(tracked)
+        return tracked.number
 
     def end(self, step: int, how: str, source: str | None, to: str, body: Json) -> int:
-        """Deliver, discard or lose the oldest copy of a message."""
-        queue = self.flying[_route(source, to, body)]
+        """Deliver, discard or lose the oldest matching message."""
+        queue = self.in_flight[_route(source, to, body)]
         if not queue:
             raise TraceFileError(f"step {step} of this trace takes a message that is not in flight")
-        copy = queue[0]
-        copy.ends.append(End(step, how))
+        tracked = queue[0]
+        tracked.ends.append(End(step, how))
         if how == "lost" or self.delivery is not Delivery.DUPLICATING:
             queue.popleft()
-        return copy.number
+        return tracked.number
 
 
 def _route(source: str | None, to: str, body: Json) -> Route:
@@ -135,10 +135,10 @@ def _take(network: _Network, step: StepRecord) -> Passed:
         ended = network.end(step.number, how, step.source, step.node, step.message)
         received = ended if kind == "Deliver" else None
         route = _route(step.source, step.node, step.message)
-        if how == "lost" and not network.flying[route]:  # a duplicate may outlive the original
+        if how == "lost" and not network.in_flight[route]:  # a duplicate may outlive the original
             left = (_route(each.source, each.to, each.message) for each in step.flight)
             if route in left:
-                network.flying[route].append(network.messages[ended - 1])
+                network.in_flight[route].append(network.messages[ended - 1])
     sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(step))
     return Passed(received, tuple(sent))
 

@@ -1,7 +1,7 @@
-"""From a live run to a :class:`~paxiom.model_check.traces.format.TraceDocument`.
+"""Convert a trace to a :class:`~paxiom.model_check.traces.format.TraceDocument`.
 
-Besides what happened, a document records what properties read, which of them each step violates or
-satisfies for the first time, and the quorums that its handler found.
+Besides the steps, a document records the observations that properties read, the properties that
+each step violates or first satisfies, and the quorums that each handler found.
 """
 
 import copy
@@ -74,13 +74,13 @@ def trace_document(model: Model, violation: Violation, *, shortest: bool = True)
     return _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
 
 
-def inconclusive_document(model: Model, owed: Violation) -> TraceDocument:
-    """Return a run that leaves the bounds before it satisfies a property of whole runs."""
-    return _document(model, owed.trace, "INCONCLUSIVE", owed, shortest=False)
+def inconclusive_document(model: Model, pending: Violation) -> TraceDocument:
+    """Return the document of a trace that leaves the bounds with a temporal property pending."""
+    return _document(model, pending.trace, "INCONCLUSIVE", pending, shortest=False)
 
 
 def behaviour_document(model: Model, trace: Trace) -> TraceDocument:
-    """Return a run as a trace document without a violation."""
+    """Return the document of a trace that violates nothing."""
     return _document(model, trace, "EXAMPLE", None, shortest=True)
 
 
@@ -109,7 +109,7 @@ def _document(
         initial=initial,
         steps=steps,
         evidence=_evidence(end_model, end, prop) if shown else [],
-        cycle=None if end.cycle_start is None else _loop(end_model, end, len(trace) - len(end)),
+        cycle=None if end.cycle_start is None else _cycle(end_model, end, len(trace) - len(end)),
         bound=trace.steps[-1].pruned_by if trace.steps else None,
         gst=trace.gst,
     )
@@ -130,7 +130,7 @@ def _property(
 
 
 def summary_of(model: Model) -> ModelSummary:
-    """Describe what is checked and within which bounds."""
+    """Summarize a model and its bounds."""
     requests = model.requests
     network = msgspec.convert(
         replace(model.network, partitioned=()), NetworkSummary, from_attributes=True
@@ -164,9 +164,9 @@ def summary_of(model: Model) -> ModelSummary:
 
 
 def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]:
-    """Return the initial state and the steps of a run as records."""
+    """Return the initial state and the steps of a trace as records."""
     missing = [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
-    trace = _without_idle_lies(trace)
+    trace = _without_undelivered(trace)
     routes = _routes(model, trace)
     _, flight = next(routes)
     initial = InitialRecord(
@@ -220,23 +220,23 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
     return initial, steps
 
 
-def _without_idle_lies(trace: Trace) -> Trace:
-    """Leave out what faulty nodes send to no effect: all that does not arrive."""
+def _without_undelivered(trace: Trace) -> Trace:
+    """Omit the messages of Byzantine nodes that are never delivered."""
     outcomes = [step.outcome for step in trace.steps]
-    lying = [each for each in outcomes if each.local.status is Status.BYZANTINE]
-    if not lying:
+    byzantine = [each for each in outcomes if each.local.status is Status.BYZANTINE]
+    if not byzantine:
         return trace
     honest = {envelope for envelope, _ in trace.initial.flight}
-    honest.update(*(each.sent for each in outcomes if each not in lying))
+    honest.update(*(each.sent for each in outcomes if each not in byzantine))
     arriving = {step.event.envelope for step in trace.steps if isinstance(step.event, Deliver)}
-    idle = {envelope for each in lying for envelope in each.sent} - honest - arriving
+    undelivered = {envelope for each in byzantine for envelope in each.sent} - honest - arriving
     steps = []
     for step, outcome in zip(trace.steps, outcomes, strict=True):
         state, done = step.target, outcome.done
         if state:
-            flight = frozenset(each for each in state.flight if each[0] not in idle)
+            flight = frozenset(each for each in state.flight if each[0] not in undelivered)
             state = replace(state, flight=flight)
-        if outcome in lying:
+        if outcome in byzantine:
             used = {(each.source, each.to, each.message) for each in arriving - honest}
             done = tuple(
                 each
@@ -249,11 +249,11 @@ def _without_idle_lies(trace: Trace) -> Trace:
 
 
 def _routes(model: Model, trace: Trace) -> Iterator[tuple[NodeId | None, Flight]]:
-    """Return the messages in flight at first, then for each step its sender and those after it.
+    """Yield (sender, messages in flight) for the initial state and then for each step.
 
-    Senders that the network forgets are restored, so that a reader sees who sent what. Of equal
-    messages, the one from the first node arrives first. Who sent what was in flight before the run
-    is known only if the run begins with the first boots.
+    If the network does not track senders, they are reconstructed for display. Among equal messages,
+    the one from the first node is delivered first. The senders of initial messages are known only
+    if the trace starts in the model's initial state.
     """
     flight, forgets = trace.initial.flight, not model.network.senders
     if forgets and trace.initial == initial_state(model):
@@ -294,7 +294,7 @@ def _first_satisfied(model: Model, state: GlobalState, missing: list[Property]) 
 
 
 def _violated(phases: Iterable[Model], before: GlobalState, step: Transition) -> list[str]:
-    """Return what a step violates; once the network is calm, more is asked."""
+    """Return the properties that a step violates, including those that apply only after GST."""
     if step.target is None:
         return [RAISED]
     return [
@@ -325,11 +325,11 @@ def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
     return sorted(found, key=lambda e: sort_key([e.source, e.to, e.message, e.copies]))
 
 
-# --- loops -------------------------------------------------------------------------------------
+# --- lassos ------------------------------------------------------------------------------------
 
 
-def _loop(model: Model, trace: Trace, earlier: int) -> CycleRecord:
-    """Record the loop of a run; ``earlier`` steps were taken before it."""
+def _cycle(model: Model, trace: Trace, earlier: int) -> CycleRecord:
+    """Record the cycle of a lasso; ``earlier`` steps precede ``trace``."""
     assert trace.cycle_start is not None
     before = trace.steps[trace.cycle_start - 1].target if trace.cycle_start else trace.initial
     return CycleRecord(
@@ -364,15 +364,15 @@ def _event(step: Transition) -> dict[str, Any]:
 
 
 @dataclass(frozen=True, eq=False)
-class _Watched:
-    """A quorum system that records the quorums it is asked about."""
+class _RecordingQuorums:
+    """Wraps a quorum system to record every set that it accepts as a quorum."""
 
     name: str
     system: QuorumSystem
     found: dict[tuple[str, frozenset[NodeId]], None] = field(default_factory=dict)
 
     def is_quorum(self, nodes: AbstractSet[NodeId]) -> bool:
-        """Answer as the system does."""
+        """Delegate to the wrapped system."""
         if self.system.is_quorum(nodes):
             self.found[self.name, frozenset(nodes)] = None
             return True
@@ -384,8 +384,8 @@ def _quorums(model: Model, local: LocalState, step: Transition) -> list[QuorumRe
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
     protocol = copy.copy(model.protocol)
     for name, system in _quorum_systems(model):
-        # Not dataclasses.replace: what __post_init__ has worked out, or refuses, stays as it is.
-        object.__setattr__(protocol, name, _Watched(name, system, found))
+        # Not dataclasses.replace: that would run __post_init__ and its validation again.
+        object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
     watched = replace(model, protocol=protocol)
     for _ in outcomes(watched, step.node, local, step.event):
         break
@@ -406,7 +406,7 @@ def _quorum_systems(model: Model) -> Iterator[tuple[str, QuorumSystem]]:
 
 
 def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[EvidenceRecord]:
-    """Return what ``prop`` read when it was violated; for an error, the state it was raised in."""
+    """Return the values that violate ``prop``; for an exception, the state of the failing node."""
     before, after = _last_two(trace)
     if prop is None:
         node = trace.steps[-1].node
@@ -438,9 +438,9 @@ def _explained(model: Model, trace: Trace, prop: Property | None) -> tuple[str |
     """Return why ``prop`` is false at the end of ``trace``, and the parts that contradict."""
     if prop is None or prop.explain is None:
         return None, []
-    places, question = _violation(model, trace, prop)
+    places, arguments = _violation(model, trace, prop)
     names = () if prop.subject is Subject.HISTORY else (tuple(model.nodes[at] for at in places),)
-    found = call_user_code(lambda: f"explain of {prop.name!r}", prop.explain, *names, *question)
+    found = call_user_code(lambda: f"explain of {prop.name!r}", prop.explain, *names, *arguments)
     return found.description, to_json(found.parts)
 
 
@@ -460,10 +460,10 @@ def _violation(
         place = model.nodes.index(trace.steps[-1].node)
         return (place,), (visible(earlier[place]), visible(nodes[place]))
     for group in prop.subject.groups(len(nodes)):
-        questions = prop.subject.arguments(tuple(nodes[at] for at in group), after.history)
-        for places, question in zip((group, group[::-1]), questions, strict=False):
-            if not evaluate_property(prop, *question):
-                return places, question
+        candidates = prop.subject.arguments(tuple(nodes[at] for at in group), after.history)
+        for places, arguments in zip((group, group[::-1]), candidates, strict=False):
+            if not evaluate_property(prop, *arguments):
+                return places, arguments
     raise ModelError(
         f"{model.name}: {prop.name!r} was violated, but holds when it is evaluated again"
     )

@@ -1,11 +1,11 @@
-"""A trace as a whole: which message came from where, and which steps mattered.
+"""Causal analysis of a trace: the fate of each message, and the steps relevant to the violation.
 
-A trace document records, step by step, what a node did. From that follows where each message was
-sent and whether it arrived, which steps caused a step, and so which steps matter to the violation.
+A trace document records what each step did. From that, this module derives where each message was
+sent, whether it arrived, and which steps caused which.
 
-The steps that matter are the last, those at which what the violated property reads has changed, and
-all their causes. Taken without the others, they violate the property all the same. To a property of
-whole runs, every step matters: without it, another might have to be taken.
+The relevant steps are the last step, the steps that changed a value the violated property reads,
+and their causal past. These steps alone still violate the property. For a temporal property every
+step is relevant, because omitting one could make the behaviour unfair.
 """
 
 from collections.abc import Iterator
@@ -20,7 +20,7 @@ from paxiom.model_check.traces.why import why
 
 @dataclass(frozen=True, slots=True)
 class CausalStep:
-    """A step and its place among the others; messages are given by their numbers."""
+    """A step with its causes and its messages, which are given by number."""
 
     number: int
     node: str
@@ -32,17 +32,17 @@ class CausalStep:
 
 @dataclass(frozen=True, slots=True)
 class Story:
-    """What follows from a trace as a whole."""
+    """The causal analysis of a trace."""
 
     nodes: tuple[str, ...]
     messages: tuple[Message, ...]
     moments: tuple[CausalStep, ...]
     why: tuple[str, ...]
-    ending: str | None  # how the run goes on after its last step
+    ending: str | None  # how the behaviour continues after its last step
 
 
 def story(document: TraceDocument) -> Story:
-    """Analyse a trace; refuse one that delivers what was never sent."""
+    """Analyse a trace; raise TraceFileError if it delivers a message that was never sent."""
     try:
         return _story(document)
     except RecursionError:
@@ -76,7 +76,7 @@ def _story(document: TraceDocument) -> Story:
 
 
 def ending(document: TraceDocument) -> str | None:
-    """Say how a run goes on after its last step, if that is known."""
+    """Describe how the behaviour continues after its last step, if that is known."""
     last, loop = len(document.steps), document.cycle
     if document.bound:
         return f"step {last} leaves the bound {document.bound!r}"
@@ -92,7 +92,7 @@ def ending(document: TraceDocument) -> str | None:
 
 
 def _seeds(document: TraceDocument) -> Iterator[int]:
-    """Return the last step, and those at which what the property read has changed."""
+    """Yield the last step, and the steps that changed a value that the property reads."""
     steps = document.steps
     if steps:
         yield steps[-1].number

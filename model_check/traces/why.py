@@ -1,8 +1,8 @@
-"""Why a property is violated: its witnesses, and the quorums behind them.
+"""Explain a violation by the conflicting events and the quorums behind them.
 
-A property explains its violation and names the parts of the history that contradict each other.
-Each part was put there by a step. If the handler of that step found a quorum, the explanation lists
-its members and what each had sent, and where two such quorums intersect, or that they do not.
+A property names the entries of the history that contradict each other. Each entry was recorded by
+some step. If that step's handler found a quorum, the explanation lists the members and the message
+from each, and shows whether and where two such quorums intersect.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -17,8 +17,8 @@ from paxiom.model_check.traces.messages import Message
 
 
 @dataclass(frozen=True, slots=True)
-class _Count:
-    """A step at which a node found a quorum, and the message that it counted of each member."""
+class _FoundQuorum:
+    """A step at which a node found a quorum, and the message that it counted from each member."""
 
     step: int
     node: str
@@ -55,7 +55,7 @@ def why(
     messages: tuple[Message, ...],
     causes: Mapping[int, set[int]],
 ) -> Iterator[str]:
-    """Explain the violation: the witnesses, then the quorums behind them."""
+    """Explain the violation: the property's own explanation, then the quorums behind it."""
     prop = document.property
     if prop is None:
         return
@@ -66,13 +66,13 @@ def why(
     counts = [_count(document, messages, step) for _, step in sorted(found.items())]
     yield from (each.description() for each in counts)
     for one, other in pairwise(counts):
-        yield from _meeting(one, other)
+        yield from _intersection(one, other)
         for count, rival in ((one, other), (other, one)):
             yield from _missed(document, count, past([rival.step], causes) - {rival.step})
 
 
-def _meeting(one: _Count, other: _Count) -> Iterator[str]:
-    """Describe where two quorums intersect, and what their common members did."""
+def _intersection(one: _FoundQuorum, other: _FoundQuorum) -> Iterator[str]:
+    """Describe the intersection of two quorums, and what its members did."""
     shared = [member for member in one.members if member in other.members]
     if not shared:
         yield f"The quorums {_set(one.members)} and {_set(other.members)} share no node."
@@ -80,8 +80,8 @@ def _meeting(one: _Count, other: _Count) -> Iterator[str]:
         yield f"Both quorums have {member}, which {one.reason(member)} and {other.reason(member)}."
 
 
-def _missed(document: TraceDocument, count: _Count, steps: set[int]) -> Iterator[str]:
-    """Describe the quorums found in ``steps`` that do not meet the one of ``count``."""
+def _missed(document: TraceDocument, count: _FoundQuorum, steps: set[int]) -> Iterator[str]:
+    """Describe the quorums found in ``steps`` that are disjoint from that of ``count``."""
     for step in document.steps:
         for each in step.quorums if step.number in steps else ():
             if not set(each.members) & set(count.members):
@@ -112,8 +112,10 @@ def _contains(value: Json, part: Json) -> bool:
     return bool(value == part or any(_contains(each, part) for each in inner))
 
 
-def _count(document: TraceDocument, messages: tuple[Message, ...], step: StepRecord) -> _Count:
-    """Find the message that a node counted of each member: of the kind that it just received."""
+def _count(
+    document: TraceDocument, messages: tuple[Message, ...], step: StepRecord
+) -> _FoundQuorum:
+    """Find the message counted from each member, assuming it is of the kind just received."""
     node, number, received = step.node, step.number, step.message
     begun = max(
         (
@@ -134,7 +136,7 @@ def _count(document: TraceDocument, messages: tuple[Message, ...], step: StepRec
         ]
         if found:
             heard[member] = max(found, key=lambda each: each[:2])[2]
-    return _Count(number, node, _quorum(quorum), tuple(quorum.members), heard)
+    return _FoundQuorum(number, node, _quorum(quorum), tuple(quorum.members), heard)
 
 
 def _listed(names: list[str]) -> str:

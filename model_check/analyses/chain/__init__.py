@@ -1,1 +1,1 @@
-"""The chain from the code to its safety: refinement, proofs, and theorems about quorums."""
+"""End-to-end verification of an implementation: refinement, proofs and quorum theorems."""

@@ -1,12 +1,13 @@
-"""The chain from the code to its safety, link by link.
+"""The chain of arguments from an implementation to its safety.
 
-1. The code refines a spec: every step within bounds, by a search.
-2. The spec is safe: any number of nodes, by solvers.
-3. What the spec assumes of quorums is true: any number of nodes, by theorems about counts.
-4. The spec, where it is known as one, is consensus, or a replicated log: any number of nodes.
-5. The model's own properties hold: within bounds, by a second search.
+1. The code refines a spec: by model checking, within bounds.
+2. The spec is safe: by SMT solvers, for any number of nodes.
+3. The spec's quorum axioms hold: by cardinality theorems, for any number of nodes.
+4. The spec refines consensus or a replicated log, if such a mapping exists: for any number of
+nodes.
+5. The model's own properties hold: by a second search, within bounds.
 
-Each link says what it claims and what it assumes. A chain holds if every link does.
+Each link states its claim and its assumptions. The chain holds if every link does.
 """
 
 import time
@@ -58,7 +59,7 @@ LINKS: Final = {  # from verdicts on proofs
 
 
 def chain_of(name: str, system: System, links: list[ChainLink]) -> ChainRecord:
-    """Make a chain of its links; it is as good as the worst of them."""
+    """Combine links into a chain, whose verdict is the worst of theirs."""
     verdict = worst(each.verdict for each in links)
     if verdict is ChainVerdict.ASSUMED:
         verdict = ChainVerdict.INCOMPLETE
@@ -69,7 +70,7 @@ def chain_of(name: str, system: System, links: list[ChainLink]) -> ChainRecord:
 
 
 def missing_properties(model: Model, system: System) -> list[str]:
-    """Name the properties of a refinement that a model does not have."""
+    """Return the properties that a refinement requires but ``model`` lacks."""
     names = {each.name for each in model.properties}
     return [each for each in required(system) if each not in names]
 
@@ -114,7 +115,7 @@ def properties_link(model: Model, result: Result) -> ChainLink:
 
 
 def no_instance_link(name: str, system: System, message: str) -> ChainLink:
-    """Return the broken link of a model that is not an instance of the spec."""
+    """Return the failed link of a model that is not an instance of the spec."""
     scope = "none: the model is not an instance of the spec"
     return _refinement(name, system, scope, ChainVerdict.FAILED, message)
 
@@ -148,7 +149,7 @@ def _refinement(
 
 
 def proved_links(scope: Scope, how: Options, watch: Counting) -> Iterator[ChainLink]:
-    """Prove link after link, until one is interrupted."""
+    """Prove links 2 to 4 in order, stopping if one is interrupted."""
     system = scope.system
     proofs = prove_spec(system.name, system, how, watch)
     safety = "; ".join(f"{name}: {text(formula)}" for name, formula in system.safety.items())
@@ -224,7 +225,7 @@ def _axiom(scope: Scope, name: str, *, cross_check: bool) -> Axiom:
 
 
 def _abstraction_of(system: System) -> Abstraction | None:
-    """Return the simpler spec that a built-in spec refines; a changed copy is not built in."""
+    """Return the abstraction that ``system`` refines, if it is an unmodified built-in spec."""
     own = list(system_lines(system))
     for name, abstraction in ABSTRACTIONS.items():
         if list(system_lines(SPECS[name]().system)) == own:

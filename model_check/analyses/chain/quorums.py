@@ -16,13 +16,13 @@ from paxiom.proofs.quorum import THEOREMS, prove
 from paxiom.proofs.quorum.counting import Statement, shown
 from paxiom.proofs.solving import in_parallel
 
-QUORUM: Final = "quorum"  # what the theorems are called on the command line
+QUORUM: Final = "quorum"  # the name of the theorems on the command line
 
 
 def prove_quorums(
     count: Callable[[int], None], *, cross_check: bool, workers: int | None = None
 ) -> QuorumProofs:
-    """Prove all theorems; after Ctrl-C, return what is known."""
+    """Prove all theorems; after Ctrl-C, return the results so far."""
     began, complete = time.perf_counter(), True
     found: list[Theorem] = []
     try:
@@ -46,7 +46,7 @@ def prove_quorums(
 
 
 def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
-    """Prove a theorem, and refute it with each of its rules loosened by one."""
+    """Prove a theorem, and check that it is tight: loosening any hypothesis by one refutes it."""
     proof = prove(statement, cross_check=cross_check)
     looser = [_loosened(statement, place) for place in range(len(statement.hypotheses))]
     outcomes = {each.outcome for each in looser}
@@ -83,5 +83,5 @@ def _loosened(statement: Statement, place: int) -> LooserRule:
 
 
 def theorem_lines() -> list[str]:
-    """Write the theorems as mathematics."""
+    """Return the theorems in mathematical notation."""
     return [QUORUM, "", *(f"  {name}: {each}" for name, each in THEOREMS.items())]

@@ -1,4 +1,4 @@
-"""What proofs and chains report: the JSON of ``paxiom prove`` and ``paxiom verify``.
+"""Records of proofs and chains: the JSON of ``paxiom prove`` and ``paxiom verify``.
 
 Nothing here imports :mod:`paxiom.proofs`, so that a report can be shown without loading a solver.
 """
@@ -39,7 +39,7 @@ AnyVerdict = TypeVar("AnyVerdict", ProofVerdict, ChainVerdict)
 
 
 def worst(verdicts: Iterable[AnyVerdict]) -> AnyVerdict:
-    """Return the verdict that decides."""
+    """Return the worst of ``verdicts``."""
     return min(verdicts, key=lambda each: list(each.__class__.__members__).index(each.name))
 
 
@@ -55,7 +55,7 @@ class ProofRecord(Struct, frozen=True, kw_only=True):
     seconds: float
     resources: int  # units of Z3's rlimit
     seeds: int  # further seeds with which it was proved
-    reason: str  # for an unknown
+    reason: str  # why the solver returned unknown
     cycle: list[str]  # of quantifier alternations; empty if the obligation is in EPR
     counterexample: list[tuple[str, str]]  # labels and lines
 
@@ -69,10 +69,10 @@ class ProofRecord(Struct, frozen=True, kw_only=True):
 
 
 class VacuityRecord(Struct, frozen=True, kw_only=True):
-    """Something that must be possible, or the proofs are vacuous."""
+    """A vacuity check: a formula that must be satisfiable for the proofs to be meaningful."""
 
     name: str
-    possible: bool | None  # None: the solver does not know
+    possible: bool | None  # None: the solver returned unknown
     trace: list[str]
 
 
@@ -82,13 +82,13 @@ class OmissionRecord(Struct, frozen=True, kw_only=True):
     kind: str
     name: str
     formula: str
-    needed: bool | None  # None: the solver does not know
+    needed: bool | None  # None: the solver returned unknown
     as_declared: bool
     breaks: str
 
 
 class SpecProofs(Struct, frozen=True, kw_only=True):
-    """All that is known about a spec."""
+    """The results of all proofs and checks of a spec."""
 
     name: str
     verdict: ProofVerdict
@@ -107,7 +107,7 @@ class SpecProofs(Struct, frozen=True, kw_only=True):
 
 
 class LooserRule(Struct, frozen=True, kw_only=True):
-    """A theorem with one rule loosened: there should be a counterexample."""
+    """A theorem with one hypothesis loosened, which should have a counterexample."""
 
     rule: str
     loosened: str
@@ -136,7 +136,7 @@ class Theorem(Struct, frozen=True, kw_only=True):
 
 
 class QuorumProofs(Struct, frozen=True, kw_only=True):
-    """The theorems that were tried, out of ``expected``."""
+    """The results for the quorum theorems; fewer than ``expected`` if interrupted."""
 
     name: str
     verdict: ProofVerdict
@@ -148,7 +148,7 @@ class QuorumProofs(Struct, frozen=True, kw_only=True):
 
 
 class ProofsRecord(Struct, frozen=True, kw_only=True):
-    """What ``paxiom prove --json`` prints."""
+    """The output of ``paxiom prove --json``."""
 
     format: str = "paxiom proofs"
     version: int = VERSION
@@ -172,7 +172,7 @@ class Axiom(Struct, frozen=True, kw_only=True):
 
 
 class ChainLink(Struct, frozen=True, kw_only=True):
-    """A claim, what it assumes, and the evidence for or against it."""
+    """A claim, its assumptions, and the evidence for or against it."""
 
     title: str
     claim: str
@@ -184,11 +184,11 @@ class ChainLink(Struct, frozen=True, kw_only=True):
     search: ResultRecord | None = None
     proofs: SpecProofs | None = None
     axioms: list[Axiom] = []
-    definitions: list[str] = []  # of the relations of a plainer spec
+    definitions: list[str] = []  # of the relations of the abstract spec
 
 
 class ChainRecord(Struct, frozen=True, kw_only=True):
-    """What ``paxiom verify --json`` prints."""
+    """The output of ``paxiom verify --json``."""
 
     format: str = "paxiom chain"
     version: int = VERSION

@@ -1,4 +1,4 @@
-"""Prove specs, check that the proofs are not vacuous, and audit what they need."""
+"""Prove specs, check the proofs for vacuity, and audit which formulas they need."""
 
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -45,8 +45,8 @@ def prove_spec(
 ) -> SpecProofs:
     """Prove a spec and check it for vacuity, or prove that it refines ``abstraction``.
 
-    ``audit`` also finds out what the proofs need, if all of them hold. After Ctrl-C, return what is
-    known.
+    With ``audit``, if all proofs succeed, also determine which formulas they need. After Ctrl-C,
+    return the results so far.
     """
     proofs: list[ProofRecord] = []
     checks: list[VacuityRecord] = []

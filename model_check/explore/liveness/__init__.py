@@ -1,1 +1,1 @@
-"""Properties of whole runs: what every fair run does in the end."""
+"""Liveness checking: temporal properties of fair behaviours."""

@@ -1,4 +1,4 @@
-"""Properties of whole runs, asked of all states that a search has visited."""
+"""Check temporal properties on the state graph of a completed search."""
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -26,7 +26,7 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind as PropertyKind
 from paxiom.spec.property import Property, Subject, visible
 
-LAPS = 3  # of a loop that are taken, to see that it closes
+LAPS = 3  # times that a cycle is replayed, to confirm that it closes
 WORST_FIRST = (Verdict.VIOLATED, Verdict.INCONCLUSIVE, Verdict.HOLDS)
 
 Group = tuple[int, ...]  # positions of nodes
@@ -35,41 +35,41 @@ Group = tuple[int, ...]  # positions of nodes
 def check_liveness(
     states: States, visited: Iterable[GlobalState]
 ) -> tuple[LivenessResult | None, Violation | None]:
-    """Judge the properties of whole runs, given all states within the bounds."""
+    """Check the model's temporal properties, given all states within the bounds."""
     model = states.model
     if not model.temporal_properties:
         return None, None
     global_states = [*visited]
     graph = graph_of(states, global_states)
-    answers = [
+    results = [
         (prop, worst(check_groups(model, graph, global_states, prop).values()))
         for prop in model.temporal_properties
     ]
     lasting = any(True for _ in fair_sccs(graph, graph.reached.keys()))
     state = global_states.__getitem__
-    return concluded(answers, lambda run: trace_of(states, state, run), lasting=lasting)
+    return concluded(results, lambda behaviour: trace_of(states, state, behaviour), lasting=lasting)
 
 
 def concluded(
-    answers: Iterable[tuple[Property, GraphResult]],
+    results: Iterable[tuple[Property, GraphResult]],
     trace: Callable[[Behaviour], Trace],
     *,
     lasting: bool,
 ) -> tuple[LivenessResult, Violation | None]:
-    """Return what the answers say, with the first violation and the first exit from the bounds."""
-    obligations, runs = {}, dict[Verdict, tuple[Property, Trace]]()
-    for prop, answer in answers:
-        obligations[prop.name] = TemporalResult(answer.verdict, answer.pending)
-        if answer.run is not None and answer.verdict not in runs:
-            runs[answer.verdict] = prop, trace(answer.run)
-    violated, left = runs.get(Verdict.VIOLATED), runs.get(Verdict.INCONCLUSIVE)
-    return LivenessResult(obligations, left and left[1], lasting), violated and Violation.of(
+    """Combine per-property results, keeping the first violation and first exit from the bounds."""
+    properties, traces = {}, dict[Verdict, tuple[Property, Trace]]()
+    for prop, result in results:
+        properties[prop.name] = TemporalResult(result.verdict, result.pending)
+        if result.run is not None and result.verdict not in traces:
+            traces[result.verdict] = prop, trace(result.run)
+    violated, left = traces.get(Verdict.VIOLATED), traces.get(Verdict.INCONCLUSIVE)
+    return LivenessResult(properties, left and left[1], lasting), violated and Violation.of(
         *violated
     )
 
 
 def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
-    """Return the steps from ``global_states`` on; appends all states that follow, even just beyond."""
+    """Build the state graph; append each new successor, pruned or not, to ``global_states``."""
     numbers = {state: number for number, state in enumerate(global_states)}
     steps: list[list[tuple[int, Kind]]] = []
     fair: dict[Kind, Fairness] = {}
@@ -99,13 +99,13 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
 
 
 def corruptions(model: Model) -> set[Kind]:
-    """Return the kinds of step, as of :func:`kind_of`, that make a node Byzantine."""
+    """Return the actions (see :func:`kind_of`) that make a node Byzantine."""
     nodes = model.nodes if model.faults.byzantine else ()
     return {(node, BYZANTINE.label) for node in nodes}
 
 
 def steps_from(states: States, state: GlobalState) -> Iterator[tuple[Transition, GlobalState]]:
-    """Yield all steps from ``state`` with the states after them, even beyond the bounds."""
+    """Yield all steps from ``state`` with their successors, including those outside the bounds."""
     for step in states.successors(state):
         if step.pruned_by:
             yield step, beyond_bounds(states.model, state, step)
@@ -114,9 +114,9 @@ def steps_from(states: States, state: GlobalState) -> Iterator[tuple[Transition,
 
 
 def kind_of(model: Model, step: Transition) -> Kind:
-    """Return what fairness distinguishes: the node and the event, with its message.
+    """Return the action that a step belongs to for fairness: its node, event and message.
 
-    With unbounded rounds, messages or timers that differ only in rounds count as one.
+    With unbounded rounds, messages or timers that differ only in their rounds are one action.
     """
     if step.outcome.fault == BYZANTINE or (step.outcome.fault and model.rounds):
         return step.node, step.outcome.action
@@ -129,12 +129,14 @@ def kind_of(model: Model, step: Transition) -> Kind:
     return step.node, step.event, step.outcome.fault, fairness(model, step.event, step.outcome)
 
 
-def trace_of(states: States, global_state: Callable[[int], GlobalState], run: Behaviour) -> Trace:
-    """Take the steps of ``run`` through the real handlers, and its loop again and again."""
-    model, loop = states.model, run.cycle or ()
-    taken = (*run.stem, *loop * LAPS)
-    ends = [*(state for state, _ in taken), run.end][1:]
-    here = start = states.starts[global_state(taken[0][0] if taken else run.end)]
+def trace_of(
+    states: States, global_state: Callable[[int], GlobalState], behaviour: Behaviour
+) -> Trace:
+    """Replay ``behaviour`` through the real handlers, taking its cycle ``LAPS`` times."""
+    model, cycle = states.model, behaviour.cycle or ()
+    taken = (*behaviour.stem, *cycle * LAPS)
+    ends = [*(state for state, _ in taken), behaviour.end][1:]
+    here = start = states.starts[global_state(taken[0][0] if taken else behaviour.end)]
     steps = []
     for (_, kind), end in zip(taken, ends, strict=True):
         step, here = next(
@@ -145,8 +147,8 @@ def trace_of(states: States, global_state: Callable[[int], GlobalState], run: Be
             == (states.lowered(after) if step.pruned_by else states.renamed(after))
         )
         steps.append(replace(step, target=here))
-    shown = steps[: len(run.stem) + len(loop)]
-    return Trace(start, tuple(shown), None if run.cycle is None else len(run.stem))
+    shown = steps[: len(behaviour.stem) + len(cycle)]
+    return Trace(start, tuple(shown), None if behaviour.cycle is None else len(behaviour.stem))
 
 
 def groups_of(model: Model, prop: Property) -> list[Group]:
@@ -188,10 +190,10 @@ def check_groups(
     return found
 
 
-def worst(answers: Iterable[GraphResult]) -> GraphResult:
-    """Return the first of the worst answers, preferring one that is not vacuous."""
+def worst(results: Iterable[GraphResult]) -> GraphResult:
+    """Return the first result with the worst verdict, preferring one that is not vacuous."""
     return min(
-        answers,
+        results,
         key=lambda each: (WORST_FIRST.index(each.verdict), not each.pending),
         default=GraphResult(Verdict.HOLDS, 0),
     )

@@ -1,7 +1,7 @@
-"""Infinite runs through a finite graph of states: which are fair, and what they do.
+"""Fair-cycle detection and temporal properties on an explicit state graph.
 
-A step that changes nothing is none: it neither makes its kind possible nor counts as taken. A run
-may stay in a state for ever, which is fair only if no step of a fair kind is possible there.
+Stuttering steps are ignored: they neither enable an action nor count as taking it. A behaviour may
+stutter forever in a state, which is fair only if no fair action is enabled there.
 """
 
 from collections import deque
@@ -14,19 +14,20 @@ from itertools import islice
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
 
-Kind = Hashable  # of a step: what happens at which node
-MAX_STARTS = 100  # of loops, nearest to the initial states, from which the shortest run is chosen
+Kind = Hashable  # an action: an event at a node
+MAX_STARTS = 100  # candidate cycle starts to try when choosing the shortest lasso
 
 
 @dataclass(frozen=True)
 class Graph:
-    """States by number, and the steps that change them.
+    """A state graph: numbered states, and edges labelled with actions.
 
-    Steps from the states in ``beyond`` are not known: they lie outside the bounds. ``raising`` are
-    steps (state, kind) that change the rounds alone, so that they lead back to their state.
+    The states in ``beyond`` lie outside the bounds, so their successors are unknown. ``raising``
+    holds the edges (state, action) that only increase rounds: they are self-loops after
+    renumbering, but not stuttering steps.
     """
 
-    steps: Sequence[Sequence[tuple[int, Kind]]]  # of each state: (next state, kind)
+    steps: Sequence[Sequence[tuple[int, Kind]]]  # per state: (successor, action)
     fairness: Mapping[Kind, Fairness]
     beyond: frozenset[int] = frozenset()
     initial: tuple[int, ...] = (0,)
@@ -35,7 +36,7 @@ class Graph:
     setup: AbstractSet[Kind] = frozenset()  # precede a behaviour: they choose the Byzantine nodes
 
     def changes(self, state: int) -> Iterator[tuple[int, Kind]]:
-        """Yield the steps that change something."""
+        """Yield the non-stuttering steps from ``state``."""
         return (
             (to, kind)
             for to, kind in self.steps[state]
@@ -43,7 +44,7 @@ class Graph:
         )
 
     def possible(self, state: int) -> set[Kind]:
-        """Return the fair kinds of step that are possible in ``state``."""
+        """Return the fair actions that are enabled in ``state``."""
         return {kind for _, kind in self.changes(state) if kind in self.fairness}
 
     @cached_property
@@ -59,13 +60,13 @@ class Graph:
 
 @dataclass(frozen=True)
 class Behaviour:
-    """An infinite run: a stem, and a loop that is repeated for ever.
+    """A lasso: a stem followed by a cycle that repeats forever.
 
-    Each step is (state before, kind). With an empty loop, the run stays in ``end``.
+    Each step is (source state, action). If the cycle is empty, the behaviour stutters in ``end``.
     """
 
     stem: tuple[tuple[int, Kind], ...]
-    cycle: tuple[tuple[int, Kind], ...] | None  # None: the run leaves the bounds instead
+    cycle: tuple[tuple[int, Kind], ...] | None  # None if the path leaves the bounds instead
     end: int  # the state after the last step
 
     def __len__(self) -> int:
@@ -74,13 +75,11 @@ class Behaviour:
 
 @dataclass(frozen=True)
 class GraphResult:
-    """What the runs of a graph say about a property."""
+    """The verdict on a property for one state graph."""
 
     verdict: Verdict
-    pending: int  # states within the bounds that do not satisfy it yet
-    run: Behaviour | None = (
-        None  # that violates the property, or leaves the bounds before it is satisfied
-    )
+    pending: int  # the number of states within the bounds where the property is pending
+    run: Behaviour | None = None  # a counterexample, or a path that leaves the bounds
 
 
 # --- paths -------------------------------------------------------------------------------------
@@ -97,7 +96,8 @@ def paths(
 ) -> Paths:
     """Find shortest paths from ``sources``, through states of ``within`` if given.
 
-    The search takes the steps that it ``follows``, up to the nearest state where ``until`` is true.
+    The search takes only actions that satisfy ``follows``, and stops at the nearest state that
+    satisfies ``until``.
     """
     before: dict[int, tuple[int, Kind] | None] = {
         state: None for state in sources if within is None or state in within
@@ -120,7 +120,7 @@ def path(before: Paths, state: int) -> tuple[tuple[int, Kind], ...]:
     return tuple(reversed(steps))
 
 
-# --- fair runs ---------------------------------------------------------------------------------
+# --- fair SCCs ---------------------------------------------------------------------------------
 
 
 def sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
@@ -135,17 +135,17 @@ def sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
 
 
 def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
-    """Yield the sets of states within ``region`` that a fair run can visit again and again.
+    """Yield the SCCs within ``region`` that a fair behaviour can stay in forever.
 
-    If a fair kind is possible everywhere in a component and never taken within it, no part of the
-    component can do better. If a strongly fair kind is possible somewhere and never taken, a fair
-    run avoids the states where it is possible; the rest is examined again.
+    If a fair action is enabled throughout an SCC but never taken inside it, no subset of the SCC is
+    fair. If a strongly fair action is enabled somewhere in it but never taken, the states that
+    enable the action are removed and the remainder is decomposed again.
     """
     waiting = [set(region) - graph.beyond]
     while waiting:
-        for component in sccs(graph, waiting.pop()):
-            possible = {state: graph.possible(state) for state in component}
-            taken = {kind for s in component for to, kind in graph.changes(s) if to in component}
+        for scc in sccs(graph, waiting.pop()):
+            possible = {state: graph.possible(state) for state in scc}
+            taken = {kind for s in scc for to, kind in graph.changes(s) if to in scc}
             if set.intersection(*possible.values()) - taken:
                 continue
             starved = {
@@ -154,9 +154,9 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
                 if graph.fairness[kind] is Fairness.STRONG
             }
             if starved:
-                waiting.append({s for s in component if not possible[s] & starved})
+                waiting.append({s for s in scc if not possible[s] & starved})
             else:
-                yield component
+                yield scc
 
 
 # --- properties --------------------------------------------------------------------------------
@@ -170,34 +170,34 @@ def leads_to(
 ) -> GraphResult:
     """Check that after ``start``, every fair behaviour reaches ``goal`` or stays in ``exempt``."""
     rest = graph.reached.keys() - goal
-    owing = paths(graph, sorted(rest & start), rest, follows=lambda kind: kind not in graph.setup)
-    return _judged(graph, owing, owing.keys() - exempt, fair_sccs(graph, owing.keys()))
+    pending = paths(graph, sorted(rest & start), rest, follows=lambda kind: kind not in graph.setup)
+    return _verdict(graph, pending, pending.keys() - exempt, fair_sccs(graph, pending.keys()))
 
 
 def eventually_always(graph: Graph, goal: AbstractSet[int]) -> GraphResult:
-    """Answer whether every fair run stays within ``goal`` from some state on."""
-    owing = graph.reached.keys() - goal
-    lasting = fair_sccs(graph, graph.reached.keys())
-    return _judged(graph, graph.reached, owing, lasting)
+    """Check that every fair behaviour eventually stays within ``goal``."""
+    pending = graph.reached.keys() - goal
+    fair = fair_sccs(graph, graph.reached.keys())
+    return _verdict(graph, graph.reached, pending, fair)
 
 
 def stays_reachable(
     graph: Graph, goal: AbstractSet[int], exempt: AbstractSet[int] = frozenset()
 ) -> GraphResult:
     """Check that ``goal`` is reachable without passive steps from every state not ``exempt``."""
-    owing = graph.reached.keys() - goal - graph.beyond - exempt
-    surely = leading_to(graph, goal & graph.reached.keys(), graph.passive)
-    perhaps = leading_to(graph, surely | (graph.beyond & graph.reached.keys()), graph.passive)
-    for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.INCONCLUSIVE, surely)):
+    pending = graph.reached.keys() - goal - graph.beyond - exempt
+    certain = leading_to(graph, goal & graph.reached.keys(), graph.passive)
+    optimistic = leading_to(graph, certain | (graph.beyond & graph.reached.keys()), graph.passive)
+    for verdict, leading in ((Verdict.VIOLATED, optimistic), (Verdict.INCONCLUSIVE, certain)):
         for state in graph.reached:
             if state not in leading and state not in exempt:
                 run = Behaviour(path(graph.reached, state), None, state)
-                return GraphResult(verdict, len(owing), run)
-    return GraphResult(Verdict.HOLDS, len(owing))
+                return GraphResult(verdict, len(pending), run)
+    return GraphResult(Verdict.HOLDS, len(pending))
 
 
 def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Kind] = ()) -> set[int]:
-    """Return the reachable states from which a path ``without`` some steps leads to ``goal``."""
+    """Return the reachable states that can reach ``goal`` without the actions in ``without``."""
     before: dict[int, list[int]] = {state: [] for state in graph.reached}
     for state in graph.reached:
         for to, kind in graph.changes(state):
@@ -227,37 +227,38 @@ def at_terminal_states(graph: Graph, goal: AbstractSet[int]) -> GraphResult:
     return GraphResult(Verdict.HOLDS, len(ends))
 
 
-def _judged(
-    graph: Graph, region: Paths, owing: AbstractSet[int], lasting: Iterable[set[int]]
+def _verdict(
+    graph: Graph, region: Paths, pending: AbstractSet[int], fair: Iterable[set[int]]
 ) -> GraphResult:
-    """Return the answer, which is no if a fair run comes back to a state of ``owing`` for ever.
+    """Return VIOLATED if a fair behaviour visits ``pending`` infinitely often.
 
-    It then does so within one of the ``lasting`` components of ``region``.
+    ``fair`` are the fair SCCs of ``region``, in one of which such a behaviour must end. Otherwise
+    the verdict is INCONCLUSIVE if ``region`` leaves the bounds, and HOLDS if it does not.
     """
-    run = _shortest(graph, region, owing, lasting)
+    run = _shortest(graph, region, pending, fair)
     if run is not None:
-        return GraphResult(Verdict.VIOLATED, len(owing - graph.beyond), run)
+        return GraphResult(Verdict.VIOLATED, len(pending - graph.beyond), run)
     for state in region:
         if state in graph.beyond:
             run = Behaviour(_stem(graph, region, state), None, state)
-            return GraphResult(Verdict.INCONCLUSIVE, len(owing - graph.beyond), run)
-    return GraphResult(Verdict.HOLDS, len(owing))
+            return GraphResult(Verdict.INCONCLUSIVE, len(pending - graph.beyond), run)
+    return GraphResult(Verdict.HOLDS, len(pending))
 
 
-# --- the run that is shown ---------------------------------------------------------------------
+# --- counterexamples ---------------------------------------------------------------------------
 
 
 def _stem(graph: Graph, region: Paths, state: int) -> tuple[tuple[int, Kind], ...]:
-    """Return the steps to ``state``, of which the last ones lie in ``region``."""
+    """Return a path from an initial state to ``state`` that ends with a path inside ``region``."""
     inside = path(region, state)
     return path(graph.reached, inside[0][0] if inside else state) + inside
 
 
 def _shortest(
-    graph: Graph, region: Paths, owing: AbstractSet[int], lasting: Iterable[set[int]]
+    graph: Graph, region: Paths, pending: AbstractSet[int], fair: Iterable[set[int]]
 ) -> Behaviour | None:
-    """Return a short run that ends in a fair loop from a state of ``owing``, if there is one."""
-    places = {state: component for component in lasting for state in component & owing}
+    """Return a short lasso whose fair cycle starts in ``pending``, if there is one."""
+    places = {state: scc for scc in fair for state in scc & pending}
     starts = ((state, places[state]) for state in region if state in places)
     return shortest(graph, starts, lambda state: _stem(graph, region, state))
 
@@ -267,23 +268,23 @@ def shortest(
     starts: Iterable[tuple[int, Container[int]]],
     stem: Callable[[int], tuple[tuple[int, Kind], ...]],
 ) -> Behaviour | None:
-    """Return a short run that ends in a fair loop, given where loops may start, nearest first.
+    """Return the shortest fair lasso among the first ``MAX_STARTS`` candidates.
 
-    With each state comes its component.
+    ``starts`` yields the states at which a cycle may start, nearest first, each with its SCC.
     """
     runs = (
-        Behaviour(stem(state), fair_cycle(graph, component, state), state)
-        for state, component in islice(starts, MAX_STARTS)
+        Behaviour(stem(state), fair_cycle(graph, scc, state), state)
+        for state, scc in islice(starts, MAX_STARTS)
     )
     return min(runs, key=len, default=None)
 
 
 @dataclass
 class _Walk:
-    """A closed walk through a component, from ``start`` to ``far`` and back."""
+    """A closed walk through an SCC, from ``start`` to ``far`` and back."""
 
     graph: Graph
-    component: Container[int]
+    scc: Container[int]
     start: int
     out: tuple[tuple[int, Kind], ...] = ()
     far: int = field(init=False)
@@ -293,45 +294,45 @@ class _Walk:
 
     @property
     def steps(self) -> tuple[tuple[int, Kind], ...]:
-        back = paths(self.graph, [self.far], self.component, self.start.__eq__)
+        back = paths(self.graph, [self.far], self.scc, self.start.__eq__)
         return self.out + path(back, self.start)
 
     def extend(self, is_wanted: Callable[[Kind, int], bool]) -> None:
-        """Go on to the nearest wanted step, (kind, next state), and take it."""
+        """Extend the walk through the nearest step (action, successor) that is wanted."""
 
         def wanted(state: int) -> Iterator[tuple[int, Kind]]:
             for to, kind in self.graph.changes(state):
-                if to in self.component and is_wanted(kind, to):
+                if to in self.scc and is_wanted(kind, to):
                     yield to, kind
 
-        before = paths(self.graph, [self.far], self.component, lambda state: any(wanted(state)))
+        before = paths(self.graph, [self.far], self.scc, lambda state: any(wanted(state)))
         state = next(state for state in before if any(wanted(state)))
         to, kind = next(wanted(state))
         self.out, self.far = (*self.out, *path(before, state), (state, kind)), to
 
 
-def fair_cycle(graph: Graph, component: Container[int], start: int) -> tuple[tuple[int, Kind], ...]:
-    """Return a short fair loop from ``start``: it takes detours until it owes no step."""
-    walk = _Walk(graph, component, start)
+def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int, Kind], ...]:
+    """Return a short fair cycle through ``start``, adding detours until no action is starved."""
+    walk = _Walk(graph, scc, start)
     while True:
         steps = walk.steps
         states = [state for state, _ in steps] or [start]
-        owed = _owed(graph, states, {kind for _, kind in steps})
-        if not owed:
+        starved = _starved(graph, states, {kind for _, kind in steps})
+        if not starved:
             return steps
         walk.extend(
-            lambda kind, to, owed=owed: (  # type: ignore[misc]
-                kind in owed
+            lambda kind, to, starved=starved: (  # type: ignore[misc]
+                kind in starved
                 or any(
                     graph.fairness[each] is Fairness.WEAK and each not in graph.possible(to)
-                    for each in owed
+                    for each in starved
                 )
             )
         )
 
 
-def _owed(graph: Graph, states: Sequence[int], taken: AbstractSet[Kind]) -> set[Kind]:
-    """Return the fair kinds that a loop through ``states`` would have to take, and does not."""
+def _starved(graph: Graph, states: Sequence[int], taken: AbstractSet[Kind]) -> set[Kind]:
+    """Return the actions that fairness requires of a cycle through ``states`` but it omits."""
     possible = [graph.possible(state) for state in states]
     return {
         kind

@@ -1,4 +1,4 @@
-"""A run that repeats its last steps for ever: whether it can, is fair, and violates a property."""
+"""Validate a single lasso: check that its cycle closes, is fair and violates a property."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -24,25 +24,26 @@ from paxiom.spec.property import Property
 
 @dataclass(frozen=True, slots=True)
 class FairnessConstraint:
-    """A kind of step that is possible in a loop, or a timer that was before.
+    """An action that is enabled in a cycle, or a timer that was enabled in the stem.
 
-    The loop takes it at step number ``taken``, counted from 1, or need not, since it is not
-    possible after step ``disabled``. If neither is known, a fair run does not repeat the loop.
+    The constraint is met if the cycle takes the action (at step ``taken``, counted from 1) or
+    disables it (after step ``disabled``). If it does neither and the action is fair, the cycle is
+    unfair.
     """
 
     step: Transition
-    fairness: Fairness | None  # None: it may happen, and need not
+    fairness: Fairness | None  # None if the action need never be taken
     taken: int | None = None
     disabled: int | None = None
 
     @property
     def is_pending(self) -> bool:
-        """Whether a fair run would have to take it."""
+        """Whether the cycle starves this action, and is therefore unfair."""
         return self.fairness is not None and self.taken is None and self.disabled is None
 
 
 def closes(model: Model, trace: Trace) -> bool:
-    """Whether the steps of a loop can be taken again and again, always to the same states."""
+    """Whether the cycle of ``trace`` can be repeated, visiting the same states each time."""
     states, steps = States(model), trace.steps[trace.cycle_start :]
     global_states = [states.renamed(state) for state in _global_states(trace)]
     here: GlobalState | None = trace.end
@@ -64,7 +65,7 @@ def closes(model: Model, trace: Trace) -> bool:
 
 
 def fairness_constraints(model: Model, trace: Trace) -> list[FairnessConstraint]:
-    """Return what fairness asks of a loop: first what it does, in its order."""
+    """Return the fairness constraints on a cycle; those that it takes come first, in order."""
     return sorted(_constraints(model, trace), key=lambda each: each.taken or len(trace) + 1)
 
 
@@ -72,7 +73,7 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
     assert trace.cycle_start is not None
     states, global_states, first = States(model), _global_states(trace), trace.cycle_start
     repeated = global_states[first:-1] or global_states[-1:]
-    possible = [_possible(states, state) for state in repeated]
+    enabled = [_enabled(states, state) for state in repeated]
     taken = {
         kind_of(model, step): (number, step)
         for number, step in enumerate(trace.steps[first:], start=first + 1)
@@ -80,19 +81,19 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
     earlier = {
         kind: step
         for state in global_states[:first]
-        for kind, step in _possible(states, state).items()
+        for kind, step in _enabled(states, state).items()
         if isinstance(step.event, Fire)
     }
-    for kind, step in {**earlier, **{k: s for each in possible for k, s in each.items()}}.items():
+    for kind, step in {**earlier, **{k: s for each in enabled for k, s in each.items()}}.items():
         how = fairness(model, step.event, step.outcome)
         if how is None and not isinstance(step.event, ClientRequest | Recover):
-            continue  # faults and losses are not missed
+            continue  # nobody expects a fault or a loss to occur
         if kind in taken:
             number, step = taken[kind]  # noqa: PLW2901 - as it was taken
             yield FairnessConstraint(step, how, taken=number)
             continue
-        without = [at for at, each in enumerate(possible) if kind not in each]
-        needed = len(possible) if how is Fairness.STRONG else 1
+        without = [at for at, each in enumerate(enabled) if kind not in each]
+        needed = len(enabled) if how is Fairness.STRONG else 1
         after = (
             first + (without[0] or len(global_states) - 1 - first)
             if len(without) >= needed
@@ -102,35 +103,35 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
-    """Judge a property of whole runs by a single one; it is INCONCLUSIVE if the run ends too early."""
-    return worst(_answers(model, trace, prop).values()).verdict
+    """Evaluate a temporal property on one trace; INCONCLUSIVE if the trace ends too early."""
+    return worst(_results(model, trace, prop).values()).verdict
 
 
 def failing_group(model: Model, trace: Trace, prop: Property) -> Group:
     """Return the nodes for which ``trace`` violates a liveness property, or leaves it pending."""
-    answers = _answers(model, trace, prop)
-    failure = worst(answers.values())
-    return next(group for group, answer in answers.items() if answer is failure)
+    results = _results(model, trace, prop)
+    failure = worst(results.values())
+    return next(group for group, result in results.items() if result is failure)
 
 
-def _answers(model: Model, trace: Trace, prop: Property) -> dict[Group, GraphResult]:
-    global_states, loop = _global_states(trace), trace.cycle_start
+def _results(model: Model, trace: Trace, prop: Property) -> dict[Group, GraphResult]:
+    global_states, cycle_start = _global_states(trace), trace.cycle_start
     last = len(global_states) - 1
-    back = [] if loop in (None, last) else [(loop + 1, "next")]
+    back = [] if cycle_start in (None, last) else [(cycle_start + 1, "next")]
     steps = [*([(number + 1, "next")] for number in range(last)), back]
-    beyond = frozenset({last} if loop is None else ())
+    beyond = frozenset({last} if cycle_start is None else ())
     setup = (at for at, step in enumerate(trace.steps, 1) if step.outcome.fault == BYZANTINE)
     graph = Graph(steps, {"next": Fairness.WEAK}, beyond, initial=(max(setup, default=0),))
     return check_groups(model, graph, global_states, prop)
 
 
 def _global_states(trace: Trace) -> list[GlobalState]:
-    """Return the initial state, and that after each step."""
+    """Return the initial state and the state after each step."""
     return [trace.initial, *(step.target for step in trace.steps if step.target)]
 
 
-def _possible(states: States, state: GlobalState) -> dict[Kind, Transition]:
-    """Return a step of each kind that changes ``state``."""
+def _enabled(states: States, state: GlobalState) -> dict[Kind, Transition]:
+    """Return one non-stuttering step for each action that is enabled in ``state``."""
     here = states.renamed(state)
     return {
         kind_of(states.model, step): step
