@@ -153,7 +153,7 @@ class BugSearch:
         if violation.name != self.bug.violates:
             return f"{violation.name} is violated, not {self.bug.violates}"
         if len(violation.trace) != self.bug.length:
-            return f"the shortest run has {len(violation.trace)} steps, not {self.bug.length}"
+            return f"the shortest trace has {len(violation.trace)} steps, not {self.bug.length}"
         return ""
 
     @property

@@ -141,7 +141,7 @@ class Shrinking:
             self.violation = result.violation
             return Tried(value, Verdict.VIOLATED)
         why = (
-            "a run leaves the bounds"
+            "a trace leaves the bounds"
             if result.verdict is Verdict.INCONCLUSIVE
             else "a handler raises"
         )

@@ -154,9 +154,9 @@ def _vacuity_warnings(result: Result) -> Iterator[str]:
     if result.liveness:
         for name, each in result.liveness.properties.items():
             if not each.pending:
-                yield f"{name!r} was pending in no state: it holds whatever the protocol does"
+                yield f"{name!r} was pending in no state: it holds vacuously"
         if not result.liveness.has_fair_behaviour:
-            yield "every fair run leaves the bounds: raise them, since none was judged"
+            yield "every fair behaviour leaves the bounds, so none was checked: raise the bounds"
 
 
 class ModelCheckWarning(UserWarning):
@@ -171,7 +171,7 @@ def warnings(model: Model, result: Result) -> list[str]:
         return list(result.warnings)
     found = [] if __debug__ else ["Python ignores every assert of the model: run it without -O"]
     if all(prop.kind is Kind.REACHABLE for prop in model.all_properties):
-        found.append("no property says what must hold: only exceptions in handlers were checked")
+        found.append("there is no property to check: only exceptions in handlers were checked")
     kinds = {part for action in result.actions for part in action.split(", ")}
     found += [
         f"{fault.plural} are allowed, but none ever happened"
@@ -193,6 +193,6 @@ def warnings(model: Model, result: Result) -> list[str]:
     found += _vacuity_warnings(result)
     found += result.warnings
     if not (result.transitions or found):
-        why = f": all were cut off ({', '.join(result.pruned)})" if result.pruned else ""
+        why = f": all were pruned ({', '.join(result.pruned)})" if result.pruned else ""
         found.append(f"no step was ever taken, so only the initial state was checked{why}")
     return found

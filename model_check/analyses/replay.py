@@ -75,8 +75,8 @@ def _check_lasso(model: Model, recorded: TraceDocument, again: Rerun, prop: Prop
     """Check that the replayed trace is still a fair lasso, and evaluate a temporal property."""
     if prop.kind is Kind.STAYS_REACHABLE:
         raise TraceMismatchError(
-            f"{prop.name!r} is about all that can follow a run, and a replay sees one: "
-            "ask paxiom check"
+            f"{prop.name!r} depends on all successors of a state, so it cannot be replayed: "
+            "use paxiom check"
         )
     loop = recorded.cycle
     first = None if loop is None else sum(number < loop.first for number in again.taken)
@@ -87,11 +87,11 @@ def _check_lasso(model: Model, recorded: TraceDocument, again: Rerun, prop: Prop
     if not closes(*part):
         last = len(recorded.steps)
         steps = f"steps {loop.first} to {last} do" if loop.first < last else f"step {last} does"
-        how = f"{steps} not lead back to where the loop begins"
-        return replace(again, changed=f"{how}: the run no longer goes on for ever")
+        how = f"{steps} not lead back to the start of the cycle"
+        return replace(again, changed=f"{how}: the trace is no longer a lasso")
     if starved := next((each for each in fairness_constraints(*part) if each.is_pending), None):
-        how = f"{starved.step.outcome.action!r} at {starved.step.node} is possible"
-        return replace(again, changed=f"the run is not fair: {how}, and never happens")
+        how = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
+        return replace(again, changed=f"the cycle is not fair: {how}, but never taken")
     is_violated = verdict_on(*part, prop) is Verdict.VIOLATED
     return replace(again, trace=trace, violation=Violation.of(prop, trace) if is_violated else None)
 
@@ -101,7 +101,7 @@ def mismatch_text(model: Model, recorded: TraceDocument, number: int) -> str:
     step = recorded.steps[number - 1]
     fault = f" after {len(step.effects)} of its effects" if step.fault else ""
     return (
-        f"step {number} of {len(recorded.steps)} is not possible in {model.name}: "
+        f"step {number} of {len(recorded.steps)} is not enabled in {model.name}: "
         f"{step.action} at {step.node}{fault}"
     )
 

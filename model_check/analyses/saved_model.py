@@ -36,7 +36,7 @@ def _target_of(origin: Origin | None) -> str:
     target = origin.target if origin else None
     if target is None:
         raise UserError(
-            "the trace does not say which model it is of: name one after the trace, your own or "
+            "the trace does not identify its model: name one after the trace, your own or "
             f"one of {', '.join(load.built_in())}"
         )
     if not _is_built_in(target):

@@ -30,7 +30,7 @@ def growing(model: Model, result: Result, latest: Iterable[Hashable]) -> Iterato
     grown = {path: size - first.get(path, 0) for path, size in _largest(latest).items()}
     path = max(grown, key=grown.__getitem__, default="")
     if path and grown[path] > threshold:
-        yield f"{path} grew by {grown[path]} in {result.depth} steps: a Bound on it would end that"
+        yield f"{path} grew by {grown[path]} in {result.depth} steps: add a Bound on it"
 
 
 def _largest(states: Iterable[Hashable]) -> dict[str, int]:

@@ -69,7 +69,7 @@ def covered(spec: str) -> Property:
 
     return Property(
         COVERED,
-        f"Whatever nodes announce is a fact of the spec {spec}.",
+        f"Every output of a node maps to a fact of the spec {spec}.",
         Kind.ALWAYS,
         Subject.HISTORY,
         lambda facts: all(fact.relation != UNKNOWN for fact in facts),

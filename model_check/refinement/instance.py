@@ -48,7 +48,7 @@ def instance(system: System, **numbers: int | None) -> Scope:
         if comb(maximum, count) > MAX_SETS:
             raise ModelError(
                 f"{system.name}: there are more than {MAX_SETS:,} sets of {count} of {maximum}; "
-                f"choose a smaller {_name(member.sorts[0])}, or {_name(sort)} nearer to an end"
+                f"choose a smaller {_name(member.sorts[0])}, or a more extreme {_name(sort)} size"
             )
         chosen = list(combinations(range(maximum), count))
         sizes[sort] = len(chosen)
@@ -90,8 +90,8 @@ def _scope(
     undetermined = [name for name in system.rigid if name not in rigid and not name.endswith(LE)]
     if undetermined:
         raise ModelError(
-            f"{system.name}: sizes do not say where {undetermined[0]} holds. Make a Scope by hand, and "
-            "of that a model: paxiom.model_check.refinement.spec_model.spec_model(scope)"
+            f"{system.name}: sizes do not determine where {undetermined[0]} holds. Construct a "
+            "Scope and pass it to paxiom.model_check.refinement.spec_model.spec_model(scope)"
         )
     try:
         return Scope(system, sizes, rigid, functions)

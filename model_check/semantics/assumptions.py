@@ -101,9 +101,9 @@ def _after_gst(model: Model) -> Iterator[str]:
     if not (after.faults.limits or after.network.lossy):
         yield "no faults or losses"
     if broken := ", ".join(f"{one}-{other}" for one, other in after.network.partitioned):
-        yield f"the only broken links are {broken}"
+        yield f"the only partitioned links are {broken}"
     elif model.network.partitioned:
-        yield "all broken links heal"
+        yield "all partitions heal"
     yield "timers, requests and restarts wait until no message can be delivered"
     yield from _delivery_after_gst(after)
     if after.election_timers:

@@ -247,7 +247,7 @@ def intern(known: dict[Any, Any], what: Callable[[], str], value: Value) -> Valu
     if first is not value and (parts := call_user_code(what, difference, first, value)):
         one, other = (f"{part!r} of class {type(part).__qualname__}" for part in parts)
         raise ModelError(
-            f"{what()} equals another value that is not the same: == does not tell {one} from "
+            f"{what()} equals a different value: == does not distinguish {one} from "
             f"{other}. Use frozen dataclasses and plain Enums, which compare their classes, "
             f"compare all fields, and keep to one type in each.\n  {first!r}\n  {value!r}"
         )

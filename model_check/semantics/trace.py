@@ -74,7 +74,7 @@ def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> 
         taken = _steps_to(model, state, goal, lengths[number - 1] if lengths else 1)
         if not taken or (taken[-1].target is None and number < len(goals)):
             raise ReplayError(
-                f"{model.name}: no step {number} of {len(goals)} leads where the search went"
+                f"{model.name}: cannot reproduce step {number} of {len(goals)} of the search"
             )
         steps += taken
         state = taken[-1].target or state
@@ -89,7 +89,7 @@ def retaken(
     for step in steps:
         same = same_step(free, here, step)
         if same is None:
-            raise ReplayError(f"{model.name}: {step.outcome.action} at {step.node} is not possible")
+            raise ReplayError(f"{model.name}: {step.outcome.action} at {step.node} is not enabled")
         taken.append(same)
         here = same.target or here
     return tuple(taken)

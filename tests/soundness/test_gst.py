@@ -161,7 +161,7 @@ def test_retransmissions_to_a_node_that_is_down(
     [
         (Network(capacity=2), "with 2 or more copies"),
         (Network(delivery=Delivery.FIFO, capacity=2), "queue exceeds 2"),
-        (Network(partitioned=((N1, N2),)), "broken links heal"),
+        (Network(partitioned=((N1, N2),)), "partitions heal"),
         (Network(), "only before GST requires nothing"),
     ],
 )

@@ -93,7 +93,7 @@ def test_the_repaired_protocol_passes(number: str) -> None:
 def test_a_run_that_is_no_longer_possible_names_the_step() -> None:
     """Two votes that Raft would not give: the first of them cannot be counted."""
     with pytest.raises(
-        TraceMismatchError, match=r"step \d of 8 is not possible .*: receive \w+ at n\d"
+        TraceMismatchError, match=r"step \d of 8 is not enabled .*: receive \w+ at n\d"
     ):
         replay(zoo.bug("R05").correct(), of("R05"))
 
@@ -101,7 +101,7 @@ def test_a_run_that_is_no_longer_possible_names_the_step() -> None:
 def test_a_fault_that_the_model_does_not_allow_is_not_possible() -> None:
     model = replace(zoo.bug("R07").broken(), faults=Faults())
 
-    with pytest.raises(TraceMismatchError, match=r"step \d of 7 is not possible .*crash at n\d"):
+    with pytest.raises(TraceMismatchError, match=r"step \d of 7 is not enabled .*crash at n\d"):
         replay(model, of("R07"))
 
 
@@ -123,7 +123,7 @@ def test_a_node_or_a_property_that_is_not_there_is_named() -> None:
 
     with pytest.raises(TraceMismatchError, match="raft has no property 'election safety'"):
         replay(fewer, read(document))
-    with pytest.raises(TraceMismatchError, match=r"step 1 of 7 is not possible in raft: .* at n9"):
+    with pytest.raises(TraceMismatchError, match=r"step 1 of 7 is not enabled in raft: .* at n9"):
         replay(zoo.bug("R31b").broken(), read(document))
 
 
@@ -190,7 +190,7 @@ def test_it_refuses_a_run_of_something_else(paxiom: Run, mine: str) -> None:
 
     message = refused(paxiom("trace", "replay", "found", "raft", "--nodes=1"))
     assert message.startswith("On the current model, the initial state differs.")
-    assert "step 2 of 8 is not possible in raft: receive" in message
+    assert "step 2 of 8 is not enabled in raft: receive" in message
     message = refused(paxiom("trace", "replay", "found", "paxos"))
     assert "paxos has no property 'monotone commit'" in message
 
@@ -261,7 +261,7 @@ def test_a_departure_is_described(paxiom: Run) -> None:
     assert " ".join(ran.err.splitlines()[:2]) == (
         "On the current model, at step 1 timer ELECTION fires at n1, and disk.vote is n1, not None."
     )
-    assert "error: step 3 of 7 is not possible in raft" in ran.err
+    assert "error: step 3 of 7 is not enabled in raft" in ran.err
 
 
 def test_a_message_that_a_node_ignores_now_is_a_departure() -> None:
@@ -320,7 +320,7 @@ def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
 @pytest.mark.parametrize(
     ("origin", "reason"),
     [
-        (None, "the trace does not say which model it is of: name one after the trace"),
+        (None, "the trace does not identify its model: name one after the trace"),
         ("paxos", "got `str` - at `$.origin`"),
         ({"bug": zoo.bug("P03").summary() | {"number": "R999"}}, "there is no bug 'R999'"),
         ({"bug": 7}, "got `int` - at `$.origin.bug`"),

@@ -158,7 +158,7 @@ def test_with_no_search_nothing_is_searched(paxiom: Run, monkeypatch: pytest.Mon
 @pytest.mark.parametrize(
     ("changes", "complaint"),
     [
-        ({"length": 17}, "the shortest run has 18 steps, not 17"),
+        ({"length": 17}, "the shortest trace has 18 steps, not 17"),
         ({"violates": "validity"}, "agreement is violated, not validity"),
         ({"found_at": {"ballots": 1}}, "no property is violated"),
     ],

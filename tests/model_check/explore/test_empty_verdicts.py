@@ -187,7 +187,7 @@ def test_bounds_that_cut_off_everything(explore: Explore) -> None:
     silence = (Bound("silence", lambda state: state != "spoke"),)
     (warning,) = told(explore, modelled(Alone(nodes=(ONE,)), bounds=silence))
 
-    assert "only the initial state was checked: all were cut off (silence)" in warning
+    assert "only the initial state was checked: all were pruned (silence)" in warning
 
 
 class Wordy(Greeter):

@@ -60,7 +60,7 @@ def test_every_spec_has_a_default_size(name: str) -> None:
 
 def test_a_spec_that_sizes_do_not_determine_is_refused() -> None:
     """Which sets are quorums depends on the members."""
-    with pytest.raises(ModelError, match="sizes do not say where member holds"):
+    with pytest.raises(ModelError, match="sizes do not determine where member holds"):
         instance(SPECS["raft-membership"]().system)
 
 
@@ -211,7 +211,7 @@ def test_sizes_out_of_range_are_refused(name: str, sizes: dict[str, int], messag
 
 
 def test_a_relation_that_sizes_do_not_determine_needs_a_custom_scope() -> None:
-    with pytest.raises(ModelError, match="sizes do not say where near holds"):
+    with pytest.raises(ModelError, match="sizes do not determine where near holds"):
         instance(Heaps().system)
 
 

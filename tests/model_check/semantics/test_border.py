@@ -214,7 +214,9 @@ PLACES = {
 @both_explorers
 @pytest.mark.parametrize("model", PLACES.values(), ids=PLACES)
 def test_equal_but_different_values_are_refused_everywhere(explore: Explore, model: Model) -> None:
-    with pytest.raises(ModelError, match=r"does not tell Prepare.* of class Prepare from Abort"):
+    with pytest.raises(
+        ModelError, match=r"does not distinguish Prepare.* of class Prepare from Abort"
+    ):
         explore(model)
 
 

@@ -114,12 +114,12 @@ def test_warnings_name_the_line_of_the_call(
 
     ran.assert_outcomes(passed=1, warnings=1)
     ran.stdout.fnmatch_lines(
-        [f"*test_mine.py:{line}: ModelCheckWarning: counter: no property says what must hold*"]
+        [f"*test_mine.py:{line}: ModelCheckWarning: counter: there is no property to check*"]
     )
     run(pytester, text, "-W", "error").assert_outcomes(failed=1)
     strict = run(pytester, text.replace("())", "()), strict=True"))
     strict.assert_outcomes(failed=1)
-    strict.stdout.fnmatch_lines(["HOLDS  counter: *", "warning: no property says what must hold*"])
+    strict.stdout.fnmatch_lines(["HOLDS  counter: *", "warning: there is no property to check*"])
 
 
 def test_a_property_never_reached_fails(pytester: pytest.Pytester) -> None:

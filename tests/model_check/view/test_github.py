@@ -156,7 +156,7 @@ def test_a_coverage_gap_is_a_warning() -> None:
     found = [understood(line) for line in annotations([suite])]
 
     assert [kind for kind, _, _ in found] == ["warning"] * len(suite.warnings) + ["notice"]
-    assert any("no property says what must hold" in message for _, _, message in found)
+    assert any("there is no property to check" in message for _, _, message in found)
 
 
 def suite(*, name: str = "s", detail: str = "", place: Place | None = None) -> Suite:
