@@ -8,7 +8,7 @@ from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Response
 
-VERSION = 2  # of the wire format
+VERSION = 3  # of the wire format
 MAX_OPERATION, MAX_ANSWER = 1 << 20, 1 << 23  # bytes, encoded
 
 

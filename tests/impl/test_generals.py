@@ -30,7 +30,7 @@ def test_signed_orders_are_obeyed(order: Order) -> None:
     assert signed(2, generals, order, (), lambda *_: []) == dict.fromkeys(generals[1:], order)
 
 
-def test_a_commander_who_says_nothing_is_taken_to_order_a_retreat() -> None:
+def test_a_silent_commander_counts_as_ordering_retreat() -> None:
     n1, n2, n3 = node_ids(3)
 
     obeyed = signed(1, (n1, n2, n3), Order.ATTACK, (n1,), lambda *_: [])

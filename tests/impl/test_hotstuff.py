@@ -80,7 +80,7 @@ def run(protocol: HotStuff, until: int) -> list[tuple[NodeId, Apply]]:
 # --- views ------------------------------------------------------------------------------------
 
 
-def test_honest_replicas_decide_a_block_in_each_view() -> None:
+def test_correct_replicas_decide_a_block_in_each_view() -> None:
     first, second = branch(1), branch(1, 2)
 
     assert run(BASIC, until=3) == [
@@ -189,7 +189,7 @@ def test_a_gap_between_views_keeps_a_chain_from_deciding(
     assert (after.locked, after.decided) == (locked, decided)
 
 
-def test_a_replica_that_must_refuse_a_block_goes_on_to_the_next_view() -> None:
+def test_a_replica_that_rejects_a_block_advances_to_the_next_view() -> None:
     """It still learns from the certificates in the block."""
     replica = Replica(N1, view=3, locked=branch(2))
     step = receive(CHAINED, replica, N3, Proposal(branch(1, 3)))
@@ -201,7 +201,7 @@ def test_a_replica_that_must_refuse_a_block_goes_on_to_the_next_view() -> None:
 # --- lies -------------------------------------------------------------------------------------
 
 
-def test_a_faulty_leader_needs_honest_votes_for_a_certificate() -> None:
+def test_a_byzantine_leader_needs_correct_votes_for_a_certificate() -> None:
     """Two, with its own; then it also proposes blocks on top in its later views."""
     again = replace(BASIC, leaders=(N1, N1))
     vote = Vote(Phase.PREPARE, branch(1))

@@ -190,7 +190,7 @@ def test_only_a_leader_accepts_client_requests() -> None:
     assert THREE.leader_hint(Server(N1)) is None
 
 
-def test_an_acceptor_votes_durably_and_tells_the_leader() -> None:
+def test_an_acceptor_persists_its_vote_and_notifies_the_leader() -> None:
     voted = step(acceptor(promised=FIRST), N1, accept(1, A))
 
     assert voted.effects == (

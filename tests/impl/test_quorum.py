@@ -135,7 +135,7 @@ def test_two_quorums_must_share_a_data_node() -> None:
         with_witnesses((n1, n2), (n3,)).require_intersection()
 
 
-def test_two_quorums_must_share_an_honest_node() -> None:
+def test_two_quorums_must_share_a_correct_node() -> None:
     members = node_ids(4)
     pair = QuorumPair(Threshold(members, 3), Threshold(members, 2), Threshold(members, 2))
 
@@ -160,7 +160,7 @@ def test_flexible_quorums_meet_exactly_if_their_sizes_exceed_the_members(members
 
 
 @pytest.mark.parametrize("members", range(1, 8))
-def test_byzantine_quorums_share_more_nodes_than_may_lie(members: int) -> None:
+def test_byzantine_quorums_intersect_in_more_than_f_nodes(members: int) -> None:
     pair, faulty = byzantine(node_ids(members)), max_byzantine(members)
 
     assert pair.misfit() is None

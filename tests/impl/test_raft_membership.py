@@ -97,7 +97,7 @@ def test_members_are_no_command_for_the_service(cluster: Cluster) -> None:
     assert [cluster.protocol.command(each) for each in applied] == [None] * len(applied)
 
 
-def test_a_leader_says_why_it_refuses_a_change(cluster: Cluster) -> None:
+def test_a_rejected_change_has_a_reason(cluster: Cluster) -> None:
     assert rejection(cluster, ConfChange(add=of(N1))) == "the configuration is already in effect"
     assert (
         rejection(cluster, ConfChange(learners=of(N1))) == "the configuration is already in effect"
@@ -107,7 +107,7 @@ def test_a_leader_says_why_it_refuses_a_change(cluster: Cluster) -> None:
     cluster.is_lost = lambda _: True
     cluster.request(N1, ConfChange(add=of(N4)))
 
-    assert "another change" in rejection(cluster, ConfChange(remove=of(N2)))
+    assert "another configuration change" in rejection(cluster, ConfChange(remove=of(N2)))
 
 
 def test_a_new_leader_first_commits_an_entry() -> None:

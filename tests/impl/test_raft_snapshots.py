@@ -44,7 +44,7 @@ SHORT = CompactedLog(2, 1, (E3,), AB)
 
 
 @given(st.lists(st.builds(Entry, st.integers(1, 3))), st.data())
-def test_a_short_log_is_like_a_tuple_whose_first_entries_are_gone(
+def test_a_compacted_log_behaves_like_a_tuple_without_its_prefix(
     entries: list[Entry], data: st.DataObject
 ) -> None:
     whole = tuple(entries)
@@ -98,7 +98,7 @@ def test_a_server_restarts_from_its_snapshot() -> None:
 # --- entries that are gone -----------------------------------------------------------------------
 
 
-def test_entries_that_are_gone_are_skipped() -> None:
+def test_compacted_entries_are_skipped() -> None:
     append = AppendEntries(2, 0, 0, (E1, E2, E3, E3), 0)
 
     step = RAFT.receive(server(SHORT, commit=2), N2, append)
@@ -109,7 +109,7 @@ def test_entries_that_are_gone_are_skipped() -> None:
 
 
 @pytest.mark.parametrize("following", [1, 2, 3])
-def test_a_leader_offers_its_snapshot_to_who_lacks_an_entry_that_is_gone(following: int) -> None:
+def test_a_follower_that_needs_a_compacted_entry_is_offered_the_snapshot(following: int) -> None:
     leader = replace(server(SHORT, 2), role=Leader(frozenset({Peer(N2, following), Peer(N3, 4)})))
 
     step = RAFT.fire(leader, Timer.HEARTBEAT)

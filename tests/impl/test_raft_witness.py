@@ -31,7 +31,7 @@ def test_a_witness_stores_terms_and_no_commands(cluster: Cluster) -> None:
     assert [each.command for each in cluster.nodes[WITNESS].log] == [None, None]
 
 
-def test_one_data_centre_goes_on_without_the_other(cluster: Cluster) -> None:
+def test_one_data_centre_stays_available_without_the_other(cluster: Cluster) -> None:
     cluster.request(A1, "x")
     cut_off(cluster, A1, A2)
 
@@ -42,7 +42,7 @@ def test_one_data_centre_goes_on_without_the_other(cluster: Cluster) -> None:
     assert cluster.nodes[B1].commit == cluster.nodes[B1].last_index
 
 
-def test_without_the_witness_neither_goes_on(cluster: Cluster) -> None:
+def test_without_the_witness_neither_has_a_quorum(cluster: Cluster) -> None:
     cut_off(cluster, A1, A2, WITNESS)
 
     cluster.fire(B1, Timer.ELECTION)
@@ -50,7 +50,7 @@ def test_without_the_witness_neither_goes_on(cluster: Cluster) -> None:
     assert isinstance(cluster.nodes[B1].role, Candidate)
 
 
-def test_a_witness_that_knows_of_more_lets_nobody_lead(cluster: Cluster) -> None:
+def test_a_witness_with_a_longer_log_blocks_elections(cluster: Cluster) -> None:
     """The price: "x" is only in data centre A, which is lost."""
     cut_off(cluster, B1, B2)
     cluster.request(A1, "x")

@@ -168,7 +168,7 @@ class Sum:
         return state + operation.amount, state
 
 
-def test_what_only_reads_must_not_write() -> None:
+def test_a_read_only_operation_must_not_write() -> None:
     """Only one copy would know."""
     assert attempt(Sum(), 7, Peek(0)) == (7, 7)
     state, answer = attempt(Sum(), 7, Peek(1))

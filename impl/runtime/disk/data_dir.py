@@ -14,7 +14,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.disk.disk import replace_file, sync_directory
 from paxiom.impl.runtime.encoding.codec import Schema
 
-FORMAT = 2
+FORMAT = 3
 
 
 class RefusedError(Exception):
@@ -40,8 +40,8 @@ class NodeIdentity:
     Attributes:
         cluster: The description of the cluster.
         node: The name of the node.
-        mark: Random for each new directory.
-        known: The mark of each peer. One that comes with another mark has lost its data.
+        incarnation: A random ID, new for each directory.
+        known: The incarnation of each peer. One that presents another has lost its data.
         first: The founding members.
         addresses: The last known address of each node that is, or was, a member.
         code: The fingerprint of the service that has written the journal; empty before it exists.
@@ -59,7 +59,7 @@ class NodeIdentity:
     code: str = ""
     schemas: tuple[Schema, ...] = ()
     rolled_back: str = ""
-    format: int = 1
+    format: int = FORMAT
 
 
 class DataDirectory:
@@ -74,9 +74,7 @@ class DataDirectory:
                 opened.callback(self.close)
                 fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 found = read_identity(path)
-                self.identity = found or NodeIdentity(
-                    cluster, node, token_hex(8), first=first, format=FORMAT
-                )
+                self.identity = found or NodeIdentity(cluster, node, token_hex(8), first=first)
                 self.check(cluster, node)
                 with suppress(PermissionError):  # a mount point of another user; files are 0600
                     path.chmod(0o700)
@@ -100,7 +98,7 @@ class DataDirectory:
             raise RefusedError(f"{self.path} has the data of {self.identity.node}, not of {node}")
 
     def update(self, **changes: Any) -> None:
-        """Change fields of the owner, durably."""
+        """Change fields of the identity, durably."""
         identity = replace(self.identity, **changes)
         replace_file(self.file, json.encode(identity, enc_hook=str))
         self.identity = identity
@@ -126,15 +124,16 @@ def read_identity(path: Path) -> NodeIdentity | None:
             )
         return None
     try:
-        identity = json.decode(file.read_bytes(), type=NodeIdentity)
+        content = file.read_bytes()
+        version = json.decode(content, type=dict).get("format", 1)
+        if version == FORMAT:
+            return json.decode(content, type=NodeIdentity)
     except (MsgspecError, UnicodeError) as error:
-        raise RefusedError(f"{file} is not as paxiom writes it: {error}") from None
-    if identity.format != FORMAT:
-        raise RefusedError(
-            f"{path} has format {identity.format}, but this paxiom reads format {FORMAT}; "
-            "run it with the version that wrote it"
-        )
-    return identity
+        raise RefusedError(f"{file} is malformed: {error}") from None
+    raise RefusedError(
+        f"{path} has format {version}, but this paxiom reads format {FORMAT}; run it with the "
+        "version that wrote it"
+    )
 
 
 def founders_of(path: Path) -> tuple[NodeId, ...]:

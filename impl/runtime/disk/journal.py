@@ -23,7 +23,7 @@ from paxiom.impl.runtime.ports import Disk, Done, Random
 
 log = logging.getLogger("paxiom")
 
-FORMAT = b"paxiom journal 2"
+FORMAT = b"paxiom journal 3"
 HEADER, CHECKSUM = struct.Struct("<QQI"), struct.Struct("<I")
 TINY = 1 << 8  # bytes: an entry that fits into the reserve of a full disk
 

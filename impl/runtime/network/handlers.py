@@ -40,7 +40,7 @@ WINDOW = 128  # requests of one connection that are unanswered, or whose answers
 MAX_NAME = 64  # characters in the name of a session
 
 decode_request = msgpack.Decoder(tuple[Literal["Request"], str, int, Raw]).decode
-decode_peek = msgpack.Decoder(tuple[Literal["Peek"], int, Raw]).decode
+decode_stale_read = msgpack.Decoder(tuple[Literal["StaleRead"], int, Raw]).decode
 
 
 class Gateway:
@@ -230,7 +230,7 @@ class GroupHandler:
     def answer(self, connection: Connection, content: bytes) -> ToClient:
         """Answer a message that does not go through the log."""
         try:
-            _, number, operation = decode_peek(content)
+            _, number, operation = decode_stale_read(content)
         except MsgspecError:
             question = self.decode_question(content)
         else:

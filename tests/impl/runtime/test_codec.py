@@ -85,7 +85,7 @@ def test_every_value_comes_back(tree: Tree) -> None:
 
 @pytest.mark.thorough
 @given(st.binary() | contents.map(codec.encode))
-def test_what_is_no_tree_is_refused(content: bytes) -> None:
+def test_a_value_of_another_type_is_rejected(content: bytes) -> None:
     with pytest.raises(MalformedError):
         codec.decoder(Tree)(content)
 

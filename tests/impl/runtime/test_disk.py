@@ -75,7 +75,7 @@ def test_on_a_full_disk_the_file_stays_as_it_was(
     assert wait.disk.read() == b"abc"
 
 
-def test_a_failed_sync_is_told(wait: Waiting, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_sync_is_reported(wait: Waiting, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(_: int) -> None:
         raise OSError(EIO, "broken")
 

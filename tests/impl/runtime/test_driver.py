@@ -117,7 +117,7 @@ def test_all_records_of_one_step_are_written(world: StillWorld, driver: Driver[i
     assert driver.journal.record == "c"
 
 
-def test_a_log_is_made_short_when_its_file_is_full(
+def test_the_log_is_compacted_when_its_file_is_full(
     world: StillWorld, driver: Driver[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(Scripted, "timers", lambda *_: (SNAPSHOT,))
@@ -140,7 +140,7 @@ def test_a_node_that_sends_to_itself_receives_that(world: StillWorld, driver: Dr
     assert world.tell() == [Reply("myself")]
 
 
-def test_what_a_later_message_says_is_not_sent(world: StillWorld, driver: Driver[int]) -> None:
+def test_a_superseded_message_is_not_sent(world: StillWorld, driver: Driver[int]) -> None:
     sends = Send(N2, "old"), Send(N2, 1), Send(N2, "new"), Send(N2, 2)
     driver.add(Receive(N2, sends))
     world.advance(0)
@@ -169,7 +169,7 @@ def test_a_timer_restarted_in_the_same_turn_does_not_fire(
     assert Reply("wait") not in world.tell()
 
 
-def test_ignored_commands_are_told(world: StillWorld, driver: Driver[int]) -> None:
+def test_ignored_commands_are_reported(world: StillWorld, driver: Driver[int]) -> None:
     driver.add(ClientCommand(None))
     driver.add(ClientCommand("x"))
     world.advance(0)

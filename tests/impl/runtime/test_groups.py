@@ -105,7 +105,7 @@ def test_a_change_of_one_group_is_a_small_write() -> None:
     assert len(world.content) < size + 100
 
 
-def test_each_group_is_told_that_there_is_no_room() -> None:
+def test_a_full_disk_is_reported_to_each_group() -> None:
     world, told = StillWorld(), list[Any]()
     first, second, _ = shared(world).parts
     for part in (first, second):
@@ -121,7 +121,7 @@ def test_each_group_is_told_that_there_is_no_room() -> None:
     assert (first.record, second.record) == (Stable(1), Stable(1))
 
 
-def test_every_group_makes_its_record_short_once_for_each_file() -> None:
+def test_every_group_takes_one_snapshot_for_each_file() -> None:
     """Also one that writes seldom, and never when the file is full."""
     world = StillWorld()
     often, seldom, _ = shared(world).parts

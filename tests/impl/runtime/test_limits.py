@@ -304,7 +304,7 @@ def test_unfinished_requests_share_a_budget(
 
 
 @pytest.mark.parametrize("port", ["plain", "tls", "metrics"])
-def test_idle_strangers_hold_a_bounded_number_of_descriptors(
+def test_idle_connections_hold_a_bounded_number_of_descriptors(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, port: str
 ) -> None:
     monkeypatch.setattr(resource, "getrlimit", lambda _: (64, 64))
@@ -349,7 +349,7 @@ def test_a_connection_without_a_hello_is_closed(
     asyncio.run(run())
 
 
-def test_clients_beyond_the_limit_are_told_so(
+def test_clients_beyond_the_limit_are_rejected_with_the_reason(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(handlers, "MAX_CLIENTS", 1)

@@ -174,7 +174,7 @@ def test_errors_of_the_service_go_to_the_client(tmp_path: Path) -> None:
     with_a_node(tmp_path, talk, service=Odd())
 
 
-def test_what_is_no_message_ends_only_its_connection(tmp_path: Path) -> None:
+def test_a_malformed_frame_ends_only_its_connection(tmp_path: Path) -> None:
     def framed(content: bytes) -> bytes:
         return struct.pack("<II", len(content), zlib.crc32(content)) + content
 
@@ -196,7 +196,7 @@ def test_what_is_no_message_ends_only_its_connection(tmp_path: Path) -> None:
     with_a_node(tmp_path, talk)
 
 
-def test_strangers_are_refused_with_a_reason(tmp_path: Path) -> None:
+def test_unknown_peers_are_rejected_with_a_reason(tmp_path: Path) -> None:
     cluster, (_, n2, n3) = impatient(node_ids(2)), node_ids(3)
     name = str(cluster)
     reasons = {
@@ -228,7 +228,7 @@ def test_strangers_are_refused_with_a_reason(tmp_path: Path) -> None:
     asyncio.run(run())
 
 
-def test_without_an_answer_nothing_is_guessed(tmp_path: Path) -> None:
+def test_a_timeout_is_reported_as_an_unknown_outcome(tmp_path: Path) -> None:
     """One of two nodes cannot lead."""
 
     async def run() -> None:
@@ -344,7 +344,7 @@ async def nothing(_: str) -> None:
     """Say nothing."""
 
 
-def test_a_folder_has_the_data_of_one_node(tmp_path: Path) -> None:
+def test_a_data_directory_belongs_to_one_node(tmp_path: Path) -> None:
     with_a_node(tmp_path, nothing)
     data, cluster = tmp_path / "data", impatient()
 
@@ -402,7 +402,7 @@ def certificates(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_with_certificates_strangers_hear_nothing(tmp_path: Path, certificates: Path) -> None:
+def test_tls_rejects_a_client_without_a_certificate(tmp_path: Path, certificates: Path) -> None:
     own, other = certificates / "n1", certificates / "n2"
 
     async def run() -> None:
@@ -430,7 +430,7 @@ def test_nodes_have_the_names_in_their_certificates(tmp_path: Path, certificates
     asyncio.run(run())
 
 
-def test_folders_without_certificates(tmp_path: Path) -> None:
+def test_a_directory_without_certificates_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(RefusedError, match=r"must have ca\.pem, cert\.pem, key\.pem: "):
         Certificates(tmp_path)
 

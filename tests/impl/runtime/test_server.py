@@ -106,7 +106,7 @@ def test_reads_take_neither_an_entry_of_the_log_nor_a_write_to_disk() -> None:
     assert (one.server.applied, one.world.content) == (applied, content)
 
 
-def test_a_follower_answers_reads_when_the_leader_has_said_what_they_must_see() -> None:
+def test_a_follower_serves_reads_once_it_has_a_read_index() -> None:
     """One answer is enough, if that to an earlier question is lost."""
     one = OneServer(3)
     one.advance()
@@ -154,11 +154,11 @@ def test_the_first_session_does_not_expire_at_once() -> None:
     assert one.ask(answer.value, 1, Put("x", "1")) == Response(answer.value, 1, None)
 
 
-def test_without_a_leader_the_client_is_sent_elsewhere() -> None:
+def test_without_a_leader_the_client_is_redirected() -> None:
     assert OneServer().ask(STRANGER, 1, Open()) == NotLeader(STRANGER, 1, None)
 
 
-def test_who_waits_at_a_deposed_leader_is_sent_to_the_new_one() -> None:
+def test_a_deposed_leader_redirects_its_pending_requests() -> None:
     one = leader(3)
     one.server.request(Request(STRANGER, 7, Open()), "line")
     one.advance()
@@ -168,7 +168,7 @@ def test_who_waits_at_a_deposed_leader_is_sent_to_the_new_one() -> None:
     assert one.answers == [("line", NotLeader(STRANGER, 7, N2))]
 
 
-def test_nothing_is_told_on_a_closed_connection() -> None:
+def test_nothing_is_sent_on_a_closed_connection() -> None:
     one = leader()
     one.server.request(Request(STRANGER, 1, Open()), "closed")
     one.server.disconnect("closed")

@@ -79,7 +79,7 @@ def restless(seed: int, protocol: type[Membership] = FullRaft) -> SimulationResu
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(8))
-def test_every_call_is_answered_as_if_nothing_changed(seed: int) -> None:
+def test_the_history_is_linearizable_across_membership_changes(seed: int) -> None:
     ran = restless(seed)
 
     assert not ran.is_wrong

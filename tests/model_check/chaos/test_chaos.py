@@ -28,7 +28,7 @@ def chaos(directory: Path, seconds: float) -> tuple[Chaos, ChaosResult]:
 
 
 @pytest.mark.thorough
-def test_answers_can_be_explained(tmp_path: Path) -> None:
+def test_the_history_of_a_live_cluster_is_linearizable(tmp_path: Path) -> None:
     running, found = chaos(tmp_path, 5)
 
     assert found.answered > 0

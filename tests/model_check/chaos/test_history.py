@@ -96,7 +96,7 @@ FORMS_OF_ONE = {
 
 
 @pytest.mark.parametrize("lines", FORMS_OF_ONE.values(), ids=FORMS_OF_ONE)
-def test_all_forms_say_the_same(file: Path, lines: list[str]) -> None:
+def test_all_formats_give_the_same_events(file: Path, lines: list[str]) -> None:
     write, read_3 = calls_of(read(file, *lines))
 
     assert write.operation == Function("write", 3)
@@ -118,7 +118,7 @@ events = st.builds(
 @pytest.mark.thorough
 @pytest.mark.parametrize("form", FORMS)
 @given(drawn=st.lists(events, min_size=1))
-def test_what_is_written_is_read_again(
+def test_a_history_survives_a_round_trip(
     tmp_path_factory: pytest.TempPathFactory, form: str, drawn: list[Event]
 ) -> None:
     file = tmp_path_factory.getbasetemp() / f"history.{form}"

@@ -67,7 +67,7 @@ def test_the_others_write_while_one_group_has_no_leader(fault: Callable[[Machine
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(4))
-def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
+def test_the_history_is_linearizable(seed: int) -> None:
     """Under all faults; each group loses its leader at least once, as all machines do."""
     ran = run(STORE, seed)
 

@@ -13,7 +13,7 @@ STORE = cluster(KeyValueStore(), "kv", NODES, witnesses=(LAST,))
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(3))
-def test_every_call_is_answered_as_if_there_were_one_store(seed: int) -> None:
+def test_the_history_is_linearizable(seed: int) -> None:
     ran = run(STORE, seed)
 
     assert not ran.is_wrong

@@ -62,7 +62,7 @@ class ReadsItsOwnState(Server):
     ("protocol", "seed"),
     [(name, seed) for name in PROTOCOLS for seed in range(8 if name == "raft" else 3)],
 )
-def test_every_call_is_answered_as_if_there_were_one_store(protocol: str, seed: int) -> None:
+def test_the_history_is_linearizable(protocol: str, seed: int) -> None:
     """Each schedule has 200 calls and 7 faults, and ends with a read of every key."""
     ran = run(cluster(KeyValueStore(), "kv", node_ids(3), protocol), seed)
 
@@ -225,7 +225,7 @@ class OverWires(Simulation):
     machine = OnTheWire
 
 
-def test_a_leader_that_is_to_stop_is_replaced_before_anybody_times_out() -> None:
+def test_a_leadership_transfer_completes_before_any_election_timeout() -> None:
     simulation = OverWires(kv(), seed=1)
     simulation.world.run(3)
     old = simulation.leader

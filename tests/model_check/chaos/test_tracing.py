@@ -50,7 +50,7 @@ def test_a_lost_write_becomes_a_trace(tmp_path: Path) -> None:
     assert "Get(x) returns nothing, which is impossible" in str(document.property.explanation)
 
 
-def test_a_trace_ends_with_the_first_answer_that_nobody_can_explain() -> None:
+def test_a_trace_ends_with_the_first_non_linearizable_response() -> None:
     """Although another call on the same key was under way, and returned later."""
     running = cluster(KeyValueStore(), "kv", node_ids(3))
     simulation = TracedSimulation(running, seed=6, clients=2)
@@ -103,7 +103,7 @@ def test_the_command_shows_the_run(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_the_command_counts_what_went_well(paxiom: Run) -> None:
+def test_the_command_reports_the_runs_that_passed(paxiom: Run) -> None:
     ran = paxiom("cluster", "chaos", "kv", "--deterministic", "--runs", "2")
 
     assert ran.code == 0
