@@ -169,7 +169,7 @@ class QuorumPair:
         """The members of both."""
         return Joint(self.first, self.second).members
 
-    def misfit(self) -> tuple[frozenset[NodeId], frozenset[NodeId]] | None:
+    def mismatch(self) -> tuple[frozenset[NodeId], frozenset[NodeId]] | None:
         """Return the smallest pair of quorums that violates the intersection property, or None."""
         for ours, theirs in product(minimal_quorums(self.first), minimal_quorums(self.second)):
             if not self.shared.is_quorum(ours & theirs):
@@ -178,7 +178,7 @@ class QuorumPair:
 
     def require_intersection(self) -> None:
         """Raise QuorumError unless all quorums intersect as required."""
-        if found := self.misfit():
+        if found := self.mismatch():
             ours, theirs = found
             common = f"only {_set(ours & theirs)}" if ours & theirs else "no node"
             raise QuorumError(

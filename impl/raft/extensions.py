@@ -17,7 +17,8 @@ from typing import Any
 def check_extensions(cls: Any) -> None:
     """Raise TypeError unless a subclass of Raft has a supported combination of extensions."""
     built_in = [each for each in cls.__mro__ if each.__module__.startswith(f"{__package__}.")]
-    leaves = [a for a in built_in if not any(b is not a and issubclass(b, a) for b in built_in)]
+    # Not issubclass: while an ABC is being created, that would fill the caches of its base.
+    leaves = [a for a in built_in if not any(a in b.__mro__[1:] for b in built_in)]
     if len(leaves) > 1:
         names = " and ".join(each.__name__ for each in leaves)
         raise TypeError(

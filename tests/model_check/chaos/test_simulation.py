@@ -49,7 +49,7 @@ class ReadsItsOwnState(Server):
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
         if isinstance(request.operation, Get) and self.leader == self.node:
             value = self.read_stale(request.operation)
-            self.tell(connection, Response(request.client, request.number, value))
+            self.respond(connection, Response(request.client, request.number, value))
         else:
             super().request(request, connection, size)
 
@@ -252,7 +252,7 @@ class ReadsNothing(Server):
 
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
         if isinstance(request.operation, Get):
-            self.tell(connection, Response(request.client, request.number, None))
+            self.respond(connection, Response(request.client, request.number, None))
         else:
             super().request(request, connection, size)
 
