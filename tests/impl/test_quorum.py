@@ -65,7 +65,7 @@ def test_any_two_majorities_share_a_node(members: int) -> None:
     quorums = [each for each in all_sets(names) if majority(names).is_quorum(each)]
 
     assert all(one & other for one in quorums for other in quorums)
-    assert majorities(names).misfit() is None
+    assert majorities(names).mismatch() is None
 
 
 @each_system
@@ -114,7 +114,7 @@ def test_a_weight_must_leave_a_choice(weights: tuple[int, ...], least: int) -> N
 
 def test_half_is_not_enough() -> None:
     """The two halves of four nodes: a smallest pair of quorums without a common node."""
-    pair = flexible(node_ids(4), 2, 2).misfit()
+    pair = flexible(node_ids(4), 2, 2).mismatch()
 
     assert pair == (frozenset(node_ids(4)[:2]), frozenset(node_ids(4)[2:]))
 
@@ -139,7 +139,7 @@ def test_two_quorums_must_share_a_correct_node() -> None:
     members = node_ids(4)
     pair = QuorumPair(Threshold(members, 3), Threshold(members, 2), Threshold(members, 2))
 
-    assert pair.misfit() == (frozenset(members[:3]), frozenset({members[0], members[3]}))
+    assert pair.mismatch() == (frozenset(members[:3]), frozenset({members[0], members[3]}))
     byzantine(members).require_intersection()
 
 
@@ -156,14 +156,14 @@ def test_flexible_quorums_meet_exactly_if_their_sizes_exceed_the_members(members
     """Howard, Malkhi and Spiegelman, "Flexible Paxos" (2016): sizes q1 + q2 > n."""
     names = node_ids(members)
     for one, other in product(range(1, members + 1), repeat=2):
-        assert (flexible(names, one, other).misfit() is None) == (one + other > members)
+        assert (flexible(names, one, other).mismatch() is None) == (one + other > members)
 
 
 @pytest.mark.parametrize("members", range(1, 8))
 def test_byzantine_quorums_intersect_in_more_than_f_nodes(members: int) -> None:
     pair, faulty = byzantine(node_ids(members)), max_byzantine(members)
 
-    assert pair.misfit() is None
+    assert pair.mismatch() is None
     assert met(pair, lambda common: len(common) > faulty)
     liars_alone = set(pair.members[:faulty])
     assert not pair.shared.is_quorum(liars_alone), "quorums that share only these would do"
@@ -183,7 +183,7 @@ def test_majorities_share_a_data_node_if_there_are_few_witnesses(
     pair = with_witnesses(data, names[:witnesses])
 
     shares = met(pair, lambda common: bool(common & set(data)))
-    assert (pair.misfit() is None) == shares
+    assert (pair.mismatch() is None) == shares
     if members > 2 * witnesses:  # else a majority of witnesses is no quorum, as it has no data
         assert shares == (2 * (members // 2 + 1) > members + witnesses)
 
@@ -192,23 +192,23 @@ def test_majorities_share_a_data_node_if_there_are_few_witnesses(
 def test_rows_cross_columns(rows: int, wide: int) -> None:
     crossing, covering = row_and_column(grid(rows, wide)), grid_protocol(grid(rows, wide))
 
-    assert crossing.misfit() is None
-    assert covering.misfit() is None
+    assert crossing.mismatch() is None
+    assert covering.mismatch() is None
     assert {len(each) for each in minimal_quorums(crossing.first)} == {wide}
     assert {len(each) for each in minimal_quorums(crossing.second)} == {rows}
     assert {len(each) for each in minimal_quorums(covering.second)} == {rows + wide - 1}
     # Two rows need not meet; two writes of the grid protocol must, and do.
     two_rows = QuorumPair(crossing.first, crossing.first, crossing.shared)
     two_writes = QuorumPair(covering.second, covering.second, covering.shared)
-    assert (two_rows.misfit() is None) == (rows == 1)
-    assert two_writes.misfit() is None
+    assert (two_rows.mismatch() is None) == (rows == 1)
+    assert two_writes.mismatch() is None
 
 
 @pytest.mark.parametrize("weights", [(1, 1, 1), (3, 1, 1), (2, 1, 1, 0), (3, 2, 2, 1, 1)])
 def test_weighted_majorities_intersect(weights: tuple[int, ...]) -> None:
     pair = weighted_majorities(tuple(zip(node_ids(len(weights)), weights, strict=True)))
 
-    assert pair.misfit() is None
+    assert pair.mismatch() is None
     assert met(pair, bool)
 
 
@@ -253,5 +253,5 @@ def test_one_witness_among_an_even_number_of_nodes_adds_no_tolerance(members: in
     """Among 2m nodes, one witness tolerates as many stops as one node fewer."""
     *data, witness = node_ids(members)
     pair = with_witnesses(tuple(data), (witness,))
-    if pair.misfit() is None:
+    if pair.mismatch() is None:
         assert pair.tolerates() == majorities(tuple(data)).tolerates()

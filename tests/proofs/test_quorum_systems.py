@@ -225,7 +225,7 @@ def test_quorums_with_witnesses_are_those_of_the_theorem(n: int, witnesses: int)
     cases = [Instance(n, {**sets, "Witnesses": store_nothing}) for sets in both_kinds(pair)]
     for made in cases:
         assert made.satisfies(theorem.goals) or not made.satisfies(theorem.given)
-    assert (pair.misfit() is None) == all(each.satisfies(theorem.given) for each in cases)
+    assert (pair.mismatch() is None) == all(each.satisfies(theorem.given) for each in cases)
 
 
 @pytest.mark.parametrize("n", range(1, 8))

@@ -77,7 +77,7 @@ def quorum_systems(most: int) -> dict[str, list[QuorumRecord | None]]:
 def _facts(pair: QuorumPair | None) -> QuorumRecord | None:
     if pair is None:
         return None
-    apart = [sorted(map(str, quorum)) for quorum in pair.misfit() or ()]
+    apart = [sorted(map(str, quorum)) for quorum in pair.mismatch() or ()]
     return QuorumRecord(
         reads_survive=tolerates(pair.first),
         writes_survive=tolerates(pair.second),

@@ -66,7 +66,7 @@ def test_a_leader_need_not_wait_if_quorums_share_a_data_node(nodes: int, witness
     data, others = names[: nodes - witnesses], names[nodes - witnesses :]
     model = multi_paxos_witness(protocol=CountsWitnessAsData, nodes=nodes, witnesses=witnesses)
 
-    fits = with_witnesses(data, others).misfit() is None
+    fits = with_witnesses(data, others).mismatch() is None
 
     assert (explore(model).verdict is Verdict.HOLDS) == fits
 
