@@ -1,18 +1,26 @@
-"""Names of nodes and values: labels without order or structure, which may be permuted.
+"""Labels for nodes and values, and the integer types that the checker treats specially.
 
-Rounds are numbers that are only compared and counted up, and tallies are not even compared.
+A ``Round`` is a ballot number, term, view or epoch. Code may only compare and increment it, so that
+:class:`~paxiom.UnboundedRounds` can renumber it. A ``Tally`` is a counter that only bounds read.
+
+Example:
+    >>> from paxiom import Round
+    >>> term: Round = Round(0)
+    >>> term + 1
+    1
+
 """
 
 from typing import TYPE_CHECKING, Annotated, Final, NewType
 
-MAX_LABELS = 1_000  # of one kind: far more than can be explored
+MAX_LABELS = 1_000  # per type; far more than can be explored
 
 
 class Label(str):
-    """A name without meaning: renaming it everywhere changes nothing.
+    """An opaque name, like a model value in TLC.
 
-    The checker finds labels inside states and messages by their type; symmetry reduction permutes
-    those that are declared interchangeable.
+    The checker finds labels in states and messages by their type. Symmetry reduction permutes those
+    that the model declares interchangeable.
     """
 
     __slots__ = ()
@@ -23,13 +31,27 @@ class Label(str):
 
 
 class NodeId(Label):
-    """The name of a node."""
+    """The name of a node: a string that symmetry reduction can find and permute.
+
+    Example:
+        >>> from paxiom import NodeId
+        >>> NodeId("primary")
+        primary
+
+    """
 
     __slots__ = ()
 
 
 class Value(Label):
-    """The name of a value that a client proposes."""
+    """A value that a client proposes: a string that symmetry reduction can find and permute.
+
+    Example:
+        >>> from paxiom import Value
+        >>> Value("commit") == "commit"
+        True
+
+    """
 
     __slots__ = ()
 
@@ -42,16 +64,42 @@ else:  # Round(x) returns x itself, so the checker can follow a round through th
 
 
 TALLY: Final = "tally"
-Tally = Annotated[int, TALLY]  # counts what has happened, for bounds alone: no handler reads it
+Tally = Annotated[int, TALLY]  # an event counter for bounds; handlers must not branch on it
 
 
 def node_ids(count: int) -> tuple[NodeId, ...]:
-    """Return ``count`` nodes: n1, n2, ..."""
+    """Return the node names n1, n2, and so on.
+
+    Args:
+        count: The number of nodes.
+
+    Raises:
+        ValueError: If ``count`` exceeds 1,000.
+
+    Example:
+        >>> from paxiom import node_ids
+        >>> node_ids(3)
+        (n1, n2, n3)
+
+    """
     return tuple(NodeId(f"n{number}") for number in _numbers(count))
 
 
 def values(count: int) -> tuple[Value, ...]:
-    """Return ``count`` values: a, b, ... z, v27, v28, ..."""
+    """Return the values a, b, ..., z, v27, v28, and so on.
+
+    Args:
+        count: The number of values.
+
+    Raises:
+        ValueError: If ``count`` exceeds 1,000.
+
+    Example:
+        >>> from paxiom import values
+        >>> values(2)
+        (a, b)
+
+    """
     letters = "abcdefghijklmnopqrstuvwxyz"
     return tuple(
         Value(letters[number - 1] if number <= len(letters) else f"v{number}")
@@ -61,5 +109,5 @@ def values(count: int) -> tuple[Value, ...]:
 
 def _numbers(count: int) -> range:
     if count > MAX_LABELS:
-        raise ValueError(f"{count} names: at most {MAX_LABELS:,} of a kind are possible")
+        raise ValueError(f"{count} names: at most {MAX_LABELS:,} of one type are supported")
     return range(1, count + 1)

@@ -1,8 +1,8 @@
-"""What a protocol is: an immutable configuration with pure handlers.
+"""The protocol interface: an immutable configuration with pure event handlers.
 
-A handler takes a node's state and one event and returns a :class:`Step`: the next state, and the
-effects to carry out in order. It does no I/O and uses no clock or random numbers, so that the
-checker can explore the same object that a real cluster runs.
+A handler takes a node's state and one event, and returns a :class:`Step`: the next state and the
+effects to execute, in order. It does no I/O and uses no clock or randomness, so the checker can
+explore the same object that a real cluster runs.
 
 States, messages, timers, commands and records are immutable values, compared by ``==``: frozen
 dataclasses, enums, tuples, frozensets, frozendicts. No field may hold a list, a dict or a set.
@@ -19,18 +19,43 @@ State = TypeVar("State", bound=Hashable)
 Message = TypeVar("Message", bound=Hashable)
 
 
-SNAPSHOT: Final = "snapshot"  # the timer of a log that can be compacted
+SNAPSHOT: Final = "snapshot"  # the timer that triggers log compaction
 
 
 class Effect:
-    """An action that a handler requests; the effects of a step are carried out in order."""
+    """The base class of the actions that a handler requests.
+
+    The effects of a step are executed in order, and a crash may occur between any two. Subclass it to
+    report an event of your own to a :class:`~paxiom.Monitor`.
+
+    Example:
+        >>> from dataclasses import dataclass
+        >>> from paxiom import Effect
+        >>> @dataclass(frozen=True)
+        ... class Acquired(Effect):
+        ...     lock: str
+        >>> Acquired("mutex")
+        Acquired(lock='mutex')
+
+    """
 
     __slots__ = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Send(Effect):
-    """Send ``message`` to node ``to``, which may be the sender itself."""
+    """Send a message.
+
+    Attributes:
+        to: The receiver, which may be the sender itself.
+        message: Any immutable value.
+
+    Example:
+        >>> from paxiom import NodeId, Send
+        >>> Send(NodeId("n2"), "ping")
+        Send(to=n2, message='ping')
+
+    """
 
     to: NodeId
     message: Hashable
@@ -38,23 +63,53 @@ class Send(Effect):
 
 @dataclass(frozen=True, slots=True)
 class Persist(Effect):
-    """Replace all that survives a crash by ``record``, before any later effect of the step."""
+    """Write to stable storage, atomically and before any later effect of the step.
+
+    Attributes:
+        record: Replaces the node's previous record. :meth:`Protocol.recover` receives the last one.
+
+    Example:
+        >>> from paxiom import NodeId, Persist, Send, Step
+        >>> vote = Step("voted", (Persist("voted"), Send(NodeId("n1"), "yes")))
+        >>> vote.effects[0]  # durable before the vote is sent
+        Persist(record='voted')
+
+    """
 
     record: Hashable
 
 
 @dataclass(frozen=True, slots=True)
 class Decide(Effect):
-    """Notify the application that ``value`` is decided."""
+    """Notify the application of a decision. :class:`~paxiom.ConsensusMonitor` records it.
+
+    Attributes:
+        value: The decided value.
+
+    Example:
+        >>> from paxiom import Decide
+        >>> Decide("commit").value
+        'commit'
+
+    """
 
     value: Hashable
 
 
 @dataclass(frozen=True, slots=True)
 class Apply(Effect):
-    """Apply ``entry``, committed at ``index`` of the log, to the state machine.
+    """Apply a committed log entry to the state machine. :class:`~paxiom.LogMonitor` records it.
 
-    ``term`` is the term (view, epoch) in which the node learned that it is committed.
+    Attributes:
+        index: The position of the entry in the log, from 1.
+        entry: The entry.
+        term: The term (view, epoch) in which the node learned that it is committed.
+
+    Example:
+        >>> from paxiom import Apply
+        >>> Apply(index=1, entry="x = 3", term=2).entry
+        'x = 3'
+
     """
 
     index: int
@@ -64,7 +119,7 @@ class Apply(Effect):
 
 @dataclass(frozen=True, slots=True)
 class Restore(Effect):
-    """Replace the state machine by ``machine``, which has applied the log up to ``index``."""
+    """Replace the state machine by the snapshot ``machine``, which covers the log to ``index``."""
 
     index: int
     machine: Hashable
@@ -72,39 +127,91 @@ class Restore(Effect):
 
 @dataclass(frozen=True, slots=True)
 class Lead(Effect):
-    """Notify the application that this node is now the leader of ``term``."""
+    """Notify the application that this node has become the leader.
+
+    Attributes:
+        term: The term (view, epoch) that it leads.
+
+    Example:
+        >>> from paxiom import Lead
+        >>> Lead(term=2)
+        Lead(term=2)
+
+    """
 
     term: Round
 
 
 @dataclass(frozen=True, slots=True)
 class Reply(Effect):
-    """Return ``value`` to the client whose request this node has accepted."""
+    """Respond to the client whose request this node accepted.
+
+    Attributes:
+        value: The response.
+
+    Example:
+        >>> from paxiom import Reply
+        >>> Reply("ok")
+        Reply(value='ok')
+
+    """
 
     value: Hashable
 
 
 @dataclass(frozen=True, slots=True)
 class Step(Generic[State]):
-    """What a handler returns: the next state, and the effects in order."""
+    """The result of a handler.
+
+    Attributes:
+        state: The node's next state.
+        effects: The effects to execute, in order.
+
+    Example:
+        >>> from paxiom import Decide, Step
+        >>> Step("done", (Decide("commit"),))
+        Step(state='done', effects=(Decide(value='commit'),))
+
+    """
 
     state: State
     effects: tuple[Effect, ...] = ()
 
 
 class Protocol(ABC, Generic[State, Message]):
-    """The base class of protocols: subclass it as a frozen dataclass with a field ``nodes``.
+    """The base class of protocols. Subclass it as a frozen dataclass with a field ``nodes``.
 
-    ``receive`` and ``request`` may return None to ignore a message or command. An ignored message
-    is lost in a real network; the checker leaves it in flight (unordered networks) or discards it
-    (FIFO). No node can observe the difference.
+    Only :meth:`start` and :meth:`receive` are required. Handlers must be pure, and states and messages
+    immutable. See :class:`~paxiom.LogProtocol` for replicated logs, and
+    :class:`~paxiom.ByzantineProtocol` for Byzantine faults.
+
+    ``receive`` and ``request`` may return None to ignore a message or command. A real network loses an
+    ignored message. The checker leaves it in flight on an unordered network and discards it on a FIFO
+    network; no node can observe the difference.
+
+    Attributes:
+        nodes: The names of all nodes.
+
+    Example:
+        >>> from dataclasses import dataclass
+        >>> from paxiom import NodeId, Protocol, Step, broadcast, node_ids
+        >>> @dataclass(frozen=True)
+        ... class Hello(Protocol[frozenset[NodeId], str]):
+        ...     nodes: tuple[NodeId, ...]
+        ...     def start(self, node):
+        ...         return Step(frozenset(), broadcast(self.others(node), "hello"))
+        ...     def receive(self, heard, source, message):
+        ...         return Step(heard | {source})
+        >>> Hello(node_ids(2)).start(NodeId("n1")).effects
+        (Send(to=n2, message='hello'),)
+
     """
 
     nodes: tuple[NodeId, ...]
 
     @abstractmethod
     def start(self, node: NodeId) -> Step[State]:
-        """Return the state after the first boot of ``node``."""
+        """Return the initial state of ``node``, and the effects of its first boot."""
 
     @abstractmethod
     def receive(self, state: State, source: NodeId, message: Message) -> Step[State] | None:
@@ -114,11 +221,11 @@ class Protocol(ABC, Generic[State, Message]):
         """
 
     def timers(self, state: State) -> Iterable[Hashable]:
-        """Return the timers that may fire in ``state``; the checker fires each at any time."""
+        """Return the timers that are set in ``state``. The checker may fire any of them at any time."""
         return ()
 
     def fire(self, state: State, timer: Hashable) -> Step[State]:
-        """Handle ``timer``, one of ``timers(state)``."""
+        """Handle the expiry of ``timer``, one of ``timers(state)``."""
         raise NotImplementedError
 
     def request(self, state: State, command: Hashable) -> Step[State] | None:
@@ -126,13 +233,13 @@ class Protocol(ABC, Generic[State, Message]):
         raise NotImplementedError
 
     def tick(self, state: State) -> Step[State]:
-        """Handle a tick of the node's clock, in models with clocks."""
+        """Handle a tick of the node's clock. Called only in models that set ``skew``."""
         raise NotImplementedError
 
     def recover(self, node: NodeId, record: Hashable) -> Step[State]:
-        """Restart after a crash with the last persisted record, or None if the disk is lost.
+        """Restart after a crash. ``record`` is the last one persisted, or None if there is none.
 
-        A node that persists something in ``start`` can distinguish a lost disk from a first boot.
+        A node that persists a record in ``start`` can distinguish a lost disk from a first boot.
         """
         raise NotImplementedError
 
@@ -142,5 +249,18 @@ class Protocol(ABC, Generic[State, Message]):
 
 
 def broadcast(nodes: Iterable[NodeId], message: Hashable) -> tuple[Send, ...]:
-    """Send ``message`` to each of ``nodes``; a crash may interrupt this anywhere."""
+    """Return the effects that send ``message`` to each of ``nodes``.
+
+    The broadcast is not atomic: a crash may occur between any two sends.
+
+    Args:
+        nodes: The receivers.
+        message: Any immutable value.
+
+    Example:
+        >>> from paxiom import broadcast, node_ids
+        >>> broadcast(node_ids(2), "ping")
+        (Send(to=n1, message='ping'), Send(to=n2, message='ping'))
+
+    """
     return tuple(Send(node, message) for node in nodes)

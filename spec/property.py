@@ -1,7 +1,8 @@
-"""Properties: a name, a sentence, a kind, a subject and a predicate.
+"""Invariants, action properties and temporal properties.
 
-Properties do not see an implementation's state. They are predicates over *observations*, the public
-part of each node's state, and over the *history*, a ghost record of past events.
+Properties do not read an implementation's state. They are predicates over *observations*, the part
+of each node's state that the model exposes, and over the *history*, a history variable that a
+monitor maintains.
 """
 
 from collections.abc import Callable, Hashable, Iterator
@@ -12,23 +13,23 @@ from typing import Any, Final
 
 
 class Kind(Enum):
-    """When a predicate is evaluated, and what the result means."""
+    """The temporal operator of a property."""
 
-    ALWAYS = "always"  # in every reachable state; False is a violation
-    STEP = "step"  # for every step, before and after; False is a violation
-    REACHABLE = "reachable"  # in every reachable state; it must be True at least once
+    ALWAYS = "always"  # invariant
+    STEP = "step"  # action property
+    REACHABLE = "reachable"  # EF P
 
     # Temporal properties, which are checked on the complete state graph.
     EVENTUALLY = "eventually"  # <>P
     ALWAYS_EVENTUALLY = "always eventually"  # []<>P
     EVENTUALLY_ALWAYS = "eventually always"  # <>[]P
     LEADS_TO = "leads to"  # [](premise => <>P)
-    STAYS_REACHABLE = "stays reachable"  # in some run from every reachable state
-    AT_TERMINAL_STATES = "at terminal states"  # in every terminal state
+    STAYS_REACHABLE = "stays reachable"  # AG EF P
+    AT_TERMINAL_STATES = "at terminal states"
 
     @property
     def is_temporal(self) -> bool:
-        """Whether it takes all that can follow a state to judge the state."""
+        """Whether this property is checked on the complete state graph, after the search."""
         return self not in (Kind.ALWAYS, Kind.STEP, Kind.REACHABLE)
 
     @property
@@ -43,27 +44,44 @@ class Down(Enum):
     DOWN = "down"
 
 
-DOWN: Final = Down.DOWN  # also of a retired node, which runs but counts as down
+DOWN: Final = Down.DOWN  # a retired node also counts as down
 
 
 class Subject(Enum):
-    """The arguments of a predicate.
+    """The arguments that a predicate receives.
 
-    The narrower the subject, the fewer evaluations are needed: a predicate on pairs of nodes is
-    evaluated once for each two observations, whatever the other nodes do. Predicates on one or two
-    nodes are evaluated only for nodes that are up. Predicates on all nodes, and on steps, receive
-    None for a node that is down.
+    Narrow subjects are faster: a predicate on pairs is evaluated once per distinct pair of
+    observations, whatever the other nodes do. Predicates on one or two nodes skip nodes that are down.
+    Predicates on all nodes, and action properties, receive None for them.
 
     A temporal property of one or two nodes is checked separately for each node or ordered pair.
     Being down does not satisfy it, but nothing is required of a node that stays down forever.
+
+    Attributes:
+        HISTORY: ``predicate(history)``.
+        NODE: ``predicate(observation)``, for each node.
+        PAIR: ``predicate(one, other)``, for each ordered pair of distinct nodes.
+        NODE_AND_HISTORY: ``predicate(observation, history)``, for each node.
+        NODES: ``predicate(observations)``, a tuple in the order of the protocol's nodes.
+        ALL: ``predicate(observations, history)``.
+
+    Example:
+        >>> from paxiom import Subject, always
+        >>> @always(Subject.NODES)
+        ... def one_leader(roles):
+        ...     "At most one node is the leader."
+        ...     return roles.count("leader") <= 1
+        >>> one_leader(("leader", "follower", None))
+        True
+
     """
 
-    HISTORY = "history"  # predicate(history), or predicate(before, after) for a step
-    NODE = "node"  # predicate(observation) of each, or predicate(before, after) for a step
-    PAIR = "pair"  # predicate(one, other) of every two nodes, in both orders
-    NODE_AND_HISTORY = "node and history"  # predicate(observation, history) of each node
-    NODES = "nodes"  # predicate(observations of all nodes), or predicate(before, after) for a step
-    ALL = "all"  # predicate(observations, history)
+    HISTORY = "history"
+    NODE = "node"
+    PAIR = "pair"
+    NODE_AND_HISTORY = "node and history"
+    NODES = "nodes"
+    ALL = "all"
 
     @property
     def reads_history(self) -> bool:
@@ -71,7 +89,7 @@ class Subject(Enum):
         return self in (Subject.HISTORY, Subject.NODE_AND_HISTORY, Subject.ALL)
 
     def groups(self, count: int) -> list[tuple[int, ...]]:
-        """Return the groups of nodes, by position among ``count``, to evaluate predicates for."""
+        """Return the tuples of node indexes on which to evaluate a predicate."""
         match self:
             case Subject.HISTORY:
                 return [()]
@@ -105,16 +123,26 @@ class Subject(Enum):
 
 
 def visible(seen: Hashable) -> Hashable:
-    """Return what predicates on all nodes, and on steps, receive for a node: None if it is down."""
+    """Replace ``DOWN`` by None, as predicates on all nodes and action properties expect."""
     return None if seen is DOWN else seen
 
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
-    """Why a predicate is false: a sentence that names the witnesses.
+    """The reason for a violation, which is printed with the counterexample.
 
-    ``parts`` are the conflicting parts of the history, so that the steps that recorded them can be
-    found.
+    A property's ``explain`` function returns one. It receives the predicate's arguments, preceded by
+    the names of the nodes unless the subject is ``Subject.HISTORY``.
+
+    Attributes:
+        description: One sentence that names the offending nodes and values.
+        parts: The conflicting parts of the history. The trace highlights the steps that recorded them.
+
+    Example:
+        >>> from paxiom import Explanation
+        >>> Explanation("n1 decided a, but n2 decided b.").description
+        'n1 decided a, but n2 decided b.'
+
     """
 
     description: str
@@ -123,11 +151,28 @@ class Explanation:
 
 @dataclass(frozen=True, slots=True)
 class Property:
-    """A named predicate over observations; ``description`` states it in plain words.
+    """A named predicate with a temporal operator. Decorators such as :func:`always` create one.
 
-    ``explain`` returns why it is false. It receives the arguments of the predicate, preceded by the
-    names of the nodes unless the subject is the history alone. ``after`` is the premise of
-    :func:`leads_to`.
+    Calling a property evaluates its predicate.
+
+    Attributes:
+        name: The name that results print.
+        description: The property in one sentence.
+        kind: The temporal operator.
+        subject: What the predicate receives.
+        predicate: A pure function that returns a bool.
+        explain: Describes a violation: see :class:`Explanation`.
+        after: The premise of :func:`leads_to`.
+
+    Raises:
+        TypeError: If ``kind`` or ``subject`` has the wrong type.
+        ValueError: If an action property has a subject that :func:`step` does not support.
+
+    Example:
+        >>> from paxiom.spec.properties.consensus import agreement
+        >>> agreement.name, agreement.kind.name
+        ('agreement', 'ALWAYS')
+
     """
 
     name: str
@@ -139,7 +184,7 @@ class Property:
     after: Callable[..., bool] | None = None
 
     def __post_init__(self) -> None:
-        """Refuse an unknown kind or subject."""
+        """Validate the kind and the subject."""
         for given, wanted in ((self.kind, Kind), (self.subject, Subject)):
             if not isinstance(given, wanted):
                 raise TypeError(f"property {self.name!r} takes a {wanted.__name__}, not {given!r}")
@@ -156,7 +201,7 @@ class Property:
 
 
 def truth(value: object) -> bool:
-    """Refuse a result that is not a truth value: a generator, for example, would always be true."""
+    """Return ``value`` if it is a bool, else raise: a generator would always count as true."""
     if value is None:
         raise TypeError("None is neither true nor false; is there a return?")
     kind = type(value).__name__
@@ -192,17 +237,90 @@ def _decorator(
 def always(
     subject: Subject, *, explain: Explain = None
 ) -> Callable[[Callable[..., bool]], Property]:
-    """Declare a predicate that must hold in every reachable state."""
+    """Declare an invariant, ``[]P``: the predicate holds in every reachable state.
+
+    Args:
+        subject: What the predicate receives.
+        explain: Describes a violation: see :class:`Explanation`.
+
+    Returns:
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        paragraph of its docstring are printed in results.
+
+    Raises:
+        TypeError: If ``subject`` is not a :class:`Subject`.
+        ValueError: If the predicate has no docstring.
+
+    Example:
+        >>> from paxiom import Subject, always
+        >>> @always(Subject.PAIR)
+        ... def agreement(one, other):
+        ...     "No two nodes decide differently."
+        ...     return None in (one, other) or one == other
+        >>> agreement("a", "b")
+        False
+
+    """
     return _decorator(Kind.ALWAYS, subject, explain)
 
 
 def step(subject: Subject, *, explain: Explain = None) -> Callable[[Callable[..., bool]], Property]:
-    """Declare a predicate on two successive states that must hold for every step."""
+    """Declare an action property, ``[][P]``: the predicate holds across every step.
+
+    The predicate receives its subject twice, before and after the step. The subject is ``NODE`` (the
+    node that took the step), ``HISTORY`` or, after GST only, ``NODES``.
+
+    Args:
+        subject: What the predicate receives.
+        explain: Describes a violation: see :class:`Explanation`.
+
+    Returns:
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        paragraph of its docstring are printed in results.
+
+    Raises:
+        TypeError: If ``subject`` is not a :class:`Subject`.
+        ValueError: If the predicate has no docstring.
+
+    Example:
+        >>> from paxiom import Subject, step
+        >>> @step(Subject.NODE)
+        ... def monotone_term(before, after):
+        ...     "A node's term never decreases."
+        ...     return None in (before, after) or before <= after
+        >>> monotone_term(2, 1)
+        False
+
+    """
     return _decorator(Kind.STEP, subject, explain)
 
 
 def reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
-    """Declare a predicate that some reachable state must satisfy: a check against vacuity."""
+    """Declare that some reachable state satisfies the predicate, as a guard against vacuity.
+
+    If none does, the verdict is UNREACHED.
+
+    Args:
+        subject: What the predicate receives.
+
+    Returns:
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        paragraph of its docstring are printed in results.
+
+    Raises:
+        TypeError: If ``subject`` is not a :class:`Subject`.
+        ValueError: If the predicate has no docstring.
+
+    Example:
+        >>> from paxiom import Subject, reachable
+        >>> @reachable(Subject.NODE)
+        ... def some_leader(role):
+        ...     "Some node becomes the leader."
+        ...     return role == "leader"
+        >>> some_leader("leader")
+        True
+
+    """
     return _decorator(Kind.REACHABLE, subject)
 
 
@@ -215,12 +333,22 @@ def eventually(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
     Args:
         subject: What the predicate receives.
 
-    Example::
+    Returns:
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        paragraph of its docstring are printed in results.
 
-        @eventually(Subject.NODE)
-        def termination(decision):
-            "Every correct node decides."
-            return decision is not None
+    Raises:
+        TypeError: If ``subject`` is not a :class:`Subject`.
+        ValueError: If the predicate has no docstring.
+
+    Example:
+        >>> from paxiom import Subject, eventually
+        >>> @eventually(Subject.NODE)
+        ... def termination(decision):
+        ...     "Every correct node decides."
+        ...     return decision is not None
+        >>> termination(None)
+        False
 
     """
     return _decorator(Kind.EVENTUALLY, subject)
@@ -232,12 +360,22 @@ def always_eventually(subject: Subject) -> Callable[[Callable[..., bool]], Prope
     Args:
         subject: What the predicate receives.
 
-    Example::
+    Returns:
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        paragraph of its docstring are printed in results.
 
-        @always_eventually(Subject.NODES)
-        def leader_is_replaced(roles):
-            "The cluster is never without a leader forever."
-            return "leader" in roles
+    Raises:
+        TypeError: If ``subject`` is not a :class:`Subject`.
+        ValueError: If the predicate has no docstring.
+
+    Example:
+        >>> from paxiom import Subject, always_eventually
+        >>> @always_eventually(Subject.NODES)
+        ... def leader_is_replaced(roles):
+        ...     "The cluster is never without a leader forever."
+        ...     return "leader" in roles
+        >>> leader_is_replaced(("follower", "leader"))
+        True
 
     """
     return _decorator(Kind.ALWAYS_EVENTUALLY, subject)
@@ -249,12 +387,22 @@ def eventually_always(subject: Subject) -> Callable[[Callable[..., bool]], Prope
     Args:
         subject: What the predicate receives.
 
-    Example::
+    Returns:
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        paragraph of its docstring are printed in results.
 
-        @eventually_always(Subject.PAIR)
-        def convergence(one, other):
-            "Replicas converge."
-            return one == other
+    Raises:
+        TypeError: If ``subject`` is not a :class:`Subject`.
+        ValueError: If the predicate has no docstring.
+
+    Example:
+        >>> from paxiom import Subject, eventually_always
+        >>> @eventually_always(Subject.PAIR)
+        ... def convergence(one, other):
+        ...     "Replicas converge."
+        ...     return one == other
+        >>> convergence(1, 1)
+        True
 
     """
     return _decorator(Kind.EVENTUALLY_ALWAYS, subject)
@@ -269,30 +417,82 @@ def leads_to(
         subject: What the predicate receives.
         after: The premise, which receives the same arguments.
 
-    Example::
+    Returns:
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        paragraph of its docstring are printed in results.
 
-        @leads_to(Subject.NODE, after=lambda phase: phase == "waiting")
-        def no_starvation(phase):
-            "A waiting node gets the lock."
-            return phase == "holding"
+    Raises:
+        TypeError: If ``subject`` is not a :class:`Subject`.
+        ValueError: If the predicate has no docstring.
+
+    Example:
+        >>> from paxiom import Subject, leads_to
+        >>> @leads_to(Subject.NODE, after=lambda phase: phase == "waiting")
+        ... def no_starvation(phase):
+        ...     "A waiting node gets the lock."
+        ...     return phase == "holding"
+        >>> no_starvation("waiting")
+        False
 
     """
     return _decorator(Kind.LEADS_TO, subject, after=after)
 
 
 def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
-    """Declare a predicate that can still become true, whatever has happened.
+    """Declare ``AG EF P``: a state that satisfies the predicate is reachable from every state.
 
-    From every reachable state, fair steps and client requests must be able to reach a state that
-    satisfies it. Faults, message loss, duplicates and Byzantine nodes need not help.
+    The path to it may use only fair steps and client requests: no faults, message loss, duplicates or
+    Byzantine nodes.
+
+    Args:
+        subject: What the predicate receives.
+
+    Returns:
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        paragraph of its docstring are printed in results.
+
+    Raises:
+        TypeError: If ``subject`` is not a :class:`Subject`.
+        ValueError: If the predicate has no docstring.
+
+    Example:
+        >>> from paxiom import Subject, stays_reachable
+        >>> @stays_reachable(Subject.NODES)
+        ... def can_elect(roles):
+        ...     "A leader can always still be elected."
+        ...     return "leader" in roles
+        >>> can_elect(("leader", "follower"))
+        True
+
     """
     return _decorator(Kind.STAYS_REACHABLE, subject)
 
 
 def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
-    """Declare a predicate that must hold in every terminal state; otherwise it is a deadlock.
+    """Declare the valid terminal states, like Spin's end states. Any other is a deadlock.
 
     A state is terminal if no fair step and no client request changes it. Faults, message loss and
     Byzantine nodes need not act, so they do not count.
+
+    Args:
+        subject: What the predicate receives.
+
+    Returns:
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        paragraph of its docstring are printed in results.
+
+    Raises:
+        TypeError: If ``subject`` is not a :class:`Subject`.
+        ValueError: If the predicate has no docstring.
+
+    Example:
+        >>> from paxiom import Subject, at_terminal_states
+        >>> @at_terminal_states(Subject.NODE)
+        ... def finished(phase):
+        ...     "No node is left waiting."
+        ...     return phase == "done"
+        >>> finished("waiting")
+        False
+
     """
     return _decorator(Kind.AT_TERMINAL_STATES, subject)

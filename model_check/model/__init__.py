@@ -1,1 +1,1 @@
-"""What a model is: a protocol, its bounded environment and its properties."""
+"""Models: a protocol, its bounded environment and its properties."""

@@ -1,9 +1,8 @@
-"""Values as JSON, and that JSON as short text.
+"""Converts values to JSON, and renders and diffs that JSON.
 
-Everything is printed from its JSON form, so that a live trace and one read from a file look the
-same. The forms:
+Everything is printed from its JSON form, so that a live trace and a saved one look the same:
 
-- None, booleans, numbers and text as themselves. A label is text: it equals its text in Python too.
+- None, booleans, numbers and strings are unchanged. A label is a string, as in Python.
 - A tuple is a list; ``{"$set": [...]}`` and ``{"$map": [[key, value], ...]}`` are sorted.
 - ``{"$": "Ballot", "round": 1, "proposer": "n1"}`` is a dataclass or a named tuple. One that
   defines ``__str__`` has the result under ``"$text"``, which is then printed.
@@ -26,8 +25,8 @@ Json = Any  # None, bool, int, float, str, list of Json or dict from str to Json
 class Change(TypedDict):
     """A difference between two JSON forms, at the innermost field that describes it well.
 
-    ``before`` or ``after`` is missing where a key of a map came or went; ``added`` and ``removed``
-    are members of a set, or of the end of a list.
+    ``before`` or ``after`` is missing if a map key was added or deleted. ``added`` and ``removed``
+    hold set members, or the items appended to a list.
     """
 
     path: str
@@ -37,10 +36,10 @@ class Change(TypedDict):
     removed: NotRequired[list[Json]]
 
 
-NESTED_MAX = 200  # levels; well below Python's limit
-LARGEST_INT = 2**53  # beyond it, other readers of JSON lose digits
+MAX_NESTING = 200  # levels; well below Python's limit
+LARGEST_INT = 2**53  # larger integers lose precision in other JSON parsers
 POSITIONAL = 3  # a dataclass with at most this many fields is printed without their names
-WHOLE = 40  # characters; a longer value is compared field by field
+MAX_INLINE = 40  # characters; a longer value is compared field by field
 BARE = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
 
@@ -82,7 +81,7 @@ def _head(value: object) -> dict[str, Json]:
 
 
 def text_or_none(text_of: Callable[[Any], str], value: object) -> str | None:
-    """Call ``str`` or ``repr``; None if the user's method behind it raises or exits."""
+    """Call ``str`` or ``repr`` on a user's value; return None if that raises or exits."""
     try:
         return text_of(value)
     except KeyboardInterrupt:
@@ -121,7 +120,7 @@ def sort_key(value: Json) -> tuple[Any, ...]:
 
 
 def kind_of(message: Json) -> object:
-    """Return what messages of one kind have in common: the name of their class, or their type."""
+    """Return the class name of a message, or its JSON type if it has none."""
     return message.get("$") if isinstance(message, dict) else type(message)
 
 
@@ -129,8 +128,8 @@ def kind_of(message: Json) -> object:
 
 
 def read_json(content: bytes) -> Json:
-    """Parse a JSON file from a user; ValueError explains why it is refused."""
-    too_deep = f"nested too deeply: more than {NESTED_MAX} levels"
+    """Parse a user's JSON file; raise ValueError with the reason if it is invalid."""
+    too_deep = f"nested too deeply: more than {MAX_NESTING} levels"
     try:
         document = json.loads(
             content.decode("utf-8-sig"),
@@ -143,7 +142,7 @@ def read_json(content: bytes) -> Json:
     except RecursionError:
         raise ValueError(too_deep) from None
     level = [document]
-    for _ in range(NESTED_MAX):
+    for _ in range(MAX_NESTING):
         level = [each for outer in level for each in _members(outer)]
         if not level:
             return document
@@ -151,14 +150,14 @@ def read_json(content: bytes) -> Json:
 
 
 def _finite(text: str) -> float:
-    """Refuse NaN and Infinity: Python reads and writes them, but they are not JSON."""
+    """Reject NaN and Infinity, which Python accepts but JSON does not."""
     if math.isfinite(number := float(text)):
         return number
     raise ValueError(f"{text[:20]} is not a JSON number, or too large")
 
 
 def _unique(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
-    """Refuse duplicate keys, as after a merge: the last one would silently win."""
+    """Reject duplicate keys, which a bad merge can leave: the last one would silently win."""
     found = dict(pairs)
     if len(found) < len(pairs):
         names = [name for name, _ in pairs]
@@ -231,7 +230,7 @@ def _pair(pair: Json) -> str:
 
 
 def _arguments(parts: dict[str, Json]) -> str:
-    """Return fields by position if that is clear, else by name and without the empty ones."""
+    """Format fields by position if that is clear, else by name, omitting empty ones."""
     if len(parts) <= POSITIONAL and not any(isinstance(each, bool) for each in parts.values()):
         return _listed(list(parts.values()))
     shown = {name: each for name, each in parts.items() if not _is_empty(each)}
@@ -250,7 +249,9 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
     if sort_key(before) == sort_key(after):
         return []
     match before, after:
-        case {"$": _}, {"$": _} if _alike(before, after) and not (path and _is_one(before, after)):
+        case {"$": _}, {"$": _} if _alike(before, after) and not (
+            path and _is_atomic(before, after)
+        ):
             return [
                 change
                 for field in _names(after)
@@ -278,10 +279,10 @@ def _alike(before: dict[str, Json], after: dict[str, Json]) -> bool:
     return bool(before["$"] == after["$"]) and _names(before) == _names(after)
 
 
-def _is_one(before: dict[str, Json], after: dict[str, Json]) -> bool:
-    """Whether to show a change as a whole: ballot 1.n1 became 1.n2, not its proposer n2."""
+def _is_atomic(before: dict[str, Json], after: dict[str, Json]) -> bool:
+    """Whether to report a change as one value: ballot 1.n1 -> 1.n2, not proposer n1 -> n2."""
     names = _names(after)
-    if len(names) > POSITIONAL or len(short(after)) > WHOLE:
+    if len(names) > POSITIONAL or len(short(after)) > MAX_INLINE:
         return False
     atoms = all(isinstance(after[name], str | int | float) for name in names)
     entirely = all(sort_key(before[name]) != sort_key(after[name]) for name in names)

@@ -1,9 +1,7 @@
-"""Models: a protocol in a bounded environment, and the properties that it must satisfy.
+"""Models: a protocol, its bounded environment and the properties to check.
 
-A :class:`Model` is a protocol together with the network, the faults that may happen and how often,
-the requests of clients, a monitor that records a history, the observations of nodes, the
-properties, and the bounds that make the state space finite. All of it is part of the result's
-claim.
+The environment consists of the network, the fault budget and the client requests. A verdict holds
+only under these assumptions, so every result prints them.
 """
 
 from abc import ABC, abstractmethod
@@ -26,44 +24,85 @@ MAX_COUNT = 1_000_000  # the largest count in a model: far more than any search 
 
 
 class UserError(Exception):
-    """An error that the user can correct; the message says what is wrong and what to do."""
+    """An error that the user can correct. The message states the problem and a remedy.
+
+    Example:
+        >>> from paxiom import ModelError, UserError
+        >>> issubclass(ModelError, UserError)
+        True
+
+    """
 
 
 class ModelError(UserError):
-    """The model or its protocol breaks a rule of the checker; the message says which and where."""
+    """The model is invalid, or its protocol breaks a rule of the checker, such as purity.
+
+    Example:
+        >>> from paxiom import ModelError, Network
+        >>> try:
+        ...     Network(drops=1)
+        ... except ModelError as error:
+        ...     print(error)
+        Network(drops=1) requires lossy=True
+
+    """
 
 
 def require_counts(owner: str, least: int, most: int = MAX_COUNT, **counts: object) -> None:
-    """Refuse a count out of range; None means no limit, or a default."""
+    """Raise ModelError if a count is out of range. None is always accepted."""
     for name, count in counts.items():
         if count is not None and not (isinstance(count, int) and least <= count <= most):
             raise ModelError(f"{owner}: {name} must be {least} to {most:,}, not {count!r}")
 
 
 def not_a_tuple(given: object) -> str:
-    """Refuse a value in place of a tuple, and say how to write one."""
+    """Return the error message for a single value given in place of a tuple."""
     return f"takes a tuple, not a {type(given).__name__}: write (x,) for one item"
 
 
 class Delivery(Enum):
-    """How often and in which order messages arrive."""
+    """The ordering and duplication guarantees of a :class:`Network`.
 
-    ONCE = "once"  # unordered, each message at most once
-    DUPLICATING = "duplicating"  # unordered, each message any number of times
-    FIFO = "fifo"  # in order between each pair of nodes, each at most once
+    Attributes:
+        ONCE: Unordered; each message is delivered at most once.
+        DUPLICATING: Unordered; each message may be delivered any number of times.
+        FIFO: In order between each pair of nodes, at most once, as over TCP.
+
+    Example:
+        >>> from paxiom import Delivery, Network
+        >>> Network().delivery is Delivery.ONCE
+        True
+
+    """
+
+    ONCE = "once"
+    DUPLICATING = "duplicating"
+    FIFO = "fifo"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Network:
-    """The network; ``drops`` limits how many messages a ``lossy`` one may lose (None: no limit).
+    """An asynchronous network, which may delay any message arbitrarily.
 
-    Without ``senders``, messages do not carry their sender: ``receive`` gets None as ``source``,
-    and equal messages from different nodes are interchangeable.
+    Attributes:
+        delivery: Whether messages may be reordered or duplicated.
+        lossy: Whether messages may be lost.
+        drops: The maximum number of messages that a lossy network loses; None for no limit.
+        capacity: A bound on the messages in flight to one node; steps that exceed it are pruned.
+            A duplicating network counts distinct messages, except that with temporal properties a
+            message that is resent after its delivery counts twice.
+        senders: Whether messages carry their sender. If not, ``receive`` gets None as ``source``,
+            and equal messages from different nodes are interchangeable.
+        partitioned: Pairs of nodes between which every message is lost, in both directions.
 
-    ``capacity`` is a bound: steps are cut off if they leave more messages in flight to one node (on
-    a duplicating network: more different messages; with temporal properties, one that is sent again
-    after its delivery counts twice). ``partitioned`` are pairs of nodes that cannot reach each other:
-    what one of them sends to the other is lost.
+    Raises:
+        ModelError: If a number is out of range, or the options contradict each other.
+
+    Example:
+        >>> from paxiom import Delivery, Network
+        >>> Network(delivery=Delivery.FIFO, lossy=True, drops=1).drops
+        1
+
     """
 
     delivery: Delivery = Delivery.ONCE
@@ -74,7 +113,7 @@ class Network:
     partitioned: tuple[tuple[NodeId, NodeId], ...] = ()
 
     def __post_init__(self) -> None:
-        """Refuse contradictory options."""
+        """Validate the options."""
         require_counts("Network", 0, drops=self.drops)
         require_counts("Network", 1, capacity=self.capacity)
         if not isinstance(self.delivery, Delivery):
@@ -90,13 +129,15 @@ class Network:
 
     @property
     def overwrites(self) -> bool:
-        """Whether a new message can always take the place of the one in flight to a node."""
+        """Whether a new message can always replace the one in flight to a node."""
         return self.capacity == 1 and self.lossy and self.drops is None
 
     @property
     def can_defer_delivery(self) -> bool:
-        """Whether a message that waits to be received takes no room that another one could use."""
-        stays = self.delivery is Delivery.DUPLICATING and not self.lossy  # received or not
+        """Whether leaving a message undelivered can never make ``capacity`` prune a step."""
+        stays = (
+            self.delivery is Delivery.DUPLICATING and not self.lossy
+        )  # delivery frees no capacity
         return self.capacity is None or self.overwrites or stays
 
     @property
@@ -106,7 +147,7 @@ class Network:
 
 
 class Ignored(Enum):
-    """What becomes of an unordered message after GST, if its receiver is down or ignores it."""
+    """What happens after GST to an unordered message whose receiver is down or ignores it."""
 
     DISCARDED = "discarded"
     MERGED = "merged"  # one copy stays in flight
@@ -114,21 +155,21 @@ class Ignored(Enum):
 
 
 class Status(Enum):
-    """Whether a node runs."""
+    """Whether a node is running, crashed or Byzantine."""
 
     UP = "up"
     DOWN = "down"
-    STOPPED = "stopped"  # down for good
-    BYZANTINE = "byzantine"  # Byzantine: it may send anything that it can sign
+    STOPPED = "stopped"  # crashed permanently
+    BYZANTINE = "byzantine"  # may send anything that it can sign
 
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """A kind of fault: what it is called, and what it leaves of the node that it strikes."""
+    """A kind of fault: its names, and the condition in which it leaves a node."""
 
     plural: str  # the field of Faults that limits it
-    label: str  # in the name of a step: "receive Vote, crash"
-    phrase: str  # in a sentence about the node
+    label: str  # in an action's name: "receive Vote, crash"
+    phrase: str  # in a trace: "n1 crashes"
     status: Status
     keeps_disk: bool = False
 
@@ -139,29 +180,46 @@ def _kind(label: str, phrase: str, status: Status, *, keeps_disk: bool = False) 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Faults:
-    """How many faults of each kind may happen, over all nodes.
+    """The fault budget: how many faults of each kind may occur in one behaviour, over all nodes.
 
-    Every fault may also strike before any effect of a step, except that ``byzantine`` nodes are
-    faulty from the start. To add a kind of fault, add a field: this is the only list of them.
+    A crash may occur between steps, or before any effect of a step.
+
+    Attributes:
+        crashes: Crash-recovery faults. The node may restart from its last :class:`Persist`.
+        crash_stops: Crash-stop faults. The node never restarts.
+        disk_losses: Crashes that also erase stable storage. The node may restart.
+        byzantine: Nodes that are Byzantine from the start. Requires a :class:`ByzantineProtocol`
+            and a duplicating network.
+
+    Raises:
+        ModelError: If a number is out of range.
+
+    Example:
+        >>> from paxiom import Faults
+        >>> from paxiom.protocols import paxos
+        >>> paxos(faults=Faults(crashes=1)).faults.crashes
+        1
+
     """
 
+    # These fields are the only list of fault kinds: FAULTS is derived from them.
     crashes: int = _kind("crash", "crashes", Status.DOWN, keeps_disk=True)
     crash_stops: int = _kind("crash-stop", "crashes permanently", Status.STOPPED)
     disk_losses: int = _kind("disk loss", "crashes and loses its disk", Status.DOWN)
     byzantine: int = _kind("Byzantine fault", "is Byzantine from the start", Status.BYZANTINE)
 
     def __post_init__(self) -> None:
-        """Refuse negative limits."""
+        """Validate the limits."""
         require_counts("Faults", 0, **{each.plural: getattr(self, each.plural) for each in FAULTS})
 
     @property
     def limits(self) -> dict[Fault, int]:
-        """The limit of each kind of fault that may happen."""
+        """The nonzero limits, by kind of fault."""
         return {each: limit for each in FAULTS if (limit := getattr(self, each.plural))}
 
     @property
     def allow_recovery(self) -> bool:
-        """Whether a node may go down and restart."""
+        """Whether a node may crash and restart."""
         return any(each.status is Status.DOWN for each in self.limits)
 
 
@@ -171,9 +229,21 @@ FAULTS = tuple(Fault(each.name, *each.metadata["kind"]) for each in fields(Fault
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Requests:
-    """Clients may send each of ``nodes`` up to ``per_node`` requests, with any of ``commands``.
+    """The client workload. Each request may arrive at any time, at :meth:`Protocol.request`.
 
-    If ``per_node`` is None, there is no limit.
+    Attributes:
+        nodes: The nodes that receive requests.
+        commands: The commands that a request may carry.
+        per_node: The maximum number of requests that each node accepts; None for no limit.
+
+    Raises:
+        ModelError: If ``nodes`` or ``commands`` is empty or not a tuple.
+
+    Example:
+        >>> from paxiom import Requests, node_ids, values
+        >>> Requests(nodes=node_ids(1), commands=values(2))
+        Requests(nodes=(n1,), commands=(a, b), per_node=1)
+
     """
 
     nodes: tuple[NodeId, ...]
@@ -181,7 +251,7 @@ class Requests:
     per_node: int | None = 1
 
     def __post_init__(self) -> None:
-        """Refuse requests without a node or a command."""
+        """Validate the workload."""
         require_counts("Requests", 1, per_node=self.per_node)
         for name, given in (("nodes", self.nodes), ("commands", self.commands)):
             if type(given) not in (tuple, list):  # a named tuple is one command
@@ -194,7 +264,20 @@ class Requests:
 
 @dataclass(frozen=True, slots=True)
 class Bound:
-    """States outside ``within`` are not visited; the result reports if any were cut off."""
+    """A state constraint, like TLC's: steps to a state that violates it are pruned.
+
+    Results report how many transitions each bound pruned.
+
+    Attributes:
+        name: The name that results print.
+        within: A predicate on the state of one node.
+
+    Example:
+        >>> from paxiom import Bound
+        >>> Bound("count <= 2", lambda count: count <= 2).within(3)
+        False
+
+    """
 
     name: str
     within: Callable[[Any], bool]
@@ -202,45 +285,68 @@ class Bound:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UnboundedRounds:
-    """Rounds without a limit: states that differ only by how many there have been are one.
+    """Allow unbounded ballots, terms or views by identifying states that renumbering makes equal.
 
-    Messages must not pile up either: a message replaces one that differs from it only in rounds,
-    and what its receiver ignores is gone. Such runs are those of a network that loses messages.
-    A protocol that needs each message gives ``is_stale(state, message)``: whether a node that ignores a
-    message always will. Then only such messages are gone, and none is lost.
+    Annotate the fields that hold rounds as :data:`~paxiom.Round`. To keep the network finite too, a
+    message replaces any that differs from it only in its rounds, and ignored messages are dropped. A
+    lossy network can do both; a protocol that cannot tolerate loss sets ``is_stale``.
 
-    ``last`` returns the round above which a node starts its next one; None if it never does. Rounds
-    may be up to ``apart`` above the lowest of these: that is a bound. Where a round determines its
-    leader, the leaders repeat after ``period`` rounds. Fields of type
-    :data:`~paxiom.impl.names.Round` hold rounds.
+    Attributes:
+        current: Maps a node's state to the round above which it starts its next one, or to None if
+            it never starts one.
+        max_gap: A bound: how far a round may exceed the lowest ``current``.
+        period: If the round determines the leader, the number of rounds after which leaders repeat.
+        is_stale: ``is_stale(state, message)`` returns whether a node that ignores the message always
+            will. If given, only stale messages are dropped, and no other is lost.
+        backoff: Whether timeouts grow with the round. After GST, the timers of the lowest round then
+            fire first.
+        choices: Timer classes that encode an adversary's choice. Fairness applies to each class as a
+            whole, not to each of its timers.
 
-    ``choices`` are classes of timers that stand for an adversary's alternatives: fairness makes
-    some timer of such a class fire, rather than each.
+    Raises:
+        ModelError: If ``max_gap`` or ``period`` is out of range.
+
+    Example:
+        >>> from paxiom import UnboundedRounds
+        >>> UnboundedRounds(current=lambda server: server.term, max_gap=2).bound
+        'rounds at most 2 apart'
+
     """
 
     current: Callable[[Any], int | None]
     max_gap: int = 1
     period: int = 1
     is_stale: Callable[[Any, Any], bool] | None = None
-    backoff: bool = False  # timeouts, from round to round: see after_gst()
+    backoff: bool = False
     choices: tuple[type, ...] = ()
 
     def __post_init__(self) -> None:
-        """Refuse numbers out of range."""
+        """Validate the numbers."""
         require_counts("UnboundedRounds", 1, max_gap=self.max_gap, period=self.period)
 
     @property
     def bound(self) -> str:
-        """The name of the bound set by ``apart``."""
+        """The name of the bound set by ``max_gap``."""
         return f"rounds at most {self.max_gap} apart"
 
 
-# --- happenings: what monitors see --------------------------------------------------------------
+# --- monitors -------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Requested:
-    """``node`` accepted a client's ``command``."""
+    """A monitor event: a node accepted a client request.
+
+    Attributes:
+        node: The node.
+        command: The client's command.
+
+    Example:
+        >>> from paxiom import NodeId, Requested
+        >>> Requested(NodeId("n1"), "lock")
+        Requested(node=n1, command='lock')
+
+    """
 
     node: NodeId
     command: Hashable
@@ -248,7 +354,19 @@ class Requested:
 
 @dataclass(frozen=True, slots=True)
 class Received:
-    """``node`` handled ``message`` from ``source`` (None if the network has no senders)."""
+    """A monitor event: a node handled a message.
+
+    Attributes:
+        node: The receiver.
+        source: The sender, or None on a network without senders.
+        message: The message.
+
+    Example:
+        >>> from paxiom import NodeId, Received
+        >>> Received(NodeId("n1"), NodeId("n2"), "ping").source
+        n2
+
+    """
 
     node: NodeId
     source: NodeId | None
@@ -257,7 +375,18 @@ class Received:
 
 @dataclass(frozen=True, slots=True)
 class Emitted:
-    """``node`` carried out ``effect``."""
+    """A monitor event: a node executed an effect.
+
+    Attributes:
+        node: The node.
+        effect: The effect. Those that a crash preempted are not reported.
+
+    Example:
+        >>> from paxiom import Decide, Emitted, NodeId
+        >>> Emitted(NodeId("n1"), Decide("a")).effect
+        Decide(value='a')
+
+    """
 
     node: NodeId
     effect: Effect
@@ -265,7 +394,7 @@ class Emitted:
 
 @dataclass(frozen=True, slots=True)
 class OutOfOrder(Effect):
-    """A ghost effect, seen only by monitors: an Apply had ``index`` when ``expected`` was next."""
+    """A ghost effect for monitors: a node applied ``index`` when ``expected`` was next."""
 
     index: int
     expected: int
@@ -275,9 +404,26 @@ MonitorEvent = Requested | Received | Emitted
 
 
 class Monitor(ABC):
-    """Records a ghost history, which the protocol cannot see."""
+    """Maintains a history variable (Abadi and Lamport, 1991), which only properties can read.
 
-    checks_apply_order = False  # whether it is shown the effect OutOfOrder
+    The events are :class:`Requested`, :class:`Received` and :class:`Emitted`. The history is part of
+    the state, so it must be immutable, and should record no more than the properties need.
+
+    Example:
+        >>> from paxiom import Decide, Emitted, Monitor, NodeId
+        >>> class Decisions(Monitor):
+        ...     def initial(self):
+        ...         return frozenset()
+        ...     def watches(self, event):
+        ...         return isinstance(event, Emitted) and isinstance(event.effect, Decide)
+        ...     def record(self, history, event):
+        ...         return history | {event.effect.value}
+        >>> Decisions().record(frozenset(), Emitted(NodeId("n1"), Decide("a")))
+        frozenset({'a'})
+
+    """
+
+    checks_apply_order = False  # whether it receives the effect OutOfOrder
 
     @abstractmethod
     def initial(self) -> Hashable:
@@ -285,7 +431,7 @@ class Monitor(ABC):
 
     @abstractmethod
     def watches(self, event: MonitorEvent) -> bool:
-        """Whether ``event`` can change any history; others cost nothing."""
+        """Return whether ``event`` can change the history. Other events cost nothing."""
 
     @abstractmethod
     def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
@@ -293,17 +439,17 @@ class Monitor(ABC):
 
 
 class NoMonitor(Monitor):
-    """Records nothing."""
+    """The default monitor, which records nothing."""
 
     def initial(self) -> None:
-        """There is no history."""
+        """Return None: there is no history."""
 
     def watches(self, event: MonitorEvent) -> bool:
-        """Ignore everything."""
+        """Ignore every event."""
         return False
 
     def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
-        """The history stays empty."""
+        """Return ``history`` unchanged."""
         return history
 
 
@@ -318,21 +464,63 @@ class PartialSynchrony:
 
 
 def show_nothing(state: Any) -> None:
-    """Observe nothing of a node, which suffices for properties of the history."""
+    """Return None: the default observation, enough for properties of the history."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Model:
-    """A protocol in a bounded environment, with the properties that it must satisfy.
+    """A protocol, its bounded environment and the properties to check.
 
-    ``observe`` maps the state of a node to its observation, for properties of nodes; that of a node
-    that is down is None. ``symmetry`` lists sets of interchangeable labels: permuting the labels of
-    a set everywhere must not change anything else; the checker refuses a model where it does.
-    ``skew`` gives each node a clock that can tick at any time, but is never more than this many
-    ticks ahead of the slowest; ticks while a node is down have no effect on it. ``refines`` is the
-    spec that the properties require the model to refine, if any: see
-    :mod:`paxiom.model_check.refinement.refinement`. ``origin`` describes how to make the model
-    again: see :mod:`paxiom.model_check.analyses.saved_model`.
+    A model is immutable: derive variants with :func:`dataclasses.replace`.
+
+    Attributes:
+        name: The name that results print.
+        protocol: The protocol instance.
+        properties: The properties to check. That no handler raises is always checked too.
+        network: The network; by default unordered, without loss or duplication.
+        faults: The fault budget; by default no faults.
+        requests: The client workload, if any.
+        monitor: Maintains the history that properties read.
+        observe: Maps a node's state to the observation that properties read.
+        bounds: State constraints that make the state space finite.
+        symmetry: Sets of interchangeable labels, such as ``(nodes, values)``. The checker rejects a
+            protocol whose behaviour changes when a set is permuted.
+        rounds: Allows unbounded ballots, terms or views.
+        skew: Gives each node a clock, which may run at most this many ticks ahead of the slowest.
+            Ticks call :meth:`Protocol.tick`, and have no effect on a node that is down.
+        fair_restarts: Assume that every crashed node that can restart eventually does.
+        assumptions: Further assumptions, in words, for results to print.
+        expected_actions: Actions such as ``"receive Vote"``. Results warn of those never taken.
+        after_gst: The model that applies from GST on. Set by :func:`after_gst`.
+        synchrony: The timing assumptions of that model. Set by :func:`after_gst`.
+
+    Raises:
+        ModelError: If an argument has the wrong type, or needs a handler, monitor or observation
+            that is missing.
+
+    Example:
+        >>> from dataclasses import dataclass
+        >>> from paxiom import Model, NodeId, Protocol, Step, Subject, always, broadcast, check, node_ids
+        >>> @dataclass(frozen=True)
+        ... class Hello(Protocol[int, str]):
+        ...     nodes: tuple[NodeId, ...]
+        ...     def start(self, node):
+        ...         return Step(0, broadcast(self.others(node), "hello"))
+        ...     def receive(self, heard, source, message):
+        ...         return Step(heard + 1)
+        >>> @always(Subject.NODE)
+        ... def at_most_one(heard):
+        ...     "No node is greeted twice."
+        ...     return heard <= 1
+        >>> model = Model(
+        ...     name="hello",
+        ...     protocol=Hello(node_ids(3)),
+        ...     properties=(at_most_one,),
+        ...     observe=lambda heard: heard,
+        ... )
+        >>> check(model).violation.name
+        'at most one'
+
     """
 
     name: str
@@ -345,16 +533,16 @@ class Model:
     observe: Callable[[Any], Hashable] = show_nothing
     bounds: tuple[Bound, ...] = ()
     symmetry: tuple[tuple[Label, ...], ...] = ()
-    rounds: UnboundedRounds | None = None  # if they are not bounded
+    rounds: UnboundedRounds | None = None
     skew: int | None = None
-    fair_restarts: bool = False  # every node that crashes restarts sooner or later
-    after_gst: "Model | None" = None  # the model that applies from GST on
-    synchrony: PartialSynchrony | None = None  # set in that model only
-    assumptions: tuple[str, ...] = ()  # further assumptions, in words
-    expected_actions: tuple[
-        str, ...
-    ] = ()  # kinds of step expected; a warning reports those never taken
-    _refines: Scope | None = None
+    fair_restarts: bool = False
+    assumptions: tuple[str, ...] = ()
+    expected_actions: tuple[str, ...] = ()
+    after_gst: "Model | None" = None
+    synchrony: PartialSynchrony | None = None
+
+    # Internal. _origin records how to rebuild the model: see analyses.saved_model.
+    _refines: Scope | None = None  # the spec instance that refined() checks against
     _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
     _origin: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
     _cache: dict[str, dict[Any, Any]] = field(  # caches of the explorers
@@ -362,9 +550,9 @@ class Model:
     )
 
     def __post_init__(self) -> None:
-        """Refuse a model with a mistake."""
-        for complaint in _ill_typed(self) or _complaints(self):
-            raise ModelError(f"model {self.name!r}: {complaint}")
+        """Validate the model."""
+        for error in _type_errors(self) or _errors(self):
+            raise ModelError(f"model {self.name!r}: {error}")
 
     @property
     def nodes(self) -> tuple[NodeId, ...]:
@@ -407,14 +595,16 @@ class Model:
 
     @property
     def all_properties(self) -> tuple[Property, ...]:
-        """All properties, also those that must hold once the network is calm."""
+        """All properties, including those checked after GST."""
         return (*self.properties, *(self.after_gst.properties if self.after_gst else ()))
 
     @property
     def reconnected(self) -> "Model":
-        """The same model with the connections that there are once the network is calm."""
-        broken = self.after_gst.network.partitioned if self.after_gst else self.network.partitioned
-        network = replace(self.network, partitioned=broken, capacity=None)
+        """This model with the links that exist after GST, and no network capacity."""
+        partitioned = (
+            self.after_gst.network.partitioned if self.after_gst else self.network.partitioned
+        )
+        network = replace(self.network, partitioned=partitioned, capacity=None)
         return replace(self, network=network, rounds=None)
 
     @property
@@ -424,14 +614,14 @@ class Model:
 
     @property
     def keeps_newest(self) -> bool:
-        """Whether a message replaces one that differs from it only in rounds: see Rounds."""
+        """Whether a message replaces any that differs from it only in its rounds."""
         return bool(self.rounds and not self.rounds.is_stale) and self.synchrony is None
 
     @property
     def tracks_optional(self) -> bool:
-        """Whether states tell messages that must arrive from duplicates and Byzantine messages.
+        """Whether states distinguish messages that must arrive from duplicates and Byzantine ones.
 
-        Safety does not depend on the difference, which multiplies the number of states.
+        Safety does not depend on the distinction, which multiplies the number of states.
         """
         if self.network.delivery is not Delivery.DUPLICATING:
             return False
@@ -448,12 +638,12 @@ class Model:
 
     @property
     def keeps_all(self) -> bool:
-        """Whether rounds are unbounded, and only stale messages are dropped: see Rounds."""
+        """Whether rounds are unbounded and only stale messages are dropped."""
         return bool(self.rounds and self.rounds.is_stale)
 
     @property
     def temporal_properties(self) -> tuple[Property, ...]:
-        """The properties of whole runs."""
+        """The properties that are checked on the complete state graph."""
         return tuple(prop for prop in self.properties if prop.kind.is_temporal)
 
     @property
@@ -464,17 +654,17 @@ class Model:
         return (*names, *([self.network.bound] if self.network.capacity is not None else []))
 
 
-def reject_temporal(model: Model, asker: str) -> None:
-    """Refuse properties of whole runs where only runs of limited length are seen."""
+def reject_temporal(model: Model, method: str) -> None:
+    """Raise ModelError if ``model`` has temporal properties, which ``method`` cannot check."""
     for prop in model.temporal_properties:
         raise ModelError(
-            f"model {model.name!r}: {prop.name!r} is about whole runs, and {asker} end: "
-            "ask paxiom check, or leave the property out here"
+            f"model {model.name!r}: {prop.name!r} is a temporal property, which {method} cannot "
+            "check: use paxiom check, or remove the property"
         )
     if model.after_gst:
         raise ModelError(
-            f"model {model.name!r}: its network becomes calm, which {asker} do not show: ask "
-            "paxiom check, or leave that out here"
+            f"model {model.name!r} has properties after GST, which {method} cannot check: use "
+            "paxiom check, or remove them"
         )
 
 
@@ -487,28 +677,33 @@ def after_gst(
 ) -> Model:
     """Return ``model`` with properties to check under partial synchrony.
 
-    The global stabilization time (GST) may occur in any reachable state. After it, no node fails
-    and the network is synchronous: see :mod:`paxiom.model_check.semantics.partial_synchrony`.
+    The global stabilization time (GST) of Dwork, Lynch and Stockmeyer (1988) may occur in any reachable
+    state. After it, no node fails, no message is lost and the network is synchronous.
 
     Args:
         model: The model before GST.
-        properties: Checked on the part of each behaviour that starts at GST. The history that
-            they read includes what happened before.
+        properties: Checked on the suffix of each behaviour that starts at GST. The history that
+            they read includes the events before GST.
         election_timers: Timers that heartbeats reset, such as election timeouts.
         empty_at_gst: Assume that no message is in flight at GST, which leaves far fewer states.
-            On a lossless FIFO network, GST then waits for empty channels. Any other network
-            loses what is in flight, and later what a receiver ignores.
-        changes: Fields of the model after GST, which by default has no bounds and no broken
-            links. ``backlog`` defaults to the network's capacity. With that many copies of a
-            message waiting, a step that leaves its node unchanged sends no more. On a FIFO
+            On a lossless FIFO network, GST then waits for empty channels. Any other network loses
+            the messages in flight, and later those that a receiver ignores.
+        changes: Fields of the model after GST, which by default has no bounds and no partition.
+            Also ``backlog``, which defaults to the network's capacity: once that many copies of a
+            message are in flight, a step that leaves its node unchanged sends no more. On a FIFO
             network, a crashed node with a longer queue restarts before any timer fires.
 
     Raises:
-        ModelError: If ``model`` has Byzantine nodes, or another monitor than the one given.
+        ModelError: If ``model`` has Byzantine nodes, or ``changes`` replaces its monitor.
 
-    Example::
-
-        after_gst(model, somebody_leads, election_timers=(Timer.ELECTION,))
+    Example:
+        >>> from paxiom import after_gst
+        >>> from paxiom.impl.raft import Timer
+        >>> from paxiom.protocols import raft
+        >>> from paxiom.spec.properties.replicated_log import somebody_leads
+        >>> model = after_gst(raft(), somebody_leads, election_timers=(Timer.ELECTION,))
+        >>> somebody_leads in model.all_properties
+        True
 
     """
     ignored = Ignored.MERGED if model.network.delivery is Delivery.DUPLICATING else Ignored.KEPT
@@ -519,7 +714,7 @@ def after_gst(
     given: tuple[object, ...] = properties  # Model rejects what is not a property
     reads_history = any(p.subject.reads_history for p in given if isinstance(p, Property))
     in_order = model.network.delivery is Delivery.FIFO
-    calm: dict[str, Any] = {
+    defaults: dict[str, Any] = {
         "properties": properties,
         "network": Network(
             delivery=Delivery.FIFO if in_order else Delivery.ONCE, senders=model.network.senders
@@ -537,25 +732,25 @@ def after_gst(
             backlog=changes.pop("backlog", model.network.capacity),
         ),
     }
-    return replace(model, after_gst=replace(model, **calm | changes))
+    return replace(model, after_gst=replace(model, **defaults | changes))
 
 
 def extended(model: Model, protocol: Callable[..., Protocol[Any, Any]], **parts: object) -> Model:
-    """Return a model with an extension of its protocol, which takes ``parts`` in addition."""
+    """Return ``model`` with a subclass of its protocol, whose extra fields are ``parts``."""
     plain: Any = model.protocol
     same = {part.name: getattr(plain, part.name) for part in fields(plain)}
     return replace(model, protocol=protocol(**same, **parts))
 
 
-SEVERAL = {  # fields that hold a tuple: of what, and how it is made
-    "properties": (Property, "make one by @always, @step or @reachable"),
+TUPLE_FIELDS = {  # field -> (the type of its items, the remedy for another type)
+    "properties": (Property, "declare one with @always, @step or @reachable"),
     "bounds": (Bound, "write Bound(name, predicate)"),
-    "expected_actions": (str, "write the kind of step, such as 'receive Vote'"),
-    "assumptions": (str, "write text"),
+    "expected_actions": (str, "name an action, such as 'receive Vote'"),
+    "assumptions": (str, "write a string"),
 }
 
 
-def _ill_typed(model: Model) -> list[str]:
+def _type_errors(model: Model) -> list[str]:
     """List the arguments of the wrong type, for users without a type checker."""
     protocol: object = model.protocol
     found = []
@@ -568,12 +763,12 @@ def _ill_typed(model: Model) -> list[str]:
         found.append(f"{type(protocol).__name__} has no nodes: give it a field of that name")
     elif not isinstance(protocol.nodes, tuple | list):
         found.append(f"{type(protocol).__name__}.nodes {not_a_tuple(protocol.nodes)}")
-    for name, (kind, remedy) in SEVERAL.items():
+    for name, (kind, remedy) in TUPLE_FIELDS.items():
         given = getattr(model, name)
         if not isinstance(given, tuple | list):
             found.append(f"{name}= {not_a_tuple(given)}")
-        elif strange := [each for each in given if not isinstance(each, kind)]:
-            it = getattr(strange[0], "__name__", repr(strange[0]))
+        elif invalid := [each for each in given if not isinstance(each, kind)]:
+            it = getattr(invalid[0], "__name__", repr(invalid[0]))
             found.append(f"{it} is not a {kind.__name__.lower()}: {remedy}")
     singles = (
         ("network", Network),
@@ -587,8 +782,8 @@ def _ill_typed(model: Model) -> list[str]:
     return found
 
 
-def _complaints(model: Model) -> list[str]:
-    """List the mistakes in ``model``, most basic first."""
+def _errors(model: Model) -> list[str]:
+    """List the errors in ``model``, most basic first."""
     protocol, found = model.protocol, []
     kind = type(protocol).__name__
     if not protocol.nodes or len(set(protocol.nodes)) < len(protocol.nodes):
@@ -597,36 +792,36 @@ def _complaints(model: Model) -> list[str]:
         found.append(f"{kind}.nodes must be NodeId values, such as NodeId('n1'): {protocol.nodes}")
     names = [prop.name for prop in model.all_properties]
     if len(set(names)) < len(names):
-        found.append(f"two properties have one name: {names}")
+        found.append(f"two properties have the same name: {names}")
     if model.faults.allow_recovery and type(protocol).recover is Protocol.recover:
         found.append(f"it allows crashes, but {kind} does not define recover(node, record)")
     if model.faults.byzantine:
-        found += _complaints_about_liars(model)
+        found += _byzantine_errors(model)
     fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.after_gst or model)}
     if len(fifo) > 1 and not model.empty_at_gst:
         found.append("its network is FIFO on one side of GST only: pass empty_at_gst=True")
     if model.skew is not None:
-        found += _complaints_about_clocks(model)
-    if strange := {each for pair in model.network.partitioned for each in pair} - set(
+        found += _clock_errors(model)
+    if invalid := {each for pair in model.network.partitioned for each in pair} - set(
         protocol.nodes
     ):
-        found.append(f"a connection of unknown nodes is broken: {sorted(strange)}")
+        found.append(f"a connection of unknown nodes is partitioned: {sorted(invalid)}")
     if model.rounds and model.network != Network() and model.synchrony is None:
-        found.append("rounds without a limit need Network(): see the description of Rounds")
+        found.append("UnboundedRounds requires the default Network()")
     if model.requests and type(protocol).request is Protocol.request:
         found.append(f"it has client requests, but {kind} does not define request(state, command)")
-    if model.requests and (strange := set(model.requests.nodes) - set(protocol.nodes)):
-        found.append(f"requests go to unknown nodes: {sorted(strange)}")
-    return found + _complaints_about_properties(model)
+    if model.requests and (invalid := set(model.requests.nodes) - set(protocol.nodes)):
+        found.append(f"requests go to unknown nodes: {sorted(invalid)}")
+    return found + _property_errors(model)
 
 
-def _complaints_about_properties(model: Model) -> list[str]:
+def _property_errors(model: Model) -> list[str]:
     """List the properties that cannot be evaluated."""
     found = []
     if model.synchrony is None:
         found += [
             f"property {prop.name!r} compares all nodes before and after a step, which is possible "
-            "only once the network is calm: see after_gst()"
+            "only after GST: see after_gst()"
             for prop in model.properties
             if prop.kind is Kind.STEP and prop.subject is Subject.NODES
         ]
@@ -649,11 +844,11 @@ def _complaints_about_properties(model: Model) -> list[str]:
         if before != after:
             found.append(
                 "the history continues at GST, so the monitor cannot change: record everything "
-                "in the model's monitor, and leave out monitor= in after_gst()"
+                "in the model's monitor, and remove monitor= in after_gst()"
             )
     if model.observe is show_nothing:
         found += [
-            f"property {prop.name!r} reads what nodes show, but observe= is not given"
+            f"property {prop.name!r} reads observations, but observe= is not given"
             for prop in model.properties
             if prop.subject is not Subject.HISTORY
         ]
@@ -661,7 +856,7 @@ def _complaints_about_properties(model: Model) -> list[str]:
 
 
 def _records_apply_order(model: Model) -> bool:
-    """Whether an entry that is applied out of order would show in the history."""
+    """Whether the monitor records an entry that is applied out of order."""
     monitor, gap = model.monitor, Emitted(model.nodes[0], OutOfOrder(index=2, expected=1))
     return (
         monitor.checks_apply_order
@@ -670,8 +865,8 @@ def _records_apply_order(model: Model) -> bool:
     )
 
 
-def _complaints_about_clocks(model: Model) -> list[str]:
-    """List what keeps clocks from ticking."""
+def _clock_errors(model: Model) -> list[str]:
+    """List the errors in a model with clocks."""
     kind, found = type(model.protocol), []
     if model.skew is not None and model.skew < 1:
         found.append(f"skew={model.skew}: no clock could tick; choose 1 or more, or None")
@@ -680,8 +875,8 @@ def _complaints_about_clocks(model: Model) -> list[str]:
     return found
 
 
-def _complaints_about_liars(model: Model) -> list[str]:
-    """List what keeps a model from covering all that Byzantine nodes can do."""
+def _byzantine_errors(model: Model) -> list[str]:
+    """List the errors in a model with Byzantine nodes."""
     kind, network, found = type(model.protocol), model.network, []
     if model.after_gst or model.synchrony is not None:
         found.append(
@@ -693,16 +888,16 @@ def _complaints_about_liars(model: Model) -> list[str]:
     elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
         found.append(
             f"it has Byzantine nodes, but {kind.__name__} does not define byzantine_messages(node): return "
-            "every message that a faulty node can sign by itself"
+            "every message that a Byzantine node can sign on its own"
         )
     if network.delivery is not Delivery.DUPLICATING:
         found.append(
-            "Byzantine nodes need Network(delivery=Delivery.DUPLICATING): what they can send is "
+            "Byzantine nodes need Network(delivery=Delivery.DUPLICATING): all their messages are "
             "sent at once, and may arrive at any time, repeatedly or never"
         )
     if network.capacity is not None:
         found.append(
-            "Byzantine nodes send all that they can at once: leave out Network(capacity=...)"
+            "Byzantine nodes send all their messages at once: remove Network(capacity=...)"
         )
     if not network.senders:
         found.append("Byzantine nodes need Network(senders=True): signatures are senders' names")

@@ -1,5 +1,5 @@
-"""Monitors: histories for properties to read."""
-# ruff: noqa: D102 - the methods are those of Monitor, explained there
+"""The monitors that the properties in :mod:`paxiom.spec.properties` require."""
+# ruff: noqa: D102 - the methods are documented in Monitor
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import replace
@@ -18,7 +18,19 @@ from paxiom.spec.properties.consensus import ConsensusHistory
 
 
 class ConsensusMonitor(Monitor):
-    """Records proposals and decisions."""
+    """Records proposals and decisions, for :mod:`paxiom.spec.properties.consensus`.
+
+    Each accepted request is a proposal, and each :class:`~paxiom.Decide` a decision.
+
+    Example:
+        >>> from paxiom import ConsensusMonitor, Decide, Emitted, NodeId
+        >>> from paxiom.spec.properties.consensus import validity
+        >>> monitor = ConsensusMonitor()
+        >>> history = monitor.record(monitor.initial(), Emitted(NodeId("n1"), Decide("a")))
+        >>> validity(history)  # nobody proposed a
+        False
+
+    """
 
     def initial(self) -> ConsensusHistory:
         return ConsensusHistory()
@@ -42,14 +54,28 @@ class ConsensusMonitor(Monitor):
 
 
 class LogMonitor(Monitor):
-    """Records leaders, client commands and applied entries."""
+    """Records leaders, client commands and applied entries.
+
+    The properties in :mod:`paxiom.spec.properties.replicated_log` read this history.
+
+    Args:
+        shown: Maps a log entry to the value to record; by default, the entry itself.
+        asked: Commands that clients sent before the initial state.
+
+    Example:
+        >>> from paxiom import Emitted, Lead, LogMonitor, NodeId
+        >>> from paxiom.spec.properties.replicated_log import some_leader
+        >>> monitor = LogMonitor()
+        >>> some_leader(monitor.record(monitor.initial(), Emitted(NodeId("n1"), Lead(1))))
+        True
+
+    """
 
     checks_apply_order = True
 
     def __init__(
         self, shown: Callable[[Any], Hashable] = lambda entry: entry, asked: Iterable[Hashable] = ()
     ) -> None:
-        """``asked`` are commands that clients have sent before the first step."""
         self.shown, self.asked = shown, frozenset(asked)
 
     def initial(self) -> replication.LogHistory:
@@ -78,7 +104,7 @@ class LogMonitor(Monitor):
 
 
 class LoggedCallMonitor(Monitor):
-    """Records what the monitor ``calls`` does, and the first entry applied out of order."""
+    """Extends the monitor ``calls`` to record the first entry that is applied out of order."""
 
     checks_apply_order = True
 
@@ -102,11 +128,23 @@ class LoggedCallMonitor(Monitor):
 
 
 class CallMonitor(Monitor):
-    """Records the calls of clients, and what they return.
+    """Records the invocations and responses of a register, for :func:`~paxiom.linearizable`.
 
-    A node may accept a call while an earlier one is open or was lost in a crash. It is then
-    recorded as the call of another client, since each client has one open call at a time. What a
-    node returns belongs to its last open call.
+    The commands must be ``Read()`` or ``Write(value)`` from :mod:`paxiom.impl.requests`. A
+    :class:`~paxiom.Reply` completes the node's latest pending call. Each client has at most one pending
+    call, so if a node accepts a call while another is pending, for example after a crash, it is
+    recorded as a new client's.
+
+    Example:
+        >>> from paxiom import CallMonitor, Emitted, NodeId, Reply, Requested, linearizable
+        >>> from paxiom.impl.requests import Read
+        >>> from paxiom.spec.properties.linearizability import Register
+        >>> monitor, node = CallMonitor(), NodeId("n1")
+        >>> history = monitor.record(monitor.initial(), Requested(node, Read()))
+        >>> history = monitor.record(history, Emitted(node, Reply("never written")))
+        >>> linearizable(Register())(history)
+        False
+
     """
 
     def initial(self) -> linearizability.Calls:
@@ -152,11 +190,11 @@ def _waiting(calls: linearizability.Calls, node: NodeId) -> Hashable:
 
 
 class RequestMonitor(Monitor):
-    """Records the requests of clients, which may send one again, and what they are answered.
+    """Records client requests, which may be retried, and their responses.
 
-    Each request is one call, whose first answer counts. An answer that differs from it is recorded
-    as that of a further call. What only reads is a further call each time: it may be answered
-    differently.
+    A request and its retries are one call, completed by the first response. A different response to a
+    retry is recorded as another call. Every retry of a read-only request is another call, since its
+    result may legitimately differ.
     """
 
     def initial(self) -> linearizability.Calls:

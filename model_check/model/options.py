@@ -1,7 +1,7 @@
-"""Options of a model on the command line, derived from the signature of the function that makes it.
+"""A model's command-line options, derived from the signature of its factory function.
 
-A parameter that is a number, a boolean, text or an enum becomes an option of the same name. A
-parameter that is a record of such fields (Network, Faults) becomes one option for each field.
+A parameter that is a number, a boolean, a string or an enum becomes an option of the same name. A
+dataclass of such fields (Network, Faults) becomes one option per field.
 """
 
 import inspect
@@ -18,7 +18,7 @@ from paxiom.model_check.model.model import UserError
 # Options whose name differs from that of their field or parameter.
 SPELLINGS = {"delivery": "network", "value_count": "values", "view": "views"}
 BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
-KINDS = {int: "a whole number", float: "a number", bool: "true or false", str: "text"}
+KINDS = {int: "an integer", float: "a number", bool: "true or false", str: "text"}
 REQUIRED = inspect.Parameter.empty
 
 
@@ -39,7 +39,7 @@ class UnknownOptionError(UserError):
         return self.describe(())
 
     def describe(self, others: Iterable[str]) -> str:
-        """Describe the error; ``others`` are options of the command, to be suggested as well."""
+        """Return the message, also suggesting the command's own options, ``others``."""
         hint = suggestion(self.name, [*self.known, *others])
         has = ", ".join(self.known) or "none of its own"
         return f"{self.owner} has no option {self.name}{hint}; it has {has}"
@@ -47,7 +47,7 @@ class UnknownOptionError(UserError):
 
 @dataclass(frozen=True, slots=True)
 class Option:
-    """One option: of a parameter, or of a ``field`` of a parameter that is a ``record``."""
+    """An option that sets a parameter, or one ``field`` of a dataclass parameter ``record``."""
 
     name: str
     parameter: str
@@ -151,23 +151,23 @@ def _kind(hint: object, default: object) -> tuple[type | None, bool]:
 
 
 def parse_options(
-    owner: str, options: Sequence[Option], words: Sequence[str]
+    owner: str, options: Sequence[Option], args: Sequence[str]
 ) -> dict[Option, object]:
     """Parse the options of a model; ``owner`` is its name in error messages."""
     given = {}
-    waiting = list(words)
-    while waiting:
-        word = waiting.pop(0)
-        if not word.startswith("--"):
-            raise UserError(f"unexpected argument {word!r}: options of {owner} start with --")
-        name, equals, text = word[2:].partition("=")
+    remaining = list(args)
+    while remaining:
+        arg = remaining.pop(0)
+        if not arg.startswith("--"):
+            raise UserError(f"unexpected argument {arg!r}: options of {owner} start with --")
+        name, equals, text = arg[2:].partition("=")
         option, implied = _named(owner, options, name)
         if equals and implied is not False:
             given[option] = option.convert(text)
         elif implied is not None and not equals:
             given[option] = implied
-        elif not equals and waiting and not waiting[0].startswith("--"):
-            given[option] = option.convert(waiting.pop(0))
+        elif not equals and remaining and not remaining[0].startswith("--"):
+            given[option] = option.convert(remaining.pop(0))
         else:
             wrong = "takes no value" if equals else "needs a value"
             raise UserError(f"{option} {wrong}: {option.usage()}")
@@ -189,9 +189,9 @@ def _named(owner: str, options: Sequence[Option], name: str) -> tuple[Option, bo
 
 
 def arguments(given: Mapping[Option, object]) -> dict[str, object]:
-    """Return the arguments for the function that makes the model."""
+    """Return the keyword arguments for the model's factory function."""
     found: dict[str, object] = {}
-    changed: dict[str, tuple[Any, dict[str, object]]] = {}  # records, and their fields given
+    changed: dict[str, tuple[Any, dict[str, object]]] = {}  # parameter -> (default, overrides)
     for option, value in given.items():
         if option.field is None:
             found[option.parameter] = value
@@ -209,7 +209,7 @@ def option_values(given: Mapping[Option, object]) -> dict[str, Any]:
 
 
 def option_words(options: Mapping[str, object]) -> list[str]:
-    """Return the command-line words for options from :func:`option_values`."""
+    """Return command-line arguments for the result of :func:`option_values`."""
     return [
         f"--{name}={str(value).lower() if value is None or isinstance(value, bool) else value}"
         for name, value in options.items()

@@ -11,22 +11,23 @@ from typing import Any, NamedTuple
 
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.service import Service
+from paxiom.model_check.model.model import INTERFACES
 
-# Where other descriptors than functions keep their function.
+# The attribute that holds the underlying function of each descriptor type.
 RAW = {property: "fget", staticmethod: "__func__", classmethod: "__func__"}
 ROOT = Path(__file__).resolve().parents[2]  # of paxiom's own files
 SENTENCE = re.compile(r"(?<=\.)\s+")
 
 
 class Place(NamedTuple):
-    """A line of a file, whose path is relative if it is below the root."""
+    """A source location. The path is relative if the file is under the root."""
 
     file: Path
     line: int
 
 
 def place_of(source: Any, root: Path) -> Place | None:
-    """Return the place of a class or function, or None if its source is not available."""
+    """Return the location of a class or function, or None if its source is unavailable."""
     try:
         file = Path(inspect.getsourcefile(source) or "").resolve(strict=True)
         line = inspect.getsourcelines(source)[1]
@@ -37,7 +38,7 @@ def place_of(source: Any, root: Path) -> Place | None:
 
 
 class Override(NamedTuple):
-    """A method that ``owner`` has in place of that of ``original``."""
+    """A method of ``original`` that ``owner`` overrides."""
 
     name: str
     owner: type
@@ -45,11 +46,11 @@ class Override(NamedTuple):
 
 
 def overrides(kind: type) -> Iterator[Override]:
-    """List the methods of another protocol that a class and its bases override.
+    """Yield the methods of another protocol that ``kind`` or its bases override.
 
-    What paxiom's own protocols override of each other is left out.
+    Overrides within :mod:`paxiom.impl` are omitted.
     """
-    kinds = [each for each in kind.__mro__ if each not in Protocol.__mro__]
+    kinds = [each for each in kind.__mro__ if each not in {*INTERFACES, *Protocol.__mro__}]
     mine = [each for each in kinds if not each.__module__.startswith("paxiom.impl.")]
     for name in dict.fromkeys(name for each in mine for name in vars(each)):
         owners = [each for each in kinds if name in vars(each)]
@@ -60,7 +61,7 @@ def overrides(kind: type) -> Iterator[Override]:
 
 
 def text_of_rule(protocol: type, name: str) -> str:
-    """Return what a rule says: its docstring, or of a field the sentences that mention it."""
+    """Return a rule's docstring or, for a field, the class's sentences that mention it."""
     rule = getattr(protocol, name, None)
     if inspect.isfunction(rule):
         text = inspect.getdoc(rule) or ""
@@ -77,34 +78,34 @@ def overridden(kind: type) -> list[str]:
 
 
 def place_of_rules(protocol: type, root: Path) -> Place | None:
-    """Return the place of a protocol, or of the one rule that it overrides."""
+    """Return the location of the single rule that a protocol overrides, else of its class."""
     names = overridden(protocol)
     rule = vars(protocol)[names[0]] if len(names) == 1 else protocol
     return place_of(rule, root) or place_of(protocol, root)
 
 
-# --- protocols that are made of others ----------------------------------------------------------
+# --- layered protocols ----------------------------------------------------------------------------
 
 
-def parts(whole: Any) -> Iterator[Any]:
-    """Yield a protocol, and the protocols and services that it is made of."""
-    yield whole
-    for part in _named_parts(whole).values():
+def parts(protocol: Any) -> Iterator[Any]:
+    """Yield a protocol and its layers: the protocols and services that it contains."""
+    yield protocol
+    for part in _named_parts(protocol).values():
         yield from parts(part)
 
 
-def with_parts(whole: Any, change: Callable[[Any], Any]) -> Any:
-    """Return a protocol with each of its parts as ``change`` returns it, the inner ones first."""
-    twin = copy(whole)
-    for name, part in _named_parts(whole).items():
-        object.__setattr__(twin, name, with_parts(part, change))
-    return change(twin)
+def with_parts(protocol: Any, change: Callable[[Any], Any]) -> Any:
+    """Return a copy of a protocol with ``change`` applied to each layer, innermost first."""
+    clone = copy(protocol)
+    for name, part in _named_parts(protocol).items():
+        object.__setattr__(clone, name, with_parts(part, change))
+    return change(clone)
 
 
-def with_rules(whole: Any, kind: type) -> Any:
-    """Return a protocol with the rules of ``kind``: in the part whose class it extends, or back.
+def with_rules(protocol: Any, kind: type) -> Any:
+    """Convert to ``kind`` each layer whose class is a base class or a subclass of it.
 
-    What that part does not know has its default.
+    Fields that the layer lacks take their defaults.
     """
 
     def change(part: Any) -> Any:
@@ -113,18 +114,18 @@ def with_rules(whole: Any, kind: type) -> Any:
         known = (each.name for each in fields(kind) if each.init and hasattr(part, each.name))
         return kind(**{name: getattr(part, name) for name in known})
 
-    return with_parts(whole, change)
+    return with_parts(protocol, change)
 
 
-def changed_part(whole: Any) -> Any:
-    """Return the part of a protocol that overrides rules, or else all of it."""
-    return next((part for part in parts(whole) if overridden(type(part))), whole)
+def changed_part(protocol: Any) -> Any:
+    """Return the first layer that overrides a rule, or the protocol itself if none does."""
+    return next((part for part in parts(protocol) if overridden(type(part))), protocol)
 
 
-def _named_parts(whole: Any) -> dict[str, Any]:
+def _named_parts(protocol: Any) -> dict[str, Any]:
     values = (
-        {each.name: getattr(whole, each.name) for each in fields(whole)}
-        if is_dataclass(whole)
+        {each.name: getattr(protocol, each.name) for each in fields(protocol)}
+        if is_dataclass(protocol)
         else {}
     )
     return {name: each for name, each in values.items() if isinstance(each, Protocol | Service)}

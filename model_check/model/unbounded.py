@@ -1,4 +1,4 @@
-"""A model without the bounds that only keep its state space small."""
+"""Removes the bounds that exist only to keep a state space small."""
 
 from dataclasses import replace
 
@@ -6,12 +6,11 @@ from paxiom.model_check.model.model import Faults, Model
 
 
 def unbounded(model: Model, steps: int) -> Model:
-    """``model`` without the bounds that keep its state space small, for runs of up to ``steps``.
+    """Return ``model`` without its bounds, for behaviours of up to ``steps`` steps.
 
-    Bounds go, the network's too, and the limit on requests; crashes that the disk survives are
-    limited by ``steps`` alone; any number of messages may be lost, if any may. The limits of other
-    faults stay: how many of them a protocol survives is part of its claim. What the model does not
-    allow at all stays forbidden.
+    This lifts the state constraints, the network's capacity, and the limits on requests, message loss
+    and crash-recovery faults. The limits on other faults stay, because they are assumptions of the
+    protocol. A fault that the model excludes stays excluded.
     """
     limits = {
         fault.plural: max(steps, limit) if fault.keeps_disk else limit

@@ -1,4 +1,4 @@
-"""The fixture ``model_check``; see :mod:`paxiom.model_check.testing.pytest_plugin`."""
+"""The implementation of the ``model_check`` fixture."""
 
 import os
 import re
@@ -39,27 +39,48 @@ def _parsed(name: str, value: int | str) -> int:
 
 
 def _share_of_cores() -> int | None:
-    """Divide the cores among the workers of xdist: each has tests of its own."""
+    """Return this xdist worker's share of the cores, or None without xdist."""
     count = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
     return max(1, (os.cpu_count() or 1) // count) if count > 1 else None
 
 
 @dataclass
 class ModelCheck:
-    """The fixture of one test, which may check several models one after the other."""
+    """The type of the ``model_check`` fixture. Call it with a model, once or several times.
+
+    A violation fails the test, prints the counterexample and saves it in ``.paxiom``. Options go in the
+    call, or in a ``model_check`` marker on the test, its class or its module.
+
+    Example:
+        >>> import pytest
+        >>> from paxiom.protocols import raft
+        >>> from paxiom.testing import ModelCheck
+        >>> @pytest.mark.model_check(max_seconds=60)
+        ... def test_raft(model_check: ModelCheck) -> None:
+        ...     model_check(raft(nodes=3), max_states="10M")
+
+    """
 
     item: pytest.Item
     artifacts: Path
     baseline: Path | None
     update: bool
-    options: Mapping[str, Any]  # of the markers
+    options: Mapping[str, Any]  # from the markers
     searches: int = field(default=0, init=False)
 
     def __call__(self, model: Model, **options: Any) -> Result:
-        """Search every state of ``model``, and fail the test unless it holds.
+        """Check ``model``, and fail the test unless the verdict is HOLDS.
 
-        ``options`` are those of :class:`SearchOptions`, ``allow_incomplete``, and ``strict``, which
-        fails the test if there is any warning.
+        Args:
+            model: The model to check.
+            options: ``symmetry``, ``reduce``, ``reference``, ``workers``, ``max_states``,
+                ``max_seconds`` and ``max_memory``, as in :func:`paxiom.check`; sizes may have units,
+                such as ``"10M"``. ``allow_incomplete=True`` accepts a search that stops at a limit, and
+                ``strict=True`` fails the test on any warning.
+
+        Returns:
+            The result of the search.
+
         """
         __tracebackhide__ = True
         self.searches += 1
@@ -109,7 +130,7 @@ class ModelCheck:
             self.item.user_properties.append((f"paxiom.{again}{name}", plain(value)))
 
     def _failure(self, record: ResultRecord, *, allow_incomplete: bool, strict: bool) -> str:
-        """Return why the test fails, if it does; keep the counterexample of this run alone."""
+        """Return the failure message, if any. Save a counterexample, or delete a stale one."""
         readable = re.sub(r"[^\w.-]+", "-", self.name).strip("-.")[:NAME_MAX]
         file = f"{readable}-{sha256(self.name.encode()).hexdigest()[:8]}"
         trace, page = (self.artifacts / f"{file}{suffix}" for suffix in (".json", ".html"))
@@ -127,7 +148,7 @@ class ModelCheck:
         case = baseline.compare(self.baseline, self.name, record, update=self.update)
         if case.outcome is Outcome.PASSED:
             return ""
-        return f"{self.name} does not count what {_relative(self.baseline)} has:\n{case.detail}"
+        return f"{self.name} differs from the baseline {_relative(self.baseline)}:\n{case.detail}"
 
 
 def _incomplete(record: ResultRecord) -> str:
@@ -138,7 +159,7 @@ def _incomplete(record: ResultRecord) -> str:
 
 
 def _save(run: TraceDocument, trace: Path, page: Path) -> str:
-    """Save a counterexample and say where; on failure, it is shown all the same."""
+    """Save a counterexample; return where it is, or why it could not be saved."""
     try:
         trace.parent.mkdir(parents=True, exist_ok=True)
         trace_file.save(run, trace)

@@ -1,18 +1,7 @@
-"""The pytest plugin of paxiom: a fixture that checks a model.
-
-In a file of tests::
-
-    def test_raft(model_check):
-        model_check(raft(nodes=3))
-
-A violation fails the test with its counterexample, which is saved. So does an incomplete search,
-unless it is allowed; what makes a result weaker than it looks is a warning. Options go in the call,
-or in a marker of a test, a class or a module::
-
-    @pytest.mark.model_check(max_states=1_000_000, max_seconds=60)
+"""The pytest plugin, which provides the ``model_check`` fixture.
 
 pytest imports this module wherever paxiom is installed, so the rest of paxiom is imported only when
-a test uses the fixture.
+a test uses the fixture. See :class:`paxiom.testing.ModelCheck` for its use.
 """
 
 from typing import TYPE_CHECKING, Any
@@ -29,7 +18,7 @@ MARKER = (
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the options that say where counterexamples and counts are saved."""
+    """Add the options for saving counterexamples and baselines."""
     group = parser.getgroup("paxiom", "model checking (paxiom)")
     group.addoption(
         "--paxiom-artifacts",
@@ -50,7 +39,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Declare the marker, and refuse --paxiom-update-baseline without a baseline."""
+    """Register the marker, and reject --paxiom-update-baseline without a baseline."""
     config.addinivalue_line("markers", MARKER)
     if config.getoption("--paxiom-update-baseline") and not config.getoption("--paxiom-baseline"):
         raise pytest.UsageError("--paxiom-update-baseline needs --paxiom-baseline FILE")

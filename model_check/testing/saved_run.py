@@ -1,9 +1,4 @@
-"""Saved runs as regression tests, as ``paxiom trace show`` writes them.
-
-Such a test fails until the bug is fixed. After that some of the steps may no longer be possible;
-the others are taken all the same, and a warning says at which step the run departs. But a run with
-messages that the protocol does not send any more tests nothing, so the test fails.
-"""
+"""Saved traces as regression tests."""
 
 from collections.abc import Iterable
 from itertools import islice
@@ -26,19 +21,37 @@ from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
 from paxiom.model_check.view.text.trace import trace_lines
 
-NEARBY_STATES = 2000  # in which a message is looked for that the run itself does not send
+NEARBY_STATES = 2000  # states to search for a message that the replay does not send
 
 
 def check_saved_run(
     trace: Path, target: str | None = None, *options: str, departs: int | None = None
 ) -> None:
-    """Fail if the run in the file ``trace`` still violates its property.
+    """Replay a saved trace, and fail if it still violates its property.
 
-    ``target`` and ``options`` name the model as ``paxiom check`` does; by default it is the one
-    that the trace names. A file is looked for in the folders above the trace. If the run is known
-    to depart from its record at a step, ``departs`` silences the warning.
+    After a fix, some recorded steps may no longer be enabled. They are skipped with a warning, and the
+    rest are replayed.
+
+    Args:
+        trace: The JSON file of the trace.
+        target: The model, named as for ``paxiom check``; by default, the one that the trace names.
+            A model file is looked up in the directories above the trace.
+        options: The model's command-line options.
+        departs: The step at which the replay is known to diverge, to silence the warning.
+
+    Raises:
+        AssertionError: If the property is still violated.
+        UserError: If the trace no longer tests anything, because none of its steps is enabled or the
+            protocol no longer sends its messages.
+
+    Example:
+        >>> from pathlib import Path
+        >>> from paxiom.testing import check_saved_run
+        >>> def test_lost_write() -> None:
+        ...     check_saved_run(Path("traces/lost_write.json"), "my_protocol.py:model")
+
     """
-    __tracebackhide__ = True  # for pytest: the trace says more than these lines
+    __tracebackhide__ = True  # for pytest: the trace is more useful than this frame
     document = parse(trace.name, trace.read_bytes())
     found = [folder / target for folder in trace.absolute().parents] if target else []
     target = next((str(each) for each in found if _file(each).is_file()), target)
@@ -47,7 +60,7 @@ def check_saved_run(
 
 
 def require_holds(model: Model, document: TraceDocument, *, departs: int | None = None) -> None:
-    """Fail if a saved run still violates its property in ``model``, whose bounds are removed."""
+    """Fail if a saved trace still violates its property in ``model``, ignoring its bounds."""
     __tracebackhide__ = True
     steps = len(document.steps)
     free = unbounded(as_recorded(model, document), steps)
@@ -57,30 +70,30 @@ def require_holds(model: Model, document: TraceDocument, *, departs: int | None 
         raise AssertionError(as_text(trace_lines(shown, WIDTH_PIPED)))
     if steps and not again.taken:
         raise TraceMismatchError(
-            f"none of {count(steps, 'step')} is possible in {model.name}: record the run again"
+            f"none of {count(steps, 'step')} is enabled in {model.name}: record the trace again"
         )
     if kinds := _never_sent(free, again.trace, document):
         raise TraceMismatchError(
-            f"{model.name} no longer sends {', '.join(kinds)}: record the run again"
+            f"{model.name} no longer sends {', '.join(kinds)}: record the trace again"
         )
     if again.left_out not in (None, departs):
         warn(
-            f"step {again.left_out} of {steps} is no longer possible. If that is the fix, add "
-            f"departs={again.left_out}; if not, record the run again",
+            f"step {again.left_out} of {steps} is no longer enabled. If that is the fix, add "
+            f"departs={again.left_out}; if not, record the trace again",
             ModelCheckWarning,
             stacklevel=3,
         )
 
 
 def _never_sent(model: Model, trace: Trace, document: TraceDocument) -> list[str]:
-    """List the kinds of recorded messages that are in flight neither in ``trace`` nor nearby.
+    """List the recorded message types that are in flight neither in ``trace`` nor near it.
 
-    A fix may keep a message from being sent in the run, but seldom in all that branch off from it.
+    A fix may prevent a message in the trace itself, but seldom in all behaviours that branch from it.
     """
     missing = _kinds(step.event for step in document.steps) - {*declared(type(model.protocol))}
     waiting = [trace.initial, *(step.target for step in trace.steps if step.target)]
     known = set(waiting)
-    for state in islice(waiting, NEARBY_STATES):  # the list grows meanwhile
+    for state in islice(waiting, NEARBY_STATES):  # the list grows during the loop
         events = (
             each for node in model.nodes for each in network_events(model, state.flight, node)
         )

@@ -1,8 +1,8 @@
-"""A run that is chosen step by step: the moves of random testing.
+"""Builds a behaviour one move at a time, for random testing.
 
-Nothing here says what a step does: a move picks one of the steps that ``semantics.global_state`` allows.
-Partitions and delays change no state. They hide messages for a while, which is a way of choosing
-among steps: every run under partitions is a run of the model without them.
+A move picks one of the steps that :mod:`~paxiom.model_check.semantics.global_state` enables.
+Partitions and delays change no state. They only hide messages from that choice, so every behaviour
+with partitions is also a behaviour of the model without them.
 """
 
 from collections import defaultdict
@@ -43,11 +43,11 @@ from paxiom.spec.property import Kind
 
 Choice = tuple[Event, Outcome]
 Outcomes = dict[Event, tuple[Outcome, ...]]
-CACHED = 20_000  # local states whose outcomes are cached
+CACHE_SIZE = 20_000  # local states whose outcomes are cached
 
 
 class Move(StrEnum):
-    """A kind of move; the label of a fault is one, too."""
+    """A kind of move. The label of each fault is a move too."""
 
     DELIVER = "deliver"
     DUPLICATE = "duplicate"  # deliver a message again
@@ -55,7 +55,7 @@ class Move(StrEnum):
     TIMER = "timer"
     REQUEST = "request"
     RECOVER = "recover"
-    DELAY = "delay"  # hide the messages on their way to a node
+    DELAY = "delay"  # hide the messages in flight to a node
     PARTITION = "partition"  # hide the messages between two groups of nodes
     HEAL = "heal"  # end the partition and all delays
 
@@ -71,47 +71,47 @@ MOVES: dict[type[Event], Move] = {
 
 @dataclass(slots=True)
 class InFlight:
-    """What the schedule knows about a message in flight."""
+    """The scheduler's metadata for a message in flight."""
 
-    number: int  # of the last copy: how many messages were sent before it
-    delivered: bool = False  # since then
+    number: int  # the sequence number of its latest send
+    delivered: bool = False  # since that send
     delayed: bool = False
 
 
 class Schedule:
-    """A run so far, and the moves that are possible next.
+    """A trace under construction, and the moves that are enabled next.
 
-    ``cache`` may be shared by the runs of one model: handlers are pure.
+    Handlers are pure, so all schedules of one model may share a ``cache``.
     """
 
     def __init__(
         self, model: Model, cache: dict[tuple[int, LocalState], Outcomes] | None = None
     ) -> None:
         """Boot all nodes."""
-        reject_temporal(model, "test runs")
+        reject_temporal(model, "random tests")
         self.model = model
         self.cache = {} if cache is None else cache
         self.initial = self.global_state = initial_state(model)
         self.steps: list[Transition] = []
-        self.apart: frozenset[NodeId] = frozenset()  # one side of the partition, if any
+        self.isolated: frozenset[NodeId] = frozenset()  # one side of the partition, if any
         self.flight: dict[Envelope, InFlight] = {}
         self.sent = count()
         self._send(sorted(self._envelopes(), key=lambda envelope: sort_key(to_json(envelope))))
-        self.possible: dict[int, dict[str, list[Choice]]] = {}  # by place of the node and move
+        self.enabled: dict[int, dict[str, list[Choice]]] = {}  # by node index and move
 
     # --- choosing
 
-    def choices(self, move: str, place: int) -> list[Choice]:
-        """Return the steps that a move allows at a node, the latest message first."""
-        if place not in self.possible:
-            self.possible[place] = self._possible(place)
-        return [each for each in self.possible[place].get(move, ()) if self._allowed(place, *each)]
+    def choices(self, move: str, index: int) -> list[Choice]:
+        """Return the steps that ``move`` can take at node ``index``, newest message first."""
+        if index not in self.enabled:
+            self.enabled[index] = self._enabled(index)
+        return [each for each in self.enabled[index].get(move, ()) if self._allowed(index, *each)]
 
-    def _possible(self, place: int) -> dict[str, list[Choice]]:
-        node, local = self.model.nodes[place], self.global_state.locals[place]
-        if len(self.cache) >= CACHED:
+    def _enabled(self, index: int) -> dict[str, list[Choice]]:
+        node, local = self.model.nodes[index], self.global_state.locals[index]
+        if len(self.cache) >= CACHE_SIZE:
             self.cache.clear()
-        known = self.cache.setdefault((place, local), {})
+        known = self.cache.setdefault((index, local), {})
         found = defaultdict[str, list[Choice]](list)
         for event in (*local_events(self.model, local), *self._arrivals(node)):
             if event not in known:
@@ -127,7 +127,7 @@ class Schedule:
         return MOVES[type(event)]
 
     def _arrivals(self, node: NodeId) -> list[Event]:
-        """Return what the network may do with messages to a node, the latest first."""
+        """Return the deliveries and losses of messages to ``node``, newest message first."""
         found = [
             (self.flight[event.envelope].number, event)
             for event in network_events(self.model, self.global_state.flight, node)
@@ -136,68 +136,68 @@ class Schedule:
         return [event for _, event in sorted(found, key=lambda each: -each[0])]
 
     def _hidden(self, envelope: Envelope) -> bool:
-        apart = (envelope.source in self.apart) != (envelope.to in self.apart)
-        return apart or self.flight[envelope].delayed
+        crosses = (envelope.source in self.isolated) != (envelope.to in self.isolated)
+        return crosses or self.flight[envelope].delayed
 
-    def _allowed(self, place: int, event: Event, outcome: Outcome) -> bool:
-        """Whether the budgets can pay for a step, and no bound cuts it off."""
+    def _allowed(self, index: int, event: Event, outcome: Outcome) -> bool:
+        """Whether a step is within the budgets and is not pruned by a bound."""
         if self.global_state.budgets.spend(outcome.costs) is None:
             return False
-        return not self.model.bound_names or self._step(place, event, outcome).pruned_by is None
+        return not self.model.bound_names or self._step(index, event, outcome).pruned_by is None
 
-    def _step(self, place: int, event: Event, outcome: Outcome) -> Transition:
+    def _step(self, index: int, event: Event, outcome: Outcome) -> Transition:
         budgets = self.global_state.budgets.spend(outcome.costs)
         assert budgets is not None, f"the budgets cannot pay for {event}"
-        return transition(self.model, self.global_state, place, event, outcome, budgets)
+        return transition(self.model, self.global_state, index, event, outcome, budgets)
 
     # --- moving
 
-    def make(self, move: str, place: int, pick: int) -> bool:
-        """Make a move at the node in this place, or the next one that can: choice number ``pick``.
+    def make(self, move: str, index: int, pick: int) -> bool:
+        """Take choice ``pick`` of ``move`` at node ``index``, or at the next node that has one.
 
-        Both numbers wrap around. Return False if the move is not possible now.
+        Both numbers wrap around. Return False if the move is not enabled.
         """
         if self.failed:
             return False
         if move in HIDING:
-            return self._hide(move, self.model.nodes[place], pick)
+            return self._hide(move, self.model.nodes[index], pick)
         nodes = len(self.model.nodes)
-        for at in (each % nodes for each in range(place, place + nodes)):
+        for at in (each % nodes for each in range(index, index + nodes)):
             if found := self.choices(move, at):
                 self._take(at, *found[pick % len(found)])
                 return True
         return False
 
     def _hide(self, move: str, node: NodeId, pick: int) -> bool:
-        """Partition the nodes, delay the messages to ``node``, or end all that."""
-        before, late = self.apart, [each for each in self.flight.values() if each.delayed]
+        """Partition the network, delay the messages to ``node``, or heal both."""
+        before, delayed = self.isolated, [each for each in self.flight.values() if each.delayed]
         match move:
             case Move.PARTITION if len(self.model.nodes) > 1:
                 _, *others = self.model.nodes
-                cut = pick % (2 ** len(others) - 1) + 1  # counts through the ways to cut
-                self.apart = frozenset(each for bit, each in enumerate(others) if cut >> bit & 1)
+                cut = pick % (2 ** len(others) - 1) + 1  # enumerates the bipartitions
+                self.isolated = frozenset(each for bit, each in enumerate(others) if cut >> bit & 1)
             case Move.DELAY:
                 coming = [self.flight[each] for each in self._envelopes() if each.to == node]
-                late = [each for each in coming if not each.delayed]
-                for message in late:
+                delayed = [each for each in coming if not each.delayed]
+                for message in delayed:
                     message.delayed = True
             case Move.HEAL:
-                self.apart = frozenset()
-                for message in late:
+                self.isolated = frozenset()
+                for message in delayed:
                     message.delayed = False
             case _:  # a single node cannot be partitioned
                 return False
-        self.possible.clear()
-        return self.apart != before or bool(late)
+        self.enabled.clear()
+        return self.isolated != before or bool(delayed)
 
-    def _take(self, place: int, event: Event, outcome: Outcome) -> None:
-        step = self._step(place, event, outcome)
+    def _take(self, index: int, event: Event, outcome: Outcome) -> None:
+        step = self._step(index, event, outcome)
         self.steps.append(step)
         if step.target is None:
             return
         self.global_state = step.target
-        for each in (self.model.nodes[place], *(envelope.to for envelope in outcome.sent)):
-            self.possible.pop(self.model.nodes.index(each), None)
+        for each in (self.model.nodes[index], *(envelope.to for envelope in outcome.sent)):
+            self.enabled.pop(self.model.nodes.index(each), None)
         if isinstance(event, Deliver) and self.model.network.delivery is Delivery.DUPLICATING:
             self.flight[event.envelope].delivered = True
         self._send(outcome.sent)
@@ -213,11 +213,11 @@ class Schedule:
             else:
                 yield key
 
-    # --- judging
+    # --- checking
 
     @property
     def failed(self) -> bool:
-        """Whether the last step raised, so that there is no state to go on from."""
+        """Whether the last handler raised, so that there is no next state."""
         return bool(self.steps) and self.steps[-1].target is None
 
     def reached(self) -> set[str]:
@@ -229,7 +229,7 @@ class Schedule:
         }
 
     def violation(self) -> Violation | None:
-        """Judge the last step and the state it leads to, as the reference explorer does."""
+        """Check the last step and the current state, as the reference explorer does."""
         trace = Trace(self.initial, tuple(self.steps))
         if self.failed:
             return Violation.of(None, trace)

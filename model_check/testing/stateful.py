@@ -1,18 +1,12 @@
-"""Random testing of any model with Hypothesis: long runs, large clusters, many faults.
+"""Stateful testing of a model with Hypothesis: long behaviours, large clusters, many faults.
 
-In a file of tests::
+Steps, faults and properties are the explorers'. Hypothesis only chooses among them, so it can
+reproduce a failure.
 
-    class TestMyProtocol(machine(my_model).TestCase):
-        pass
-
-Steps, faults and properties are those of the explorers; Hypothesis only chooses among them, so that
-it can repeat a failing run. Runs that pass prove nothing: each is one path among many.
-
-Every move is drawn by one rule. Hypothesis would choose among rules evenly, and forbid about half
-of them in each run; a run in which nothing is delivered tests little. So a run first draws how
-often each kind of fault happens, from never to often, and then one move after another from a table
-with these weights. Smaller numbers mean less: deliver rather than crash, the first node, the latest
-message.
+A single rule draws every move. With one rule per move, Hypothesis would choose uniformly and disable
+about half of the rules in each example, and an example that delivers nothing tests little. Instead,
+each example first draws a weight for each kind of fault, as in swarm testing, and then draws moves
+with those weights. Smaller draws are simpler: a delivery, the first node, the newest message.
 """
 
 import re
@@ -47,9 +41,9 @@ from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.view.text.trace import trace_lines
 
 DRAWS = 100  # a move is drawn as a number below this
-MIX_DRAWS = 2  # of these, how many change the mix of faults
-# Of DRAWS, how many choose a move; the rest deliver. A mix multiplies each by one of INTENSITIES,
-# so that some runs have no crash and some have hardly anything else.
+MIX_DRAWS = 2  # the number of those values that redraw the fault mix
+# The weight of each move out of DRAWS; the remainder goes to deliveries. A fault mix scales each
+# weight by one of INTENSITIES, so that some runs have no crashes and others have many.
 WEIGHTS: dict[str, int] = {
     Move.TIMER: 3,
     Move.REQUEST: 4,
@@ -64,12 +58,12 @@ WEIGHTS: dict[str, int] = {
 IN_EVERY_MIX = (Move.REQUEST, Move.RECOVER, Move.HEAL)
 INTENSITIES = (0, 1, 3)
 FAULTLESS = 4  # every fourth mix has no faults
-WHEN_IDLE = (Move.TIMER, Move.REQUEST, Move.RECOVER)  # what happens when no message can arrive
-PICK_MAX = 119  # divisible by 1 to 6 when 0 is counted; few enough to shrink fast
+WHEN_IDLE = (Move.TIMER, Move.REQUEST, Move.RECOVER)  # tried when no message is deliverable
+MAX_PICK = 119  # 120 values, which divide evenly among 1 to 6 choices
 
 
-class Violated(AssertionError):  # noqa: N818 - as a result calls it
-    """A run that violates a property, or in which a handler raises; shown step by step."""
+class Violated(AssertionError):  # noqa: N818 - named after the verdict
+    """A random test found a violation. The message shows the trace."""
 
     def __init__(self, model: Model, violation: Violation, path: Path | None) -> None:
         super().__init__(model, violation)
@@ -78,7 +72,7 @@ class Violated(AssertionError):  # noqa: N818 - as a result calls it
         self.path = path  # where it is saved
 
     def document(self) -> TraceDocument:
-        """Return the run as a trace document."""
+        """Return the counterexample as a trace document."""
         return trace_document(self.model, self.violation, shortest=False)
 
     def __str__(self) -> str:
@@ -89,22 +83,22 @@ class Violated(AssertionError):  # noqa: N818 - as a result calls it
 
 @dataclass
 class RunStats:
-    """What the runs of one machine have reached."""
+    """Coverage statistics over all runs of one state machine."""
 
     runs: int = 0
     steps: int = 0
     moves: Counter[str] = field(default_factory=Counter)
-    actions: Counter[str] = field(default_factory=Counter)  # kind of step -> times taken
+    actions: Counter[str] = field(default_factory=Counter)  # action -> times taken
     reached: Counter[str] = field(default_factory=Counter)  # reachable property -> runs
 
     def share(self, name: str) -> float:
-        """Return the share of runs that reached a property."""
+        """Return the fraction of runs that satisfied a ``reachable`` property."""
         return self.reached[name] / self.runs if self.runs else 0.0
 
 
 @dataclass
 class Plan:
-    """What the runs of one machine have in common."""
+    """The state shared by all runs of one state machine."""
 
     model: Model
     directory: Path | None
@@ -113,7 +107,7 @@ class Plan:
     failures: list[tuple[Violation, Violated]] = field(default_factory=list)
 
     def failure(self, violation: Violation) -> Violated:
-        """Shorten a failing run and save it, once: Hypothesis takes it a second time."""
+        """Shrink and save a counterexample, only once although Hypothesis replays it."""
         for known, failure in self.failures:
             if known == violation:
                 return failure
@@ -128,7 +122,7 @@ class Plan:
 
 
 class ProtocolMachine(RuleBasedStateMachine):
-    """One run; :func:`machine` makes the class for a model."""
+    """One Hypothesis example. :func:`machine` creates a subclass for each model."""
 
     plan: ClassVar[Plan]
 
@@ -138,14 +132,14 @@ class ProtocolMachine(RuleBasedStateMachine):
         self.table: tuple[str, ...] = ()
         self.moves: Counter[str] = Counter()
         self.reached: set[str] = set()
-        self.judged = -1  # steps judged so far; -1: not even the initial state
+        self.checked = -1  # steps checked so far; -1: not even the initial state
 
-    @initialize(mix=st.integers(0, PICK_MAX))
+    @initialize(mix=st.integers(0, MAX_PICK))
     def set_fault_mix(self, mix: int) -> None:
-        """Choose how often each kind of fault happens from now on, and at first who is faulty."""
+        """Choose the weight of each kind of fault and, initially, the Byzantine nodes."""
         chance = Random(mix)  # noqa: S311 - the same number gives the same mix
         for _ in range(self.plan.model.faults.byzantine if mix % FAULTLESS else 0):
-            self.schedule.make(BYZANTINE.label, chance.randrange(PICK_MAX), 0)
+            self.schedule.make(BYZANTINE.label, chance.randrange(MAX_PICK), 0)
         moves: list[str] = []
         for move, weight in WEIGHTS.items():
             intensity = 1
@@ -155,30 +149,30 @@ class ProtocolMachine(RuleBasedStateMachine):
         delivered = max(DRAWS - len(moves), DRAWS // 4)
         self.table = (Move.DELIVER,) * delivered + tuple(moves)
 
-    def step(self, place: int, pick: int, roll: int) -> None:
-        """Make the move that ``roll`` stands for, or else one that is possible."""
+    def step(self, index: int, pick: int, roll: int) -> None:
+        """Make the move that ``roll`` selects, or another if it is not enabled."""
         if roll >= DRAWS - MIX_DRAWS:
             self.set_fault_mix(pick)
             return
         drawn = self.table[roll * len(self.table) // DRAWS]
         turn = pick % len(WHEN_IDLE)
         for move in (drawn, Move.DELIVER, *WHEN_IDLE[turn:], *WHEN_IDLE[:turn]):
-            if self.schedule.make(move, place, pick):
+            if self.schedule.make(move, index, pick):
                 self.moves[move] += 1
                 return
 
     @invariant(check_during_init=True)
     def properties_hold(self) -> None:
-        """Judge the step just taken and the state it leads to."""
-        if self.judged == len(self.schedule.steps):
+        """Check the last step and the current state."""
+        if self.checked == len(self.schedule.steps):
             return
-        self.judged = len(self.schedule.steps)
+        self.checked = len(self.schedule.steps)
         if violation := self.schedule.violation():
             raise self.plan.failure(violation)
         self.reached |= self.schedule.reached()
 
     def teardown(self) -> None:
-        """Count what this run has reached."""
+        """Add this run to the statistics."""
         tally = self.plan.tally
         tally.runs += 1
         tally.steps += len(self.schedule.steps)
@@ -197,12 +191,29 @@ def machine(
     bounded: bool = False,
     directory: Path | str | None = ".paxiom",
 ) -> type[ProtocolMachine]:
-    """Make the state machine of ``model``, for ``runs`` of at most ``steps`` moves.
+    """Return a Hypothesis state machine that tests ``model`` on random behaviours.
 
-    Its ``TestCase`` is what pytest and unittest run. Without ``runs``, Hypothesis's profile
-    decides: usually 100. A failing run is saved in ``directory``, and Hypothesis's example database
-    repeats it first next time. Unless ``bounded``, the model's bounds are ignored, since they are
-    made for exhaustive search: see ``model.unbounded``.
+    Use it for models that are too large to check exhaustively. Passing proves nothing. Hypothesis's
+    example database replays a failure first the next time.
+
+    Args:
+        model: The model to test.
+        steps: The maximum number of moves in a run.
+        runs: The number of runs; by default, ``max_examples`` of the Hypothesis profile.
+        bounded: Keep the model's bounds. By default its state constraints, network capacity and
+            limits on requests, message loss and crash-recovery faults are lifted.
+        directory: Where to save a counterexample; None to save nothing.
+
+    Returns:
+        A ``RuleBasedStateMachine`` subclass. pytest and unittest collect its ``TestCase``, which
+        raises ModelError if the model has temporal properties.
+
+    Example:
+        >>> from paxiom.protocols import paxos
+        >>> from paxiom.testing import machine
+        >>> TestPaxos = machine(paxos(), steps=20, runs=3).TestCase
+        >>> TestPaxos().runTest()
+
     """
 
     class Machine(ProtocolMachine):
@@ -213,21 +224,21 @@ def machine(
             directory=None if directory is None else Path(directory),
         )
         step = rule(
-            place=st.integers(0, len(model.nodes) - 1),
-            pick=st.integers(0, PICK_MAX),
+            index=st.integers(0, len(model.nodes) - 1),
+            pick=st.integers(0, MAX_PICK),
             roll=st.integers(0, DRAWS - 1),
         )(ProtocolMachine.step)
 
     Machine.TestCase.settings = settings(
-        deadline=None,  # a call of a handler may import something
+        deadline=None,  # a handler call may trigger a slow import
         stateful_step_count=steps,
         max_examples=runs or settings().max_examples,
         suppress_health_check=list(HealthCheck),
         phases=[
             each for each in settings().phases if each not in (Phase.shrink, Phase.explain)
-        ],  # steps are left out instead, which is quicker
+        ],  # paxiom's own shrinker is faster
         report_multiple_bugs=False,
-        verbosity=Verbosity.quiet,  # the trace says more than Hypothesis's draws
+        verbosity=Verbosity.quiet,  # the trace is more useful than Hypothesis's draws
     )
     test_case: Any = Machine.TestCase
     test_case.runTest = requiring_purity(model)(test_case.runTest)
@@ -235,11 +246,11 @@ def machine(
 
 
 def run(model: Model, *, runs: int = 100, seed: int | None = None, **options: Any) -> RunStats:
-    """Test ``model`` at random and count what the runs reached; raise Violated if one fails.
+    """Test ``model`` on random behaviours and return their statistics, or raise Violated.
 
-    ``options`` are those of :func:`machine`. The same ``seed`` gives the same runs, where the
-    same modules are imported: Hypothesis also draws constants that it finds in code outside
-    site-packages. A failing run is saved only if ``directory`` is given.
+    ``options`` are those of :func:`machine`, but a counterexample is saved only if ``directory`` is
+    given. A ``seed`` reproduces the runs if the same modules are imported: Hypothesis also draws
+    constants that it finds in code outside site-packages.
     """
     options.setdefault("directory", None)
     made = machine(model, runs=runs, **options)

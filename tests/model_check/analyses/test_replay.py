@@ -325,7 +325,7 @@ def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
         ({"bug": zoo.bug("P03").summary() | {"number": "R999"}}, "there is no bug 'R999'"),
         ({"bug": 7}, "got `int` - at `$.origin.bug`"),
         ({"target": "paxos", "options": {"x": 1}}, "paxos has no option --x"),
-        ({"target": "paxos", "options": {"nodes": [1]}}, "--nodes takes a whole number"),
+        ({"target": "paxos", "options": {"nodes": [1]}}, "--nodes takes an integer"),
     ],
 )
 def test_an_origin_that_makes_no_sense_is_refused(paxiom: Run, origin: object, reason: str) -> None:

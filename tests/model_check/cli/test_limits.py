@@ -63,7 +63,7 @@ def test_the_number_of_names_is_limited(
     names: Callable[[int], tuple[NodeId | Value, ...]],
 ) -> None:
     assert len(set(names(MAX_LABELS))) == MAX_LABELS
-    with pytest.raises(ValueError, match="1001 names: at most 1,000 of a kind are possible"):
+    with pytest.raises(ValueError, match="1001 names: at most 1,000 of one type are supported"):
         names(MAX_LABELS + 1)
 
 

@@ -42,7 +42,7 @@ def test_options_after_two_dashes_belong_to_the_model(paxiom: Run) -> None:
         (["paxos", "--nods", "3"], ["no option --nods", "did you mean --nodes?", "--disk-losses"]),
         (["paxos", "--nodes"], ["--nodes INT"]),
         (["paxos", "--nodes", "--lossy"], ["--nodes INT"]),
-        (["paxos", "--nodes", "three"], ["--nodes takes a whole number, not 'three'"]),
+        (["paxos", "--nodes", "three"], ["--nodes takes an integer, not 'three'"]),
         (["paxos", "--network", "tcp"], ["once, duplicating, fifo", "'tcp'"]),
         (["paxos", "--lossy=maybe"], ["true or false"]),
         (["paxos", "3"], ["unexpected argument '3'"]),

@@ -93,5 +93,5 @@ def test_nothing_arrives_on_a_broken_connection() -> None:
 
 
 def test_a_broken_connection_of_unknown_nodes_is_refused() -> None:
-    with pytest.raises(ModelError, match="unknown nodes is broken: \\[n3\\]"):
+    with pytest.raises(ModelError, match="partition names unknown nodes: \\[n3\\]"):
         rumours(2, network=Network(partitioned=((N1, N3),)))

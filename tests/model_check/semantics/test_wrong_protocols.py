@@ -308,17 +308,17 @@ class Homeless(Protocol[Any, Any]):
         ),
         pytest.param(
             {"properties": (shows_something,)},
-            "property 'shows something' reads what nodes show, but observe= is not given",
+            "property 'shows something' reads observations, but observe= is not given",
             id="no observe",
         ),
         pytest.param(
             {"properties": (stays,)},
-            "property 'stays' reads what nodes show, but observe= is not given",
+            "property 'stays' reads observations, but observe= is not given",
             id="no observe for a step",
         ),
         pytest.param(
             {"properties": (stays, stays), "observe": lambda state: state},
-            "two properties have one name",
+            "two properties have the same name",
             id="a property twice",
         ),
         pytest.param(
@@ -339,7 +339,7 @@ class Homeless(Protocol[Any, Any]):
         ),
         pytest.param(
             {"properties": (len,)},
-            "len is not a property: make one by @always, @step or @reachable",
+            "len is not a property: declare one with @always, @step or @reachable",
             id="a function for a property",
         ),
         pytest.param({"bounds": len}, "bounds= takes a tuple, not a builtin", id="a bound alone"),

@@ -249,7 +249,7 @@ def test_counts_are_compared_with_the_baseline(pytester: pytest.Pytester) -> Non
     ran = run(pytester, HOLDS.replace("SMALL", "model(nodes=1)"), *words)
     ran.assert_outcomes(failed=1)
     ran.stdout.fnmatch_lines(
-        ["test_mine.py::test_it does not count what counts.json has:", '*- "n2"*']
+        ["test_mine.py::test_it differs from the baseline counts.json:", '*- "n2"*']
     )
     ran.stdout.fnmatch_lines(["The claim has changed*"])
 

@@ -73,7 +73,7 @@ def test_a_run_without_a_possible_step_is_refused() -> None:
     document = zoo_run("R07")
     document["property"]["name"] = "agreement"
 
-    with pytest.raises(TraceMismatchError, match="none of 7 steps is possible in paxos"):
+    with pytest.raises(TraceMismatchError, match="none of 7 steps is enabled in paxos"):
         require_holds(paxos(), read(document))
 
 
@@ -114,7 +114,7 @@ def test_a_run_that_departs_warns_unless_that_is_expected() -> None:
     document = read(violation_of(model)[1])
     mended = replace(model, protocol=Deaf())
 
-    with pytest.warns(ModelCheckWarning, match="step 2 of 2 is no longer possible.* departs=2"):
+    with pytest.warns(ModelCheckWarning, match="step 2 of 2 is no longer enabled.* departs=2"):
         require_holds(mended, document)
     require_holds(mended, document, departs=2)
 

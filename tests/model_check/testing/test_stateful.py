@@ -286,7 +286,7 @@ def test_moves_offer_exactly_the_steps_of_the_explorers(
     for move, place, pick in draws:
         before, count = schedule.global_state, len(schedule.steps)
         allowed = [step for step in successors(model, before) if not step.pruned_by]
-        if not schedule.apart and not any(each.delayed for each in schedule.flight.values()):
+        if not schedule.isolated and not any(each.delayed for each in schedule.flight.values()):
             assert offered(schedule) == {(s.node, s.event, s.outcome) for s in allowed}
         schedule.make(move, place % len(model.nodes), pick)
         assert all(step in allowed for step in schedule.steps[count:])
