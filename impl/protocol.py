@@ -25,8 +25,8 @@ SNAPSHOT: Final = "snapshot"  # the timer that triggers log compaction
 class Effect:
     """The base class of the actions that a handler requests.
 
-    The effects of a step are executed in order, and a crash may occur between any two. Subclass it to
-    report an event of your own to a :class:`~paxiom.Monitor`.
+    The effects of a step are executed in order, and a crash may occur between any two. Subclass it
+    to report an event of your own to a :class:`~paxiom.Monitor`.
 
     Example:
         >>> from dataclasses import dataclass
@@ -181,13 +181,13 @@ class Step(Generic[State]):
 class Protocol(ABC, Generic[State, Message]):
     """The base class of protocols. Subclass it as a frozen dataclass with a field ``nodes``.
 
-    Only :meth:`start` and :meth:`receive` are required. Handlers must be pure, and states and messages
-    immutable. See :class:`~paxiom.LogProtocol` for replicated logs, and
+    Only :meth:`start` and :meth:`receive` are required. Handlers must be pure, and states and
+    messages immutable. See :class:`~paxiom.LogProtocol` for replicated logs, and
     :class:`~paxiom.ByzantineProtocol` for Byzantine faults.
 
-    ``receive`` and ``request`` may return None to ignore a message or command. A real network loses an
-    ignored message. The checker leaves it in flight on an unordered network and discards it on a FIFO
-    network; no node can observe the difference.
+    ``receive`` and ``request`` may return None to ignore a message or command. A real network loses
+    an ignored message. The checker leaves it in flight on an unordered network and discards it on a
+    FIFO network; no node can observe the difference.
 
     Attributes:
         nodes: The names of all nodes.
@@ -221,7 +221,7 @@ class Protocol(ABC, Generic[State, Message]):
         """
 
     def timers(self, state: State) -> Iterable[Hashable]:
-        """Return the timers that are set in ``state``. The checker may fire any of them at any time."""
+        """Return the timers set in ``state``. The checker may fire any of them at any time."""
         return ()
 
     def fire(self, state: State, timer: Hashable) -> Step[State]:

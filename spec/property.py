@@ -51,8 +51,8 @@ class Subject(Enum):
     """The arguments that a predicate receives.
 
     Narrow subjects are faster: a predicate on pairs is evaluated once per distinct pair of
-    observations, whatever the other nodes do. Predicates on one or two nodes skip nodes that are down.
-    Predicates on all nodes, and action properties, receive None for them.
+    observations, whatever the other nodes do. Predicates on one or two nodes skip nodes that are
+    down. Predicates on all nodes, and action properties, receive None for them.
 
     A temporal property of one or two nodes is checked separately for each node or ordered pair.
     Being down does not satisfy it, but nothing is required of a node that stays down forever.
@@ -131,12 +131,13 @@ def visible(seen: Hashable) -> Hashable:
 class Explanation:
     """The reason for a violation, which is printed with the counterexample.
 
-    A property's ``explain`` function returns one. It receives the predicate's arguments, preceded by
-    the names of the nodes unless the subject is ``Subject.HISTORY``.
+    A property's ``explain`` function returns one. It receives the predicate's arguments, preceded
+    by the names of the nodes unless the subject is ``Subject.HISTORY``.
 
     Attributes:
         description: One sentence that names the offending nodes and values.
-        parts: The conflicting parts of the history. The trace highlights the steps that recorded them.
+        parts: The conflicting parts of the history. The trace highlights the steps that recorded
+            them.
 
     Example:
         >>> from paxiom import Explanation
@@ -244,7 +245,8 @@ def always(
         explain: Describes a violation: see :class:`Explanation`.
 
     Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the
+            first
         paragraph of its docstring are printed in results.
 
     Raises:
@@ -267,15 +269,16 @@ def always(
 def step(subject: Subject, *, explain: Explain = None) -> Callable[[Callable[..., bool]], Property]:
     """Declare an action property, ``[][P]``: the predicate holds across every step.
 
-    The predicate receives its subject twice, before and after the step. The subject is ``NODE`` (the
-    node that took the step), ``HISTORY`` or, after GST only, ``NODES``.
+    The predicate receives its subject twice, before and after the step. The subject is ``NODE``
+    (the node that took the step), ``HISTORY`` or, after GST only, ``NODES``.
 
     Args:
         subject: What the predicate receives.
         explain: Describes a violation: see :class:`Explanation`.
 
     Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the
+            first
         paragraph of its docstring are printed in results.
 
     Raises:
@@ -304,7 +307,8 @@ def reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
         subject: What the predicate receives.
 
     Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the
+            first
         paragraph of its docstring are printed in results.
 
     Raises:
@@ -334,7 +338,8 @@ def eventually(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
         subject: What the predicate receives.
 
     Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the
+            first
         paragraph of its docstring are printed in results.
 
     Raises:
@@ -361,7 +366,8 @@ def always_eventually(subject: Subject) -> Callable[[Callable[..., bool]], Prope
         subject: What the predicate receives.
 
     Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the
+            first
         paragraph of its docstring are printed in results.
 
     Raises:
@@ -388,7 +394,8 @@ def eventually_always(subject: Subject) -> Callable[[Callable[..., bool]], Prope
         subject: What the predicate receives.
 
     Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the
+            first
         paragraph of its docstring are printed in results.
 
     Raises:
@@ -418,7 +425,8 @@ def leads_to(
         after: The premise, which receives the same arguments.
 
     Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the
+            first
         paragraph of its docstring are printed in results.
 
     Raises:
@@ -441,14 +449,15 @@ def leads_to(
 def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``AG EF P``: a state that satisfies the predicate is reachable from every state.
 
-    The path to it may use only fair steps and client requests: no faults, message loss, duplicates or
-    Byzantine nodes.
+    The path to it may use only fair steps and client requests: no faults, message loss, duplicates
+    or Byzantine nodes.
 
     Args:
         subject: What the predicate receives.
 
     Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the
+            first
         paragraph of its docstring are printed in results.
 
     Raises:
@@ -478,7 +487,8 @@ def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Prop
         subject: What the predicate receives.
 
     Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the first
+        A decorator that turns a predicate into a :class:`Property`. The function's name and the
+            first
         paragraph of its docstring are printed in results.
 
     Raises:

@@ -288,20 +288,20 @@ class UnboundedRounds:
     """Allow unbounded ballots, terms or views by identifying states that renumbering makes equal.
 
     Annotate the fields that hold rounds as :data:`~paxiom.Round`. To keep the network finite too, a
-    message replaces any that differs from it only in its rounds, and ignored messages are dropped. A
-    lossy network can do both; a protocol that cannot tolerate loss sets ``is_stale``.
+    message replaces any that differs from it only in its rounds, and ignored messages are dropped.
+    A lossy network can do both; a protocol that cannot tolerate loss sets ``is_stale``.
 
     Attributes:
         current: Maps a node's state to the round above which it starts its next one, or to None if
             it never starts one.
         max_gap: A bound: how far a round may exceed the lowest ``current``.
         period: If the round determines the leader, the number of rounds after which leaders repeat.
-        is_stale: ``is_stale(state, message)`` returns whether a node that ignores the message always
-            will. If given, only stale messages are dropped, and no other is lost.
-        backoff: Whether timeouts grow with the round. After GST, the timers of the lowest round then
-            fire first.
-        choices: Timer classes that encode an adversary's choice. Fairness applies to each class as a
-            whole, not to each of its timers.
+        is_stale: ``is_stale(state, message)`` returns whether a node that ignores the message
+            always will. If given, only stale messages are dropped, and no other is lost.
+        backoff: Whether timeouts grow with the round. After GST, the timers of the lowest round
+            then fire first.
+        choices: Timer classes that encode an adversary's choice. Fairness applies to each class as
+            a whole, not to each of its timers.
 
     Raises:
         ModelError: If ``max_gap`` or ``period`` is out of range.
@@ -406,8 +406,8 @@ MonitorEvent = Requested | Received | Emitted
 class Monitor(ABC):
     """Maintains a history variable (Abadi and Lamport, 1991), which only properties can read.
 
-    The events are :class:`Requested`, :class:`Received` and :class:`Emitted`. The history is part of
-    the state, so it must be immutable, and should record no more than the properties need.
+    The events are :class:`Requested`, :class:`Received` and :class:`Emitted`. The history is part
+    of the state, so it must be immutable, and should record no more than the properties need.
 
     Example:
         >>> from paxiom import Decide, Emitted, Monitor, NodeId
@@ -500,7 +500,8 @@ class Model:
 
     Example:
         >>> from dataclasses import dataclass
-        >>> from paxiom import Model, NodeId, Protocol, Step, Subject, always, broadcast, check, node_ids
+        >>> from paxiom import Model, NodeId, Protocol, Step, Subject
+        >>> from paxiom import always, broadcast, check, node_ids
         >>> @dataclass(frozen=True)
         ... class Hello(Protocol[int, str]):
         ...     nodes: tuple[NodeId, ...]
@@ -600,7 +601,7 @@ class Model:
 
     @property
     def reconnected(self) -> "Model":
-        """This model with the links that exist after GST, and no network capacity."""
+        """The same model with the links that exist after GST, and no network capacity."""
         partitioned = (
             self.after_gst.network.partitioned if self.after_gst else self.network.partitioned
         )
@@ -677,8 +678,8 @@ def after_gst(
 ) -> Model:
     """Return ``model`` with properties to check under partial synchrony.
 
-    The global stabilization time (GST) of Dwork, Lynch and Stockmeyer (1988) may occur in any reachable
-    state. After it, no node fails, no message is lost and the network is synchronous.
+    The global stabilization time (GST) of Dwork, Lynch and Stockmeyer (1988) may occur in any
+    reachable state. After it, no node fails, no message is lost and the network is synchronous.
 
     Args:
         model: The model before GST.
@@ -805,7 +806,7 @@ def _errors(model: Model) -> list[str]:
     if invalid := {each for pair in model.network.partitioned for each in pair} - set(
         protocol.nodes
     ):
-        found.append(f"a connection of unknown nodes is partitioned: {sorted(invalid)}")
+        found.append(f"the partition names unknown nodes: {sorted(invalid)}")
     if model.rounds and model.network != Network() and model.synchrony is None:
         found.append("UnboundedRounds requires the default Network()")
     if model.requests and type(protocol).request is Protocol.request:
@@ -887,8 +888,8 @@ def _byzantine_errors(model: Model) -> list[str]:
         found.append(f"it has Byzantine nodes, so {kind.__name__} must subclass ByzantineProtocol")
     elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
         found.append(
-            f"it has Byzantine nodes, but {kind.__name__} does not define byzantine_messages(node): return "
-            "every message that a Byzantine node can sign on its own"
+            f"it has Byzantine nodes, but {kind.__name__} does not define "
+            "byzantine_messages(node): return every message that a Byzantine node can sign on its own"
         )
     if network.delivery is not Delivery.DUPLICATING:
         found.append(

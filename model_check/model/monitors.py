@@ -131,9 +131,9 @@ class CallMonitor(Monitor):
     """Records the invocations and responses of a register, for :func:`~paxiom.linearizable`.
 
     The commands must be ``Read()`` or ``Write(value)`` from :mod:`paxiom.impl.requests`. A
-    :class:`~paxiom.Reply` completes the node's latest pending call. Each client has at most one pending
-    call, so if a node accepts a call while another is pending, for example after a crash, it is
-    recorded as a new client's.
+    :class:`~paxiom.Reply` completes the node's latest pending call. Each client has at most one
+    pending call, so if a node accepts a call while another is pending, for example after a crash,
+    it is recorded as a new client's.
 
     Example:
         >>> from paxiom import CallMonitor, Emitted, NodeId, Reply, Requested, linearizable
@@ -192,9 +192,9 @@ def _waiting(calls: linearizability.Calls, node: NodeId) -> Hashable:
 class RequestMonitor(Monitor):
     """Records client requests, which may be retried, and their responses.
 
-    A request and its retries are one call, completed by the first response. A different response to a
-    retry is recorded as another call. Every retry of a read-only request is another call, since its
-    result may legitimately differ.
+    A request and its retries are one call, completed by the first response. A different response to
+    a retry is recorded as another call. Every retry of a read-only request is another call, since
+    its result may legitimately differ.
     """
 
     def initial(self) -> linearizability.Calls:

@@ -8,9 +8,9 @@ from paxiom.model_check.model.model import Faults, Model
 def unbounded(model: Model, steps: int) -> Model:
     """Return ``model`` without its bounds, for behaviours of up to ``steps`` steps.
 
-    This lifts the state constraints, the network's capacity, and the limits on requests, message loss
-    and crash-recovery faults. The limits on other faults stay, because they are assumptions of the
-    protocol. A fault that the model excludes stays excluded.
+    This lifts the state constraints, the network's capacity, and the limits on requests, message
+    loss and crash-recovery faults. The limits on other faults stay, because they are assumptions of
+    the protocol. A fault that the model excludes stays excluded.
     """
     limits = {
         fault.plural: max(steps, limit) if fault.keeps_disk else limit

@@ -48,8 +48,8 @@ def _share_of_cores() -> int | None:
 class ModelCheck:
     """The type of the ``model_check`` fixture. Call it with a model, once or several times.
 
-    A violation fails the test, prints the counterexample and saves it in ``.paxiom``. Options go in the
-    call, or in a ``model_check`` marker on the test, its class or its module.
+    A violation fails the test, prints the counterexample and saves it in ``.paxiom``. Options go in
+    the call, or in a ``model_check`` marker on the test, its class or its module.
 
     Example:
         >>> import pytest
@@ -74,9 +74,9 @@ class ModelCheck:
         Args:
             model: The model to check.
             options: ``symmetry``, ``reduce``, ``reference``, ``workers``, ``max_states``,
-                ``max_seconds`` and ``max_memory``, as in :func:`paxiom.check`; sizes may have units,
-                such as ``"10M"``. ``allow_incomplete=True`` accepts a search that stops at a limit, and
-                ``strict=True`` fails the test on any warning.
+                ``max_seconds`` and ``max_memory``, as in :func:`paxiom.check`; sizes may have
+                units, such as ``"10M"``. ``allow_incomplete=True`` accepts a search that stops at a
+                limit, and ``strict=True`` fails the test on any warning.
 
         Returns:
             The result of the search.

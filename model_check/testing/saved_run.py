@@ -29,8 +29,8 @@ def check_saved_run(
 ) -> None:
     """Replay a saved trace, and fail if it still violates its property.
 
-    After a fix, some recorded steps may no longer be enabled. They are skipped with a warning, and the
-    rest are replayed.
+    After a fix, some recorded steps may no longer be enabled. They are skipped with a warning, and
+    the rest are replayed.
 
     Args:
         trace: The JSON file of the trace.
@@ -41,8 +41,8 @@ def check_saved_run(
 
     Raises:
         AssertionError: If the property is still violated.
-        UserError: If the trace no longer tests anything, because none of its steps is enabled or the
-            protocol no longer sends its messages.
+        UserError: If the trace no longer tests anything, because none of its steps is enabled or
+            the protocol no longer sends its messages.
 
     Example:
         >>> from pathlib import Path
@@ -88,7 +88,8 @@ def require_holds(model: Model, document: TraceDocument, *, departs: int | None 
 def _never_sent(model: Model, trace: Trace, document: TraceDocument) -> list[str]:
     """List the recorded message types that are in flight neither in ``trace`` nor near it.
 
-    A fix may prevent a message in the trace itself, but seldom in all behaviours that branch from it.
+    A fix may prevent a message in the trace itself, but seldom in all behaviours that branch from
+    it.
     """
     missing = _kinds(step.event for step in document.steps) - {*declared(type(model.protocol))}
     waiting = [trace.initial, *(step.target for step in trace.steps if step.target)]

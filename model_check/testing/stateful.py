@@ -3,10 +3,11 @@
 Steps, faults and properties are the explorers'. Hypothesis only chooses among them, so it can
 reproduce a failure.
 
-A single rule draws every move. With one rule per move, Hypothesis would choose uniformly and disable
-about half of the rules in each example, and an example that delivers nothing tests little. Instead,
-each example first draws a weight for each kind of fault, as in swarm testing, and then draws moves
-with those weights. Smaller draws are simpler: a delivery, the first node, the newest message.
+A single rule draws every move. With one rule per move, Hypothesis would choose uniformly and
+disable about half of the rules in each example, and an example that delivers nothing tests little.
+Instead, each example first draws a weight for each kind of fault, as in swarm testing, and then
+draws moves with those weights. Smaller draws are simpler: a delivery, the first node, the newest
+message.
 """
 
 import re
@@ -132,7 +133,7 @@ class ProtocolMachine(RuleBasedStateMachine):
         self.table: tuple[str, ...] = ()
         self.moves: Counter[str] = Counter()
         self.reached: set[str] = set()
-        self.checked = -1  # steps checked so far; -1: not even the initial state
+        self.checked = -1  # steps checked so far; -1 before the initial state is checked
 
     @initialize(mix=st.integers(0, MAX_PICK))
     def set_fault_mix(self, mix: int) -> None:

@@ -8,7 +8,7 @@ import pytest
 import paxiom.protocols
 from paxiom import UserError, Verdict, check, simulate
 from paxiom.protocols import paxos, raft_elections
-from support.raises import model as raises
+from support.raises import raises
 
 
 @pytest.mark.thorough

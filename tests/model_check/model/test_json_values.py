@@ -1,4 +1,4 @@
-"""Values as JSON, JSON as short text, and what changed between two values."""
+"""Converting values to JSON, rendering that JSON, and diffing it."""
 
 import json
 from collections import namedtuple
@@ -42,7 +42,7 @@ Point = namedtuple("Point", "x y")  # noqa: PYI024 - a user may write it so
 
 @dataclass(frozen=True)
 class Zxid:
-    """A value that says itself how it is best read."""
+    """A value with a custom ``__str__``."""
 
     epoch: int
     counter: int
@@ -64,11 +64,11 @@ class Unspeakable:
 
 
 class Opaque:
-    """No value at all."""
+    """An object without value semantics."""
 
 
 class Unspeakably(Opaque):
-    """No value, and no words for it."""
+    """An object whose ``repr`` raises."""
 
     def __repr__(self) -> str:
         raise RuntimeError
@@ -115,7 +115,7 @@ def test_each_kind_of_value_has_its_form(value: object, expected: object) -> Non
     assert json.loads(json.dumps(found)) == expected
 
 
-def test_sets_are_sorted_as_people_count() -> None:
+def test_sets_are_in_natural_sort_order() -> None:
     members = [N10, N2, N1, None, 10, 9, (N2,), (N1, B), (N1, A)]
 
     assert to_json(frozenset(members)) == {
@@ -140,14 +140,14 @@ VALUES = st.recursive(
 
 @pytest.mark.thorough
 @given(VALUES)
-def test_every_form_survives_being_written_and_read(value: Any) -> None:
+def test_every_form_round_trips_through_json(value: Any) -> None:
     form = to_json(value)
 
     assert json.loads(json.dumps(form)) == form
 
 
 @given(st.lists(st.integers() | st.text(), unique=True), st.randoms())
-def test_the_form_of_a_set_does_not_depend_on_how_it_was_made(
+def test_the_form_of_a_set_does_not_depend_on_insertion_order(
     members: list[Any], random: Random
 ) -> None:
     shuffled = random.sample(members, len(members))
@@ -183,7 +183,7 @@ def test_the_form_of_a_set_does_not_depend_on_how_it_was_made(
         ((Request(Client("c1"), 2), Request(Client("c1"), 3, A)), "(c1#2, c1#3 a)"),
     ],
 )
-def test_values_print_short(value: object, expected: str) -> None:
+def test_values_have_a_compact_rendering(value: object, expected: str) -> None:
     assert short(to_json(value)) == expected
 
 
@@ -195,7 +195,7 @@ def test_many_fields_are_named_and_empty_ones_left_out() -> None:
     )
 
 
-def test_a_bare_truth_value_would_say_nothing() -> None:
+def test_boolean_fields_are_printed_with_their_names() -> None:
     @dataclass(frozen=True)
     class Reply:
         term: int
@@ -220,7 +220,7 @@ JSON = st.recursive(
 
 
 @given(JSON)
-def test_any_json_at_all_prints_on_one_line_that_no_terminal_obeys(form: Any) -> None:
+def test_any_json_prints_on_one_line_without_control_characters(form: Any) -> None:
     assert short(form).isprintable()
 
 
@@ -230,7 +230,7 @@ def test_plain_text_has_nothing_invisible(text: str) -> None:
 
 
 @pytest.mark.parametrize("visible", ["agreement", "[bold]x[/bold]", "naïve 合意 →"])
-def test_plain_text_stays_as_it_is(visible: str) -> None:
+def test_printable_text_is_unchanged(visible: str) -> None:
     assert plain(visible) == visible
 
 
@@ -244,7 +244,7 @@ def test_plain_text_stays_as_it_is(visible: str) -> None:
         ("\ud800", "\\ud800"),
     ],
 )
-def test_what_a_terminal_would_obey_is_escaped(hostile: str, expected: str) -> None:
+def test_control_characters_are_escaped(hostile: str, expected: str) -> None:
     assert plain(hostile) == expected
     assert expected in short(hostile)
 
@@ -266,7 +266,7 @@ def test_a_change_is_shown_at_its_field() -> None:
     ]
 
 
-def test_a_value_that_changed_entirely_is_shown_as_a_whole() -> None:
+def test_a_value_that_changed_in_every_field_is_one_change() -> None:
     before = Acceptor(Ballot(1, N1), Vote(Ballot(1, N1), A))
     after = Acceptor(Ballot(2, N1), Vote(Ballot(2, N1), B))
 
@@ -276,7 +276,7 @@ def test_a_value_that_changed_entirely_is_shown_as_a_whole() -> None:
     ]
 
 
-def test_a_value_with_text_of_its_own_is_shown_as_a_whole() -> None:
+def test_a_value_with_a_custom_str_is_one_change() -> None:
     assert difference(Persist(GENESIS), Persist(BLOCK)) == [
         {"path": "record", "before": to_json(GENESIS), "after": to_json(BLOCK)}
     ]
@@ -292,7 +292,7 @@ def test_added_and_removed_members_of_a_set_are_shown() -> None:
     ]
 
 
-def test_a_longer_log_shows_what_was_added() -> None:
+def test_a_longer_log_shows_the_appended_entries() -> None:
     assert difference((1, 2), (1, 2, 3)) == [{"path": "", "added": [3], "removed": []}]
     assert difference(("a", "b"), ("a", "c")) == [{"path": "[1]", "before": "b", "after": "c"}]
     assert difference((1, 2), (3,)) == [{"path": "", "before": [1, 2], "after": [3]}]
@@ -309,14 +309,14 @@ def test_added_and_removed_keys_of_a_map_are_shown() -> None:
     ]
 
 
-def test_another_type_is_another_value() -> None:
+def test_values_of_different_types_differ() -> None:
     assert difference(Persist(1), Zxid(1, 1)) == [
         {"path": "", "before": to_json(Persist(1)), "after": to_json(Zxid(1, 1))}
     ]
 
 
 @given(VALUES, VALUES)
-def test_there_is_a_change_exactly_if_the_forms_differ(before: Any, after: Any) -> None:
+def test_there_is_a_change_if_and_only_if_the_forms_differ(before: Any, after: Any) -> None:
     found = difference(before, after)
 
     assert bool(found) == (json.dumps(to_json(before)) != json.dumps(to_json(after)))

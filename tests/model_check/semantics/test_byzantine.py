@@ -293,7 +293,7 @@ class Hasty(Broadcast):
         (Silent, {}, "does not define byzantine_messages"),
         (Hasty, {}, "before it is known whether n1 is Byzantine"),
         (Broadcast, {"network": Network()}, "need Network\\(delivery=Delivery.DUPLICATING"),
-        (Broadcast, {"network": replace(ANY_TIME, capacity=3)}, "leave out Network\\(capacity"),
+        (Broadcast, {"network": replace(ANY_TIME, capacity=3)}, "remove Network\\(capacity"),
         (Broadcast, {"network": replace(ANY_TIME, senders=False)}, "senders=True"),
     ],
 )

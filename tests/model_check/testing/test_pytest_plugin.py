@@ -1,4 +1,4 @@
-"""The pytest plugin: what a user's test run shows, saves and exits with."""
+"""The pytest plugin: its output, its artifacts and its exit codes."""
 
 import json
 import subprocess
@@ -36,7 +36,7 @@ FALLS = "def test_it(model_check):\n    model_check(BROKEN)\n"
 
 @pytest.fixture(scope="module", autouse=True)
 def numba_is_loaded() -> None:
-    """Search once: pytester forgets what a run imports, and Numba cannot be imported again."""
+    """Search once: pytester unloads the modules that a run imports, and Numba cannot be reloaded."""
     explore(paxos(nodes=1))
 
 
@@ -134,7 +134,7 @@ def test_a_violation_can_be_expected(pytester: pytest.Pytester) -> None:
 
 
 @pytest.mark.thorough
-def test_ctrl_c_ends_the_whole_run(pytester: pytest.Pytester) -> None:
+def test_ctrl_c_ends_the_session(pytester: pytest.Pytester) -> None:
     text = ENDLESS + "def test_it(model_check):\n    model_check(model, reference=True)\n"
     pytester.makepyfile(test_mine=text)
     ran = pytester.runpytest_subprocess()
@@ -159,7 +159,7 @@ def test_ctrl_c_ends_the_whole_run(pytester: pytest.Pytester) -> None:
         ),
     ],
 )
-def test_a_mistake_is_reported_in_one_line(
+def test_a_user_error_is_reported_in_one_line(
     pytester: pytest.Pytester, text: str, reasons: list[str]
 ) -> None:
     ran = run(pytester, f"def test_it(model_check):\n{text}")
@@ -171,7 +171,7 @@ def test_a_mistake_is_reported_in_one_line(
     assert "pytest_fixture.py" not in shown
 
 
-def test_a_marker_takes_names(pytester: pytest.Pytester) -> None:
+def test_a_marker_requires_keyword_arguments(pytester: pytest.Pytester) -> None:
     ran = run(pytester, "@pytest.mark.model_check(1000)\n" + HOLDS)
 
     ran.assert_outcomes(errors=1)
@@ -196,7 +196,7 @@ def test_artifacts_are_deleted_when_the_test_passes(
 def test_each_search_has_its_own_file(
     pytester: pytest.Pytester,
 ) -> None:
-    """Names that differ only in what no file name may have, and a very long one."""
+    """Test names may be very long, or differ only in characters that file names exclude."""
     text = f"""
 @pytest.mark.parametrize("name", ["a/b", "a:b", "a b", "{"x" * 300}"])
 def test_it(model_check, name):
@@ -263,7 +263,7 @@ def test_a_damaged_baseline_fails_and_is_left_unchanged(pytester: pytest.Pyteste
     assert (pytester.path / "counts.json").read_text() == "{"
 
 
-def test_blessing_without_a_baseline_is_refused(pytester: pytest.Pytester) -> None:
+def test_updating_without_a_baseline_is_rejected(pytester: pytest.Pytester) -> None:
     ran = run(pytester, HOLDS, "--paxiom-update-baseline")
 
     assert ran.ret is pytest.ExitCode.USAGE_ERROR
@@ -271,7 +271,7 @@ def test_blessing_without_a_baseline_is_refused(pytester: pytest.Pytester) -> No
 
 
 @pytest.mark.thorough
-def test_workers_of_xdist_bless_one_file_and_report_what_they_found(
+def test_xdist_workers_update_one_baseline_and_report_their_failures(
     pytester: pytest.Pytester,
 ) -> None:
     text = """

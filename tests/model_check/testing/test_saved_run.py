@@ -1,4 +1,4 @@
-"""Saved runs as tests: they fail as long as the bug is there."""
+"""Saved traces as regression tests, which fail until the bug is fixed."""
 
 import ast
 import json
@@ -38,7 +38,7 @@ def mine(correct: bool = False):
 
 
 def saved(number: str, folder: Path) -> Path:
-    """The trace of a bug in a file."""
+    """Return the saved trace of a mutant."""
     file = folder / "test_it.json"
     file.write_text(json.dumps(zoo_run(number)))
     return file
@@ -46,18 +46,20 @@ def saved(number: str, folder: Path) -> Path:
 
 @fixed
 @pytest.mark.parametrize("number", EACH_BUG)
-def test_it_fails_with_the_bug_and_passes_with_the_rule(number: str, tmp_path: Path) -> None:
+def test_a_trace_fails_on_the_mutant_and_passes_on_the_original(
+    number: str, tmp_path: Path
+) -> None:
     bug = zoo.bug(number)
     name = f'"{bug.violates}"' if " " in bug.violates else bug.violates
 
     with pytest.raises(AssertionError, match=f"Counterexample to {name}: {bug.length} step"):
         check_saved_run(saved(number, tmp_path))
-    if bug.length > 1:  # of a single step, the rule may leave nothing
+    if bug.length > 1:  # the fix may disable the only step of a shorter trace
         require_holds(bug.correct(), read(zoo_run(number)))
 
 
-def test_nothing_in_a_trace_breaks_out_of_the_test() -> None:
-    """Whatever its names are, they are text."""
+def test_a_trace_cannot_inject_code_into_the_generated_test() -> None:
+    """Names in the trace are always quoted."""
     document = zoo_run("R07")
     evil = '"""\nraise SystemExit("run")\n"""\\'
     document["property"]["name"] = document["origin"]["target"] = evil
@@ -69,7 +71,7 @@ def test_nothing_in_a_trace_breaks_out_of_the_test() -> None:
     assert evil in [each.value for each in ast.walk(tree) if isinstance(each, ast.Constant)]
 
 
-def test_a_run_without_a_possible_step_is_refused() -> None:
+def test_a_trace_without_an_enabled_step_is_rejected() -> None:
     document = zoo_run("R07")
     document["property"]["name"] = "agreement"
 
@@ -79,11 +81,11 @@ def test_a_run_without_a_possible_step_is_refused() -> None:
 
 @dataclass(frozen=True)
 class Greeting:
-    """A message of another kind than before."""
+    """A new message type."""
 
 
 class Renamed(Counter):
-    """Sends a message of its own class in place of text."""
+    """Sends a message of its own class instead of a string."""
 
     def request(self, state: Count, command: object) -> Step[Count]:
         step = super().request(state, command)
@@ -92,14 +94,14 @@ class Renamed(Counter):
 
 
 class Deaf(Counter):
-    """Is fixed: it ignores every message."""
+    """The fixed protocol, which ignores every message."""
 
     def receive(self, state: Count, source: NodeId, message: str) -> None:
         return None
 
 
-def test_a_run_whose_message_is_no_longer_sent_fails() -> None:
-    """Else the test would pass with the bug in place."""
+def test_a_trace_whose_message_is_no_longer_sent_fails() -> None:
+    """Otherwise the test would pass with the bug in place."""
     model = counting(silence)
     document = read(violation_of(model)[1])
 
@@ -109,7 +111,7 @@ def test_a_run_whose_message_is_no_longer_sent_fails() -> None:
         require_holds(replace(model, protocol=Renamed()), document)
 
 
-def test_a_run_that_departs_warns_unless_that_is_expected() -> None:
+def test_a_replay_that_diverges_warns_unless_expected() -> None:
     model = counting(silence)
     document = read(violation_of(model)[1])
     mended = replace(model, protocol=Deaf())
@@ -123,7 +125,7 @@ def test_a_run_that_departs_warns_unless_that_is_expected() -> None:
 
 
 def run_pytest(file: Path) -> subprocess.CompletedProcess[str]:
-    """Run a test file in a pytest of its own."""
+    """Run a test file in a separate pytest process."""
     words = ["-P", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--rootdir", str(file.parent)]
     return subprocess.run(  # noqa: S603 - our own command
         [sys.executable, *words, str(file)],
@@ -136,7 +138,7 @@ def run_pytest(file: Path) -> subprocess.CompletedProcess[str]:
 
 @pytest.mark.thorough
 def test_a_users_protocol_fails_its_test_until_it_is_fixed(paxiom: Run, tmp_path: Path) -> None:
-    """The file is found from the folder of the test, wherever pytest is started."""
+    """The model file is found relative to the test, whatever the working directory."""
     Path("mine.py").write_text(MINE)
     Path("tests").mkdir()
     paxiom("check", "mine.py:mine", "--trace=found")
@@ -154,7 +156,7 @@ def test_a_users_protocol_fails_its_test_until_it_is_fixed(paxiom: Run, tmp_path
     assert run_pytest(test).returncode == 0
 
 
-def test_a_built_in_model_is_made_with_its_options(paxiom: Run) -> None:
+def test_a_built_in_model_is_built_with_its_options(paxiom: Run) -> None:
     words = ["paxos", "--nodes=2", "--ballots=2", "--phase1=1", "--phase2=1", "--lossy"]
     paxiom("check", *words, "--trace=found.json")
 
@@ -164,7 +166,7 @@ def test_a_built_in_model_is_made_with_its_options(paxiom: Run) -> None:
         check_saved_run(Path("found.json"), "paxos", "--phase1=2", "--phase2=2")
 
 
-def test_a_run_that_violates_nothing_makes_no_test(paxiom: Run) -> None:
+def test_a_trace_without_a_violation_cannot_be_exported_as_a_test(paxiom: Run) -> None:
     document: dict[str, Any] = zoo_run("R07") | {
         "property": None,
         "verdict": "EXAMPLE",

@@ -1,4 +1,4 @@
-"""The stateful tests that users get, on Paxos with all of its rules and without one of them."""
+"""Stateful testing with Hypothesis, on Paxos and its mutants."""
 
 import os
 import re
@@ -41,7 +41,7 @@ STORMY = Network(delivery=Delivery.DUPLICATING, lossy=True)
 
 
 def taken_again(model: Model, trace: Trace) -> Trace:
-    """Take the same steps through the real handlers once more."""
+    """Replay the steps through the real handlers."""
 
     def same(step: Transition) -> Callable[[GlobalState, Transition], bool]:
         key = step.node, step.event, step.outcome
@@ -55,7 +55,7 @@ def taken_again(model: Model, trace: Trace) -> Trace:
 
 @pytest.fixture(scope="module")
 def storms() -> RunStats:
-    """Sixty runs of five nodes through crashes, losses, duplicates, partitions and delays."""
+    """Sixty runs of five nodes with crashes, losses, duplicates, partitions and delays."""
     return run(paxos(nodes=5, network=STORMY, faults=Faults(crashes=1)), runs=60, seed=1)
 
 
@@ -67,8 +67,8 @@ def test_paxos_holds_and_most_runs_decide(storms: RunStats) -> None:
 
 
 @pytest.mark.thorough
-def test_faults_of_every_kind_really_happen(storms: RunStats) -> None:
-    """Also between the effects of one step; and no fault that the model does not allow."""
+def test_every_allowed_kind_of_fault_occurs(storms: RunStats) -> None:
+    """Faults also occur between the effects of a step. Excluded faults never occur."""
     assert all(storms.moves[move] >= 5 for move in {*Move, "crash"})
     assert storms.moves["crash-stop"] == storms.moves["disk loss"] == 0
     assert any(name.startswith("receive ") and name.endswith("crash") for name in storms.actions)
@@ -79,7 +79,7 @@ def test_faults_of_every_kind_really_happen(storms: RunStats) -> None:
 
 @pytest.mark.thorough
 def test_most_moves_deliver(storms: RunStats) -> None:
-    """Trouble is there to be got through."""
+    """Runs must make progress despite the faults."""
     assert storms.moves[Move.DELIVER] > storms.steps / 2
 
 
@@ -88,7 +88,7 @@ def test_most_moves_deliver(storms: RunStats) -> None:
 
 @pytest.mark.thorough
 def test_unbounded_runs_find_a_bug_that_the_bounds_hide() -> None:
-    """One ballot cannot break agreement; the bound is there for exhaustive search alone."""
+    """One ballot cannot break agreement; the bound exists only for exhaustive search."""
     hidden = paxos(protocol=IgnoresReportedVotes, ballots=1, proposers=2)
 
     assert run(hidden, runs=30, seed=2, bounded=True).share("some decision") > 0.9
@@ -97,7 +97,7 @@ def test_unbounded_runs_find_a_bug_that_the_bounds_hide() -> None:
 
 
 @pytest.mark.thorough
-def test_bounded_runs_keep_to_the_budgets() -> None:
+def test_bounded_runs_respect_the_budgets() -> None:
     """One crash and one loss in a run, and one request to each of two nodes."""
     model = paxos(faults=Faults(crashes=1), network=Network(lossy=True, drops=1))
     tally = run(model, runs=30, seed=1, bounded=True)
@@ -107,8 +107,8 @@ def test_bounded_runs_keep_to_the_budgets() -> None:
     assert 0 < tally.moves[Move.REQUEST] <= 2 * tally.runs
 
 
-def test_what_the_model_forbids_stays_forbidden() -> None:
-    """How many disks may be lost is part of the claim, and so is that nothing gets lost."""
+def test_lifting_bounds_keeps_the_fault_assumptions() -> None:
+    """The limit on disk losses and a lossless network are assumptions, not bounds."""
     free = unbounded(paxos(faults=Faults(disk_losses=1, crash_stops=2)), 50)
 
     assert free.faults == Faults(disk_losses=1, crash_stops=2)
@@ -125,7 +125,7 @@ def test_what_the_model_forbids_stays_forbidden() -> None:
 @pytest.mark.parametrize(
     "number", ["P01", *(pytest.param(each, marks=pytest.mark.slow) for each in ("P06", "P13"))]
 )
-def test_a_mutant_is_found_and_its_run_shortened(number: str, tmp_path: Path) -> None:
+def test_a_mutant_is_found_and_its_trace_shrunk(number: str, tmp_path: Path) -> None:
     """Within 400 runs; measured with this seed: 17, 139 and 48."""
     bug = zoo.bug(number)
     with pytest.raises(Violated) as caught:
@@ -145,8 +145,8 @@ def test_a_mutant_is_found_and_its_run_shortened(number: str, tmp_path: Path) ->
 
 
 @pytest.mark.thorough
-def test_a_test_case_fails_with_the_run_and_saves_it(tmp_path: Path) -> None:
-    """As unittest and pytest run it; and the command shows the file."""
+def test_a_test_case_fails_with_the_trace_and_saves_it(tmp_path: Path) -> None:
+    """Run it as unittest and pytest do, then show the saved file with the command."""
     made = machine(zoo.bug("P01").broken(), directory=tmp_path / "new")
     seed(2)(made)
     outcome = made.TestCase().run()
@@ -173,7 +173,7 @@ def test_a_test_case_fails_with_the_run_and_saves_it(tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 def test_a_correct_protocol_passes_as_a_test_case(tmp_path: Path) -> None:
-    """And nothing is saved."""
+    """Nothing is saved."""
     made = machine(paxos(), steps=30, directory=tmp_path)
     made.TestCase.settings = settings(made.TestCase.settings, max_examples=10, database=None)
     outcome = made.TestCase().run()
@@ -200,7 +200,7 @@ class Countdown(Protocol[int, str]):
         return Step(state + 1 if 6 // (2 - state) else 0)
 
 
-def test_a_handler_that_raises_is_reported_with_its_run() -> None:
+def test_a_handler_that_raises_is_reported_with_its_trace() -> None:
     """From 0 to 1, from 1 to 2, and then a division by 2 - 2."""
     model = Model(
         name="countdown",
@@ -259,7 +259,7 @@ MOVES = (*Move, *(fault.label for fault in FAULTS))
 
 
 def offered(schedule: Schedule) -> set[Key]:
-    """List what all moves together offer: a pick for each event, for those with faults."""
+    """List the choices of all moves at all nodes."""
     model, found = schedule.model, set[Key]()
     for place, node in enumerate(model.nodes):
         for move in MOVES:
@@ -276,12 +276,12 @@ def offered(schedule: Schedule) -> set[Key]:
 def test_moves_offer_exactly_the_steps_of_the_explorers(
     model: Model, capacity: int | None, draws: list[tuple[str, int, int]]
 ) -> None:
-    """With nothing hidden, all of them; and each step taken, hidden or not, is one of them."""
+    """Every step taken is enabled, and with no message hidden every enabled step is offered."""
     if not model.faults.byzantine:
         model = replace(model, network=replace(model.network, capacity=capacity))
     try:
         schedule = Schedule(model)
-    except ModelError:  # the first messages do not fit
+    except ModelError:  # the initial messages exceed the capacity
         reject()
     for move, place, pick in draws:
         before, count = schedule.global_state, len(schedule.steps)
@@ -295,7 +295,7 @@ def test_moves_offer_exactly_the_steps_of_the_explorers(
 
 
 def test_a_partition_and_a_delay_hide_messages_until_healed() -> None:
-    """The first node asks for promises; pick 0 cuts the second node off."""
+    """The first node sends Prepare; pick 0 isolates the second node."""
     first, second = paxos(nodes=2).nodes
     schedule = Schedule(paxos(nodes=2))
     assert schedule.make(Move.REQUEST, 0, 0)
