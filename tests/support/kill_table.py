@@ -1,6 +1,6 @@
-"""Which property kills which bug of the zoo: the tables in docs/reference/zoo.md.
+"""The kill tables in docs/reference/zoo.md: which property kills which mutant.
 
-``make kill-table`` writes them again.
+``make kill-table`` regenerates them.
 """
 
 from collections.abc import Iterable
@@ -20,22 +20,22 @@ from paxiom.spec.properties import vr as vr_spec
 from paxiom.spec.property import Kind, Property
 from support.checkout import SOURCE
 
-README = SOURCE / "docs/reference/zoo.md"
+PAGE = SOURCE / "docs/reference/zoo.md"
 END = "<!-- end of table -->\n"
-MOST_STATES = 1_000_000  # beyond them, a property that has not fallen is not known to hold
+MAX_STATES = 1_000_000  # beyond them, a property that has not violated is not known to hold
 UNKNOWN = "?"
 
-Kills = dict[str, str]  # by property, as in the cells of a bug
+Kills = dict[str, str]  # the cells of one mutant's column, by property
 
 
-def without(model: Model, fallen: Iterable[str]) -> Model:
-    """Leave out the properties that have fallen, and those that are about reachability."""
-    kept = [p for p in model.properties if p.kind is not Kind.REACHABLE and p.name not in fallen]
+def without(model: Model, violated: Iterable[str]) -> Model:
+    """Drop the ``violated`` properties and all reachability properties."""
+    kept = [p for p in model.properties if p.kind is not Kind.REACHABLE and p.name not in violated]
     return replace(model, properties=tuple(kept))
 
 
 def parsed(text: str) -> dict[str, Kills]:
-    """The table that was written as ``Table.lines``: by bug, the cells that are not empty."""
+    """Parse the output of ``Table.lines`` into the non-empty cells of each mutant."""
     cells = [
         [cell.strip() for cell in line.split("|")[1:-1]]
         for line in text.splitlines()
@@ -50,7 +50,7 @@ def parsed(text: str) -> dict[str, Kills]:
 
 @dataclass(frozen=True)
 class Table:
-    """The bugs of a protocol, and the properties that might kill them."""
+    """The mutants of a protocol, and the properties that might kill them."""
 
     protocol: str
     bugs: tuple[Bug, ...]
@@ -58,25 +58,25 @@ class Table:
 
     @property
     def names(self) -> list[str]:
-        """What the properties are called."""
+        """The names of the properties."""
         return [prop.name for prop in self.safety]
 
     @property
     def begin(self) -> str:
-        """The mark before the table."""
+        """The marker before the table."""
         return f"<!-- table: {self.protocol}, tests/support/kill_table.py -->\n"
 
     def kills(self, bug: Bug) -> Kills:
-        """Length of the shortest run against each property that kills ``bug`` where it is shown.
+        """Return the length of a shortest counterexample for each property that kills ``bug``.
 
-        A search goes on past states in which a property is violated that it does not ask for. So
-        to drop one property after the other, as they fall, gives what each gives alone: a search
-        ends at the first level in which any of those left is violated.
+        A breadth-first search stops at the first level that violates a remaining property, and
+        ignores dropped ones. Dropping each property once it is violated therefore gives the same
+        lengths as checking each alone.
         """
         found: Kills = {}
         while True:
-            most = MOST_STATES if found else None  # the first one is known to fall
-            result = explore(without(bug.broken(), found), max_states=most)
+            limit = MAX_STATES if found else None  # the first search is known to find a violation
+            result = explore(without(bug.broken(), found), max_states=limit)
             if result.violation is None:
                 break
             found[result.violation.name] = str(len(result.violation.trace))
@@ -85,7 +85,7 @@ class Table:
         return found
 
     def lines(self, table: dict[str, Kills]) -> str:
-        """A line for each property, a column for each bug: their names are too long for columns."""
+        """Format one row per property, whose names are too long for columns."""
         head = f"| | {' | '.join(table)} |\n|---|{'---:|' * len(table)}\n"
         return head + "".join(
             f"| {name} | {' | '.join(found.get(name, '') for found in table.values())} |\n"
@@ -93,25 +93,25 @@ class Table:
         )
 
     def idle(self, table: Iterable[Kills]) -> list[str]:
-        """Properties that are not known to kill any bug."""
+        """Return the properties that are not known to kill any mutant."""
         killers = {name for found in table for name, length in found.items() if length != UNKNOWN}
         return [name for name in self.names if name not in killers]
 
     def section(self, table: dict[str, Kills]) -> str:
-        """Everything between the marks."""
+        """Return the text that belongs between the markers."""
         names = ", ".join(self.idle(table.values())) or "none"
-        return f"\n{self.lines(table)}\nProperties that catch no bug here: {names}.\n\n"
+        return f"\n{self.lines(table)}\nProperties that kill no mutant here: {names}.\n\n"
 
     def written(self) -> str:
-        """What stands between the marks now."""
-        return README.read_text().split(self.begin)[1].split(END)[0]
+        """Return the text that is currently between the markers."""
+        return PAGE.read_text().split(self.begin)[1].split(END)[0]
 
     def write(self) -> None:
-        """Make the table again."""
+        """Regenerate the table."""
         table = {bug.number: self.kills(bug) for bug in self.bugs}
-        before, rest = README.read_text().split(self.begin)
+        before, rest = PAGE.read_text().split(self.begin)
         after = rest.split(END, 1)[1]
-        README.write_text(f"{before}{self.begin}{self.section(table)}{END}{after}")
+        PAGE.write_text(f"{before}{self.begin}{self.section(table)}{END}{after}")
 
 
 def _bugs_of(model: object) -> tuple[Bug, ...]:

@@ -1,4 +1,4 @@
-"""Checks of the bugs of a module of the zoo, whatever their protocol."""
+"""Helpers for testing the mutants of any protocol."""
 
 from collections.abc import Container, Iterable
 
@@ -25,12 +25,12 @@ def each(
 
 
 def explore(model: Model, *, reduce: bool = True) -> Result:
-    """Search as ``paxiom check`` does: the engine is not asked about whole runs."""
+    """Check a model as ``paxiom check`` does, choosing the explorer that supports it."""
     return SearchOptions(reduce=reduce).explore(model, lambda _: None)
 
 
 def assert_caught(bug: Bug) -> None:
-    """The property that it breaks, after the recorded number of steps."""
+    """The mutant violates the recorded property, with a counterexample of the recorded length."""
     violation = explore(bug.broken()).violation
 
     assert violation is not None
@@ -38,7 +38,7 @@ def assert_caught(bug: Bug) -> None:
 
 
 def assert_holds(model: Model) -> None:
-    """In every state, and every `reachable` property is reached."""
+    """The model holds exhaustively, and every ``reachable`` property has an example."""
     result = explore(model)
 
     assert stands(result)

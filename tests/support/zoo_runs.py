@@ -1,8 +1,8 @@
-"""The shortest run that shows each bug of the zoo, without a search.
+"""A shortest counterexample for each mutant, replayed from a recorded schedule.
 
-The schedules are recorded in zoo_runs.json; the handlers take them as they are now. A bug without a
-recorded schedule is searched for. ``python -m support.zoo_runs``, from inside tests/, records all
-again, which takes some minutes.
+The schedules in zoo_runs.json are replayed through the current handlers. A mutant without one is
+found by a search. To record them all again, which takes minutes, run ``python -m support.zoo_runs``
+in tests/.
 """
 
 import json
@@ -19,7 +19,7 @@ from paxiom.model_check.traces.files import dumps
 from paxiom.model_check.traces.recording import trace_document
 from support.mutants import explore
 
-KEPT = Path(__file__).with_suffix(".json")
+SCHEDULES = Path(__file__).with_suffix(".json")
 # The first mutant of each model, and S15, whose handler raises.
 SAMPLE = sorted({*{bug.model: bug.number for bug in reversed(zoo.BUGS)}.values(), "S15"})
 # For tests of trace formats and tools: CI runs the sample, and the slow tests the rest.
@@ -43,8 +43,8 @@ def counterexample(number: str) -> Violation:
 
 @cache
 def schedules() -> dict[str, list[ScheduledStep]]:
-    """The steps that lead to each bug, by its number."""
-    kept = json.loads(KEPT.read_text())
+    """Return the recorded schedules by mutant number."""
+    kept = json.loads(SCHEDULES.read_text())
     return {
         number: [ScheduledStep(**step) for step in each["steps"]] for number, each in kept.items()
     }
@@ -62,7 +62,7 @@ def _written(number: str) -> bytes:
 
 
 def zoo_run(number: str) -> dict[str, Any]:
-    """The trace of a bug, as the JSON of its file."""
+    """Return a mutant's counterexample as the JSON of a trace file."""
     found: dict[str, Any] = json.loads(_written(number))
     return found
 
@@ -75,4 +75,4 @@ def _schedule(number: str) -> str:
 
 if __name__ == "__main__":
     runs = [f"{json.dumps(bug.number)}: {_schedule(bug.number)}" for bug in zoo.BUGS]
-    KEPT.write_text("{\n" + ",\n".join(runs) + "\n}\n")
+    SCHEDULES.write_text("{\n" + ",\n".join(runs) + "\n}\n")

@@ -122,7 +122,8 @@ def test_a_type_that_no_hint_names_is_refused() -> None:
 
 
 def test_a_field_of_the_wrong_type_is_refused() -> None:
-    for wrong in (["Vote", "1", True], ["Vote", 1, 1], ["Vote", 1], ["Vote", 1, True, 2], ["Vote"]):
+    tag = "RequestVoteResponse"
+    for wrong in ([tag, "1", True], [tag, 1, 1], [tag, 1], [tag, 1, True, 2], [tag]):
         with pytest.raises(MalformedError):
             Codec(raft.Message).decoder(raft.Message)(msgpack.encode(wrong))
 

@@ -195,7 +195,7 @@ def test_the_chain_of_pbft_holds(paxiom: Run) -> None:
     out = one_line(ran)
 
     assert ran.code == 0
-    assert "scope only n2 may lie" in out
+    assert "scope only n2 may be Byzantine" in out
     assert "1 the code refines the spec HOLDS" in out
     assert "because ⌈(n+f+1)/2⌉ share an honest node:" in out
     assert "4 the spec refines ReplicatedLog HOLDS" in out

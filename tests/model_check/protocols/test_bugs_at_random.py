@@ -1,4 +1,4 @@
-"""Bugs by random tests: those recorded as found are found."""
+"""Random testing finds the mutants that it is recorded to find."""
 
 import pytest
 
@@ -13,24 +13,24 @@ from paxiom.model_check.testing.stateful import Violated, run
 from support.kill_table import MULTI_PAXOS, RAFT
 from support.mutants import each
 
-LIARS = [
+BYZANTINE = [
     bug for bug in zoo.BUGS if bug.model in (generals, pbft, hotstuff, hotstuff_chained, zyzzyva)
 ]
-BUGS = [*RAFT.bugs, *MULTI_PAXOS.bugs, *LIARS]
+BUGS = [*RAFT.bugs, *MULTI_PAXOS.bugs, *BYZANTINE]
 FOUND = [bug for bug in zoo.BUGS if bug.examples]
 LONG = {bug.number for bug in FOUND if (bug.examples or 0) > 350}
-LONG |= {"P14", "MP03", "MP07", "MP14", "MP15"}  # ten runs and more, or long ones
+LONG |= {"P14", "MP03", "MP07", "MP14", "MP15"}  # ten or more examples, or long ones
 LONG |= {"MP13", "R04", "R14", "R20", "R24", "R25", "PB12", "ZY1"}
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("bug", each(FOUND, LONG))
 def test_random_tests_find_the_bug(bug: Bug) -> None:
-    """Within the recorded number of runs, by some property."""
+    """Within the recorded number of examples, by any property."""
     with pytest.raises(Violated):
         run(bug.broken(), runs=bug.examples or 0, seed=1)
 
 
 @pytest.mark.parametrize("bug", each(BUGS))
-def test_a_bug_that_random_tests_miss_says_why(bug: Bug) -> None:
+def test_a_mutant_records_either_a_budget_or_a_miss(bug: Bug) -> None:
     assert bool(bug.examples) != bool(bug.random_miss)

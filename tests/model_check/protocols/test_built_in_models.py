@@ -11,8 +11,8 @@ from paxiom.model_check.model.model import Faults, Network
 from paxiom.model_check.targets import models as load
 from support.agreement import essence
 
-# States and transitions; a count that changes means that the protocol has changed. New protocols
-# pin theirs in tests of their own.
+# States and transitions. A changed count means that the protocol has changed. New protocols pin
+# their counts in their own tests.
 COUNTS: dict[str, tuple[dict[str, Any], int, int]] = {
     "multi-paxos": ({}, 1_824, 11_350),
     "multi-paxos-lease": ({"network": Network(capacity=1)}, 2_443, 5_913),

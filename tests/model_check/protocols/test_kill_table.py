@@ -1,22 +1,22 @@
-"""The tables in docs/reference/zoo.md are generated, and agree with the recorded facts."""
+"""The tables in docs/reference/zoo.md are generated, and agree with the mutants' records."""
 
 import pytest
 
 from paxiom.model_check.protocols.bug import Bug
 from support.kill_table import TABLES, UNKNOWN, Table, parsed
 
-HOW = "make it again: make kill-table"
+HOW = "regenerate it: make kill-table"
 IN_CI = {"R07", "R21", "P14c", "VR8"}  # a column takes one search per violated property
 
 
 def number(of: Table | Bug) -> str:
-    """Return the name of a test."""
+    """Return the test ID."""
     return of.protocol if isinstance(of, Table) else of.number
 
 
 @pytest.mark.parametrize("table", TABLES, ids=number)
 def test_a_table_agrees_with_the_recorded_facts(table: Table) -> None:
-    """The recorded property has the shortest run of all."""
+    """The recorded property has the shortest counterexample of all."""
     written = parsed(table.written())
 
     assert list(written) == [bug.number for bug in table.bugs], HOW
@@ -28,7 +28,7 @@ def test_a_table_agrees_with_the_recorded_facts(table: Table) -> None:
 
 @pytest.mark.parametrize("table", TABLES, ids=number)
 def test_a_table_has_the_generated_layout(table: Table) -> None:
-    """Its heading, its order of properties, and the line on those that catch no bug."""
+    """The heading, the order of properties, and the list of those that kill no mutant."""
     assert table.written() == table.section(parsed(table.written())), HOW
 
 

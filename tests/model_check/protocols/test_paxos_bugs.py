@@ -1,4 +1,4 @@
-"""Every rule of Paxos has a bug that removes it."""
+"""Every rule of Paxos has a mutant."""
 
 from collections.abc import Hashable
 from dataclasses import replace
@@ -15,8 +15,8 @@ from paxiom.model_check.protocols.paxos.model import paxos
 from support.agreement import stands
 
 
-def test_each_bug_names_the_rule_and_what_goes_wrong() -> None:
-    """One rule or one wrong argument, and a line on what goes wrong."""
+def test_each_mutant_names_the_rule_and_what_goes_wrong() -> None:
+    """Each has one rule or one wrong argument, and a one-sentence title."""
     rules = {bug.number: bug.rule for bug in bugs.listed}
 
     assert rules["P03"] == "may_vote"

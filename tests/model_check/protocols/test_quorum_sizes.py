@@ -1,4 +1,4 @@
-"""Sizes of quorums in Paxos: phase 1 and phase 2 must intersect, and that is enough."""
+"""Quorum sizes in Paxos: it is safe exactly if phase 1 and phase 2 quorums intersect."""
 
 from dataclasses import replace
 
@@ -9,18 +9,18 @@ from paxiom.model_check.model.model import Delivery, Model, ModelError, Network
 from paxiom.model_check.protocols.paxos.model import paxos
 from support.agreement import stands
 
-# What was ever sent may arrive at any time, or never: fewer states than if each arrives once.
+# Any sent message may arrive at any time, or never. This has fewer states than delivery once.
 ANY = Network(delivery=Delivery.DUPLICATING)
 
 
 def deciding(nodes: int, phase1: int, phase2: int, network: Network = Network()) -> Model:
-    """Two ballots; acceptors that do not propose may change places."""
+    """Return a model with two ballots, in which the acceptors that do not propose are symmetric."""
     model = paxos(nodes=nodes, ballots=2, phase1=phase1, phase2=phase2, network=network)
     return replace(model, symmetry=(*model.symmetry, model.nodes[2:]))
 
 
 @pytest.mark.thorough
-# Not here: 1 of 5 for phase 1 and all for phase 2 has more than 52 million orbits.
+# Omitted: (5, 1, 5), which has more than 52 million states up to symmetry.
 @pytest.mark.parametrize(
     ("nodes", "phase1", "phase2", "network"),
     [
@@ -32,7 +32,7 @@ def deciding(nodes: int, phase1: int, phase2: int, network: Network = Network())
 def test_sizes_that_intersect_are_safe(
     nodes: int, phase1: int, phase2: int, network: Network
 ) -> None:
-    """Whether or not quorums of phase 2 meet each other: (5, 5, 1) has two that do not."""
+    """Phase 2 quorums need not intersect each other: in (5, 5, 1) they do not."""
     result = explore(deciding(nodes, phase1, phase2, network))
 
     assert stands(result)
@@ -49,7 +49,7 @@ def test_sizes_that_intersect_are_safe(
     ],
 )
 def test_sizes_one_short_are_unsafe(nodes: int, phase1: int, phase2: int) -> None:
-    """Two ballots decide: each takes a request, and a message and its answer from each quorum."""
+    """Two ballots decide. Each takes a request, and a round trip per member of each quorum."""
     result = explore(deciding(nodes, phase1, phase2))
 
     assert result.violation is not None

@@ -1,4 +1,4 @@
-"""A register by quorums: linearizable if they meet and readers write back, and not otherwise."""
+"""A quorum register is linearizable exactly if quorums intersect and reads write back."""
 
 from typing import Any
 
@@ -20,7 +20,7 @@ from support.agreement import essence, stands
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     model = register(nodes=2)
 
     assert essence(explore(model, symmetry=False, reduce=False)) == essence(
@@ -45,7 +45,7 @@ def test_engine_and_oracle_agree() -> None:
     ids=str,
 )
 def test_a_register_is_linearizable_if_quorums_intersect(bounds: dict[str, Any]) -> None:
-    """Quorums to store on need not intersect each other, because writers query too."""
+    """Write quorums need not intersect each other, because writers query first."""
     result = explore(register(**bounds))
 
     assert stands(result)
@@ -71,7 +71,7 @@ TWO_CLIENTS: dict[str, Any] = {"clients": 2, "writers": 1}  # one writes or read
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("nodes", "query", "store", "orbits"),
+    ("nodes", "query", "store", "states"),
     [
         (5, 5, 1, 116_296),
         pytest.param(4, 3, 2, 1_339_037, marks=SLOW),
@@ -79,14 +79,14 @@ TWO_CLIENTS: dict[str, Any] = {"clients": 2, "writers": 1}  # one writes or read
     ],
 )
 def test_sizes_that_can_be_explored_exhaustively(
-    nodes: int, query: int, store: int, orbits: int
+    nodes: int, query: int, store: int, states: int
 ) -> None:
-    """Of four nodes both ways; of five, to store at one."""
+    """Four nodes with either quorum the larger; five nodes with a write quorum of one."""
     result = explore(
         register(nodes=nodes, read_quorum=query, write_quorum=store, **TWO_CLIENTS), reduce=False
     )
 
-    assert (result.verdict, result.states) == (Verdict.HOLDS, orbits)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, states)
     assert all(result.examples.values())
 
 
@@ -95,7 +95,7 @@ def test_sizes_that_can_be_explored_exhaustively(
 def test_random_walks_find_nothing_for_sizes_that_are_too_large_to_explore(
     query: int, store: int
 ) -> None:
-    """More than forty million orbits, and no end: random walks find nothing, which is no proof."""
+    """The search was abandoned after forty million states. Random walks are no proof."""
     walks = simulate(
         register(nodes=5, read_quorum=query, write_quorum=store, **TWO_CLIENTS),
         walks=20_000,
@@ -121,8 +121,8 @@ def test_random_walks_find_a_violation_with_one_node_less(
     assert walks.violation.name == "linearizability"
 
 
-class WritersAskTheirOwnQuorum(QuorumRegister):
-    """A writer queries only as many nodes as it stores on."""
+class WritersQueryWriteQuorum(QuorumRegister):
+    """A writer queries a write quorum instead of a read quorum."""
 
     def has_queried(self, call: Querying) -> bool:
         queried = self.stored if isinstance(call.command, Write) else self.queried
@@ -131,13 +131,13 @@ class WritersAskTheirOwnQuorum(QuorumRegister):
 
 @pytest.mark.thorough
 def test_writers_must_query_if_their_quorums_do_not_intersect() -> None:
-    """W + R > N and W <= N/2: of two writes, the later one has the lower stamp, and is lost.
+    """With W + R > N and W <= N/2, the later of two writes gets the lower timestamp and is lost.
 
-    No search came to the end of it: it takes three clients at three nodes.
+    This needs three clients on three nodes, which is too large for an exhaustive search.
     """
     bounds: dict[str, Any] = {"read_quorum": 3, "write_quorum": 1, "writers": 2, "value_count": 2}
     broken = simulate(
-        register(protocol=WritersAskTheirOwnQuorum, **bounds), walks=100_000, seed=1
+        register(protocol=WritersQueryWriteQuorum, **bounds), walks=100_000, seed=1
     ).violation
 
     assert broken is not None
@@ -147,7 +147,7 @@ def test_writers_must_query_if_their_quorums_do_not_intersect() -> None:
 
 @pytest.mark.thorough
 def test_a_read_that_does_not_write_back_is_found() -> None:
-    """W + R > N is not enough: two reads, one after the other, see the new value, then the old."""
+    """W + R > N is not enough: successive reads return the new value, then the old one."""
     violation = explore(P16.broken()).violation
 
     assert violation is not None
@@ -171,7 +171,7 @@ def test_a_replica_never_goes_back_to_a_lower_stamp() -> None:
     protocol = register().protocol
     assert isinstance(protocol, QuorumRegister)
     old = Stamped(protocol.next_stamp(protocol.start(NodeId("n1")).state, frozenset()), "a")
-    told = frozenset({(NodeId("n2"), old)})
-    new = Stamped(protocol.next_stamp(protocol.start(NodeId("n1")).state, told), "b")
+    responses = frozenset({(NodeId("n2"), old)})
+    new = Stamped(protocol.next_stamp(protocol.start(NodeId("n1")).state, responses), "b")
 
     assert protocol.value_to_keep(old, new) == protocol.value_to_keep(new, old) == new

@@ -1,4 +1,4 @@
-"""Ben-Or's protocol holds, and each rule removed breaks it."""
+"""Ben-Or's protocol holds, and violates agreement without any one of its rules."""
 
 import pytest
 
@@ -12,11 +12,11 @@ from support.mutants import assert_holds
 
 
 @pytest.mark.thorough
-def test_it_holds_though_a_node_stops() -> None:
+def test_it_holds_with_a_crash_stop() -> None:
     assert_holds(ben_or(faults=Faults(crash_stops=1)))
 
 
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     model = ben_or(nodes=2)
 
     assert essence(explore(model, symmetry=False, reduce=False)) == essence(
@@ -32,14 +32,14 @@ class ProposesMinorities(BenOr):
 
 
 class IgnoresOneProposal(BenOr):
-    """A node tosses its coin although another one may have decided."""
+    """A node flips its coin although another node may have decided."""
 
     def must_adopt(self, proposals: int) -> bool:
         return proposals > 1
 
 
 class DecidesTooEarly(BenOr):
-    """A node decides what others may never hear of."""
+    """A node decides a value that others may never receive."""
 
     def may_decide(self, proposals: int) -> bool:
         return proposals >= 1

@@ -9,11 +9,11 @@ from paxiom.model_check.protocols.generals.model import generals
 from support.agreement import essence
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     assert {rule.name for rule in rules(OralMessages)} == {bug.rule for bug in bugs.listed}
 
 
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     model = generals(nodes=3)
 
     assert essence(explore(model, symmetry=False, reduce=False)) == essence(

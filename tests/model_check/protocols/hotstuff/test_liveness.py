@@ -1,4 +1,4 @@
-"""HotStuff decides once its network is calm; with two phases it need not."""
+"""HotStuff decides after GST. With only two phases it may livelock."""
 
 from typing import Any
 
@@ -22,8 +22,8 @@ def test_three_phases_decide(bounds: dict[str, Any]) -> None:
     assert not result.pruned
 
 
-def test_with_two_phases_a_lock_stays_hidden_for_ever() -> None:
-    """Each leader alone sees its certificate, and only two honest replicas vote in time."""
+def test_two_phases_livelock_on_a_hidden_lock() -> None:
+    """Only the leader receives each certificate, and only two honest replicas vote in time."""
     violation = reference.explore(hotstuff_liveness(protocol=TwoPhases)).violation
     assert violation is not None
     run = violation.trace
@@ -34,7 +34,7 @@ def test_with_two_phases_a_lock_stays_hidden_for_ever() -> None:
 
     assert run.cycle_start < len(run)
     assert isinstance(replicas, ViewState)
-    _, before, leader = replicas.states  # those who led last come last
+    _, before, leader = replicas.states  # the most recent leaders come last
     assert not leader.locked.extends(before.locked)
     assert all(each.decided == GENESIS for each in replicas.states)
 

@@ -24,8 +24,8 @@ from support.mutants import assert_holds
     ],
     ids=lambda of: getattr(of, "name", of),
 )
-def test_engine_and_oracle_agree(model: Model, states: int) -> None:
-    """Without faults; with a faulty node, though fewer than four tolerate none; view by view."""
+def test_engine_and_reference_agree(model: Model, states: int) -> None:
+    """Without faults, with a Byzantine node in too small a cluster, and view by view."""
     result = explore(model, symmetry=False, reduce=False)
 
     assert result.verdict is Verdict.HOLDS
@@ -36,7 +36,7 @@ def test_engine_and_oracle_agree(model: Model, states: int) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("values", [1, 2])
 def test_a_faulty_leader_of_one_view(values: int) -> None:
-    """Also a faulty replica, with an honest leader."""
+    """This also covers a Byzantine backup with an honest leader."""
     assert_holds(hotstuff(views=1, value_count=values))
 
 

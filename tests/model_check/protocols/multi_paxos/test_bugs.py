@@ -1,11 +1,11 @@
-"""Every rule of Multi-Paxos has a bug that removes it."""
+"""Every rule of Multi-Paxos has a mutant."""
 
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.protocols.multi_paxos.bugs import bugs
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     rules_ = {rule.name for rule in rules(MultiPaxos)}
 
     assert rules_ == {bug.rule for bug in (*bugs.listed, *bugs.survivors)}

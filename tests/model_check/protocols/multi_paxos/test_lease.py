@@ -1,4 +1,4 @@
-"""Leases within bounds: reads are linearizable as far as the margin covers the skew."""
+"""Reads under leases are linearizable if the margin covers the clock skew."""
 
 import pytest
 
@@ -19,14 +19,14 @@ ONE_WAITS = Network(delivery=Delivery.DUPLICATING, lossy=True, capacity=1)
 @pytest.mark.thorough
 @pytest.mark.parametrize("faults", NONE_OR_ONE, ids=str)
 @pytest.mark.parametrize("delivery", Delivery)
-def test_engine_and_oracle_agree(delivery: Delivery, faults: Faults) -> None:
-    """Two nodes, one leader; with faults, one message waits per node."""
+def test_engine_and_reference_agree(delivery: Delivery, faults: Faults) -> None:
+    """Two nodes, one leader. With faults, at most one message is in flight per node."""
     network = Network(delivery=delivery, capacity=1)
     both_hold(multi_paxos_lease(nodes=2, ballots=1, network=network, faults=faults))
 
 
 @pytest.mark.slow
-def test_engine_and_oracle_agree_on_two_leaders() -> None:
+def test_engine_and_reference_agree_on_two_leaders() -> None:
     model = multi_paxos_lease(nodes=2)
 
     assert essence(explore(model, symmetry=False, reduce=False)) == essence(
@@ -36,7 +36,7 @@ def test_engine_and_oracle_agree_on_two_leaders() -> None:
 
 @pytest.mark.slow
 def test_reads_are_linearizable_with_twice_the_skew_as_margin() -> None:
-    """Any message repeated or late: 23 million states."""
+    """Any message may be duplicated or delayed: 23 million states."""
     assert holds(multi_paxos_lease(lease_ticks=3, margin=2, skew=1)) == 23_248_989
 
 
@@ -57,7 +57,7 @@ def test_a_smaller_margin_is_not_enough(term: int, margin: int, skew: int) -> No
     assert violation.name == "linearizability"
 
 
-def test_the_answer_to_a_read_is_covered_by_a_decision() -> None:
+def test_a_read_returns_a_decided_value() -> None:
     """One node leads, the other one votes."""
     holds(multi_paxos_lease(nodes=2, ballots=1, refinement=True))
 
@@ -77,16 +77,16 @@ def test_leases_refine_multi_paxos_with_any_margin(
 
 
 @pytest.mark.thorough
-def test_random_runs_hold_and_make_progress() -> None:
-    """All may lead; crashes within steps, losses, duplicates; clocks too."""
-    stormy = multi_paxos_lease(
+def test_random_traces_hold_and_make_progress() -> None:
+    """All nodes may lead, with mid-step crashes, message loss, duplication and clock skew."""
+    with_faults = multi_paxos_lease(
         leaders=3,
         requests=2,
         value_count=2,
         network=Network(delivery=Delivery.DUPLICATING, lossy=True),
         faults=Faults(crashes=1),
     )
-    tally = run(stormy, runs=25, steps=100, seed=1)
+    tally = run(with_faults, runs=25, steps=100, seed=1)
 
     assert tally.share("some value is read") > 0
     assert all(tally.moves[move] for move in ("crash", Move.DROP, Move.DUPLICATE))

@@ -1,4 +1,4 @@
-"""Every rule of leases has a bug that removes it."""
+"""Every rule of leases has a mutant."""
 
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
@@ -6,7 +6,7 @@ from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.protocols.multi_paxos.lease_bugs import bugs
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     ours, theirs = ({rule.name for rule in rules(of)} for of in (LeasedMultiPaxos, MultiPaxos))
 
     assert (ours - theirs) | {"may_promise"} == {bug.rule for bug in bugs.listed}

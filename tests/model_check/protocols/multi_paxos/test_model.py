@@ -1,4 +1,4 @@
-"""Multi-Paxos within bounds: exhaustively by both explorers, and at random beyond."""
+"""Multi-Paxos within bounds: exhaustively by both explorers, and randomly beyond."""
 
 import pytest
 
@@ -21,8 +21,8 @@ NETWORKS = [
 @pytest.mark.thorough(after=2)
 @pytest.mark.parametrize("faults", NONE_OR_ONE, ids=str)
 @pytest.mark.parametrize("network", NETWORKS, ids=str)
-def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
-    """Two nodes, one slot, two ballots where nothing fails: every network, every fault."""
+def test_engine_and_reference_agree(network: Network, faults: Faults) -> None:
+    """Two nodes and one slot, with every network and fault; two ballots without faults."""
     ballots = 2 if faults == Faults() else 1
     model = multi_paxos(nodes=2, ballots=ballots, slots=1, network=network, faults=faults)
     oracle = reference.explore(model, max_states=50_000)
@@ -42,14 +42,14 @@ def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
     ],
     ids=str,
 )
-def test_engine_and_oracle_agree_on_more(bounds: dict[str, int]) -> None:
+def test_engine_and_reference_agree_on_more(bounds: dict[str, int]) -> None:
     """Three nodes; several slots; two commands; learners."""
     both_hold(multi_paxos(**bounds))  # type: ignore[arg-type]
 
 
 @pytest.mark.thorough
 def test_two_leaders_two_slots() -> None:
-    """Any message lost, repeated or late: what was ever sent may arrive at any time."""
+    """Any message may be lost, duplicated or delayed."""
     holds(multi_paxos())
 
 
@@ -61,7 +61,7 @@ def test_one_leader_three_slots(window: int) -> None:
 
 @pytest.mark.slow
 def test_two_leaders_with_a_crash() -> None:
-    """Within a step too; one message waits per node."""
+    """Including mid-step crashes. At most one message is in flight per node."""
     holds(
         multi_paxos(
             slots=1,
@@ -104,7 +104,7 @@ def test_a_row_and_a_column_are_safe() -> None:
 
 @pytest.mark.slow
 def test_two_rows_are_unsafe() -> None:
-    """A column of two nodes replaced by any two: those of the other row."""
+    """If any two nodes are a phase 2 quorum, the other row is one, and does not intersect."""
     result = explore(
         multi_paxos(nodes=4, slots=1, value_count=2, grid_rows=2, phase2=2), reduce=False
     )
@@ -115,8 +115,8 @@ def test_two_rows_are_unsafe() -> None:
 # --- at random, beyond bounds ---------------------------------------------------------------------
 
 
-def stormy(nodes: int) -> Model:
-    """All may lead; crashes within steps, losses, duplicates, two values."""
+def with_faults(nodes: int) -> Model:
+    """Return a model with two values, mid-step crashes, message loss and duplication."""
     return multi_paxos(
         nodes=nodes,
         leaders=nodes,
@@ -129,8 +129,8 @@ def stormy(nodes: int) -> Model:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.slow)])
-def test_random_runs_hold_and_make_progress(nodes: int) -> None:
-    tally = run(stormy(nodes), runs=25, steps=100, seed=1)
+def test_random_traces_hold_and_make_progress(nodes: int) -> None:
+    tally = run(with_faults(nodes), runs=25, steps=100, seed=1)
 
     assert tally.share("some leader") > 0.3
     assert tally.share("some commit") > 0.1

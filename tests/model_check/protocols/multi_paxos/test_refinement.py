@@ -29,7 +29,7 @@ REFINES = "refines FlexibleMultiPaxos"
     ids=str,
 )
 def test_multi_paxos_refines_its_spec(bounds: dict[str, Any]) -> None:
-    """Every step an action or a few; and every relation comes to hold of something."""
+    """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(multi_paxos(refinement=True, **bounds))
 
     assert stands(result)
@@ -48,7 +48,7 @@ def test_both_explorers_agree() -> None:
 
 
 class VotesDespitePromise(MultiPaxos):
-    """An acceptor votes whatever it has promised."""
+    """An acceptor votes regardless of its promise."""
 
     def may_vote(self, acceptor: Acceptor, ballot: object) -> bool:
         return True
@@ -85,10 +85,10 @@ class DecidesByOneVote(MultiPaxos):
         (DecidesByOneVote, {"slots": 1, "ballots": 1}, "decide("),
     ],
 )
-def test_a_bug_violates_a_guard_of_the_spec(
+def test_a_mutant_violates_a_guard_of_the_spec(
     mutant: type[MultiPaxos], bounds: dict[str, Any], says: str
 ) -> None:
-    """The action that its step would be has a guard that fails: the rule left out."""
+    """The failing guard corresponds to the removed rule."""
     model = multi_paxos(protocol=mutant, refinement=True, **bounds)
     violation = explore(model).violation
 

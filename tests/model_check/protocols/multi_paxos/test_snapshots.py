@@ -1,4 +1,4 @@
-"""Multi-Paxos with snapshots: it is safe, and every rule of snapshots is needed for that."""
+"""Multi-Paxos with snapshots is safe, and needs every snapshot rule."""
 
 import pytest
 
@@ -12,13 +12,13 @@ from support.agreement import both_hold
 from support.mutants import assert_holds
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     own = {each.name for each in rules(SnapshotPaxos) if not hasattr(MultiPaxos, each.name)}
     assert own == {bug.rule for bug in bugs.listed}
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     both_hold(multi_paxos_snapshots(nodes=2))
 
 

@@ -1,4 +1,4 @@
-"""Witnesses within bounds: what they vote for is not lost, and what is lost without their rules."""
+"""Multi-Paxos with witnesses loses no decision, and needs every witness rule."""
 
 import pytest
 
@@ -20,8 +20,8 @@ from support.faults import NONE_OR_ONE
 @pytest.mark.thorough(after=2)
 @pytest.mark.parametrize("faults", NONE_OR_ONE, ids=str)
 @pytest.mark.parametrize("delivery", Delivery)
-def test_engine_and_oracle_agree(delivery: Delivery, faults: Faults) -> None:
-    """A node with data and a witness; with faults, one message waits per node."""
+def test_engine_and_reference_agree(delivery: Delivery, faults: Faults) -> None:
+    """A data node and a witness. With faults, at most one message is in flight per node."""
     network = Network(delivery=delivery, capacity=1)
     both_hold(multi_paxos_witness(nodes=2, network=network, faults=faults), max_states=50_000)
 
@@ -61,7 +61,7 @@ def test_no_decision_is_lost_in_a_crash() -> None:
     ("nodes", "witnesses"), [(3, 1), (4, 1), pytest.param(4, 2, marks=pytest.mark.slow)]
 )
 def test_a_leader_need_not_wait_if_quorums_share_a_data_node(nodes: int, witnesses: int) -> None:
-    """And nowhere else: what the arithmetic of quorums says, a leader finds who does not wait."""
+    """The mutant that does not wait is safe exactly when the quorum arithmetic predicts it."""
     names = node_ids(nodes)
     data, others = names[: nodes - witnesses], names[nodes - witnesses :]
     model = multi_paxos_witness(protocol=CountsWitnessAsData, nodes=nodes, witnesses=witnesses)
@@ -72,8 +72,8 @@ def test_a_leader_need_not_wait_if_quorums_share_a_data_node(nodes: int, witness
 
 
 @pytest.mark.thorough
-def test_random_runs_hold_and_make_progress() -> None:
-    stormy = multi_paxos_witness(
+def test_random_traces_hold_and_make_progress() -> None:
+    with_faults = multi_paxos_witness(
         nodes=5,
         witnesses=2,
         leaders=3,
@@ -82,7 +82,7 @@ def test_random_runs_hold_and_make_progress() -> None:
         network=Network(delivery=Delivery.DUPLICATING, lossy=True),
         faults=Faults(crashes=1),
     )
-    tally = run(stormy, runs=25, steps=100, seed=1)
+    tally = run(with_faults, runs=25, steps=100, seed=1)
 
     assert tally.share("some leader") > 0.1
     assert tally.share("some commit") > 0
@@ -96,7 +96,7 @@ def test_at_least_one_node_must_store_data() -> None:
 # --- bugs ----------------------------------------------------------------------------------------
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     ours, theirs = ({rule.name for rule in rules(of)} for of in (WitnessedMultiPaxos, MultiPaxos))
 
     left_out = {bug.rule for bug in (*bugs.listed, *bugs.survivors)}

@@ -1,4 +1,4 @@
-"""Every rule of PBFT that safety needs has a bug that removes it."""
+"""Every safety rule of PBFT has a mutant."""
 
 import pytest
 
@@ -13,12 +13,12 @@ OF_CLIENTS = {"accept_result"}  # clients are not part of the model
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("control", each(bugs.survivors, LONG))
-def test_a_harmless_deviation_breaks_nothing(control: Bug) -> None:
-    assert_holds(control.broken())
+@pytest.mark.parametrize("survivor", each(bugs.survivors, LONG))
+def test_a_surviving_mutant_violates_nothing(survivor: Bug) -> None:
+    assert_holds(survivor.broken())
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     found = {bug.rule for bug in (*bugs.listed, *bugs.survivors)} - {"nodes", "quorum"}
 
     assert found | OF_CLIENTS == {rule.name for rule in rules(Pbft)} - {"nodes", "quorum"}

@@ -1,4 +1,4 @@
-"""PBFT within bounds: each kind of step that they allow is taken."""
+"""PBFT holds within bounds, and every expected action is covered."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""PBFT refines its spec, with any replica faulty; without one of its rules it does not."""
+"""PBFT refines its spec whichever replica is Byzantine, and its mutants do not."""
 
 from collections.abc import Hashable
 from typing import Any
@@ -23,7 +23,7 @@ SLOW = {"PB20", "PB19", "PB6", "B07"}
 @pytest.mark.thorough
 @pytest.mark.parametrize("liar", [1, 2, 3, 4])
 def test_pbft_refines_its_spec_in_one_view(liar: int) -> None:
-    """Nobody has left a view then."""
+    """With one view, the relation ``left`` stays empty."""
     result = explore(pbft(views=1, byzantine_node=liar, refinement=True))
 
     assert stands(result)
@@ -42,7 +42,7 @@ def test_pbft_refines_its_spec_in_one_view(liar: int) -> None:
     ],
 )
 def test_pbft_refines_its_spec_in_two_views(bounds: dict[str, Any]) -> None:
-    """Every step a few actions or a stutter; and every relation comes to hold of something."""
+    """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(pbft(refinement=True, **bounds))
 
     assert stands(result)
@@ -60,17 +60,17 @@ def test_both_explorers_agree() -> None:
     assert (one.states, one.transitions) == (other.states, other.transitions)
 
 
-# bug -> the action that its step would be, and why a guard fails, in part.
+# By mutant: the closest action of the spec, and text from the guard that fails.
 BREAKS = {
-    "B05": ("decide", "\N{NOT SIGN}commit("),  # what too few have committed
+    "B05": ("decide", "\N{NOT SIGN}commit("),  # without a quorum of COMMITs
     "PB20": ("send_commit", "\N{NOT SIGN}prepare("),  # with PREPAREs for another request
     "PB2": ("send_commit", "\N{NOT SIGN}prepare("),  # with a PREPARE too few
     "PB3": ("send_commit", "\N{NOT SIGN}prepare("),  # with the primary's vote counted twice
     "PB4": ("decide", "\N{NOT SIGN}commit("),  # with a COMMIT too few
     "PB5": ("send_prepare", "\N{NOT SIGN}left("),  # in a view that too few have moved to
-    "PB19": ("send_prepare", "commit("),  # not what the reports show
-    "PB6": ("send_prepare", "commit("),  # not what the reports show
-    "B07": ("send_prepare", "commit("),  # not what the reports show
+    "PB19": ("send_prepare", "commit("),  # contradicts the prepared certificates
+    "PB6": ("send_prepare", "commit("),  # contradicts the prepared certificates
+    "B07": ("send_prepare", "commit("),  # contradicts the prepared certificates
     "PB7": ("send_prepare", "\N{NOT SIGN}left("),  # in a view that it has left
     "PB8": ("send_prepare", "\N{NOT SIGN}prepare("),  # a second request
 }
@@ -80,8 +80,8 @@ BREAKS = {
 @pytest.mark.parametrize(
     "number", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
 )
-def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
-    """The guard is the rule that it is without; it fails no later than the property falls."""
+def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
+    """The guard for the removed rule fails no later than the property is violated."""
     bug, (action, because) = ZOO[number], BREAKS[number]
     model = bug.model(protocol=bug.protocol, refinement=True, **bug.found_at)
     violation = explore(model).violation

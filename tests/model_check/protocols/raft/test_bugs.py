@@ -15,12 +15,12 @@ from support.mutants import each
 
 RAFT_BUGS = list(RAFT.bugs)
 RAFT_SURVIVORS = [bug for bug in SURVIVORS if bug.model is raft]
-MOST_ORBITS = 20_000  # that the reference explorer visits at most
+MOST_ORBITS = 20_000  # the state limit of the reference explorer
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", each(RAFT_BUGS))
-def test_the_reference_explorer_finds_no_shorter_run(bug: Bug) -> None:
+def test_the_reference_explorer_finds_no_shorter_counterexample(bug: Bug) -> None:
     """Lengths are measured by two explorers that share no search."""
     orbits = explore(bug.broken(), reduce=False).states
     if orbits > MOST_ORBITS:
@@ -34,8 +34,8 @@ def test_the_reference_explorer_finds_no_shorter_run(bug: Bug) -> None:
 
 
 @pytest.mark.parametrize("bug", each([*RAFT_BUGS, *RAFT_SURVIVORS]))
-def test_a_bug_removes_exactly_one_rule(bug: Bug) -> None:
-    """One method is overridden, of Raft's or of a harmless deviation's, and nothing is added."""
+def test_a_mutant_removes_exactly_one_rule(bug: Bug) -> None:
+    """It overrides one method of Raft or of a surviving mutant, and adds nothing."""
     members = {name for name in vars(bug.protocol) if not name.startswith("_")}
 
     assert members == {bug.rule}
@@ -47,7 +47,7 @@ def test_a_bug_removes_exactly_one_rule(bug: Bug) -> None:
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize(("nodes", "length"), [(2, 2), (4, 6)])
 def test_half_of_an_even_cluster_elects_two_leaders(nodes: int, length: int) -> None:
-    """Four nodes: twice the candidate, one vote cast, one counted. Two: each elects itself."""
+    """With four nodes, two candidates each get one vote. With two, each elects itself."""
     result = explore(raft(protocol=HalfIsEnough, nodes=nodes, terms=1, max_log=0, noop=False))
 
     assert result.violation is not None

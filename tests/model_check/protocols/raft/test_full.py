@@ -1,4 +1,4 @@
-"""Raft with all its extensions: they go together, and none works without the others' rules."""
+"""Raft's extensions are correct in combination."""
 
 from dataclasses import replace
 from functools import partial
@@ -32,9 +32,9 @@ def test_a_server_joins_by_a_snapshot() -> None:
 
 
 def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
-    """The whole with a variable: to write, to read, to hand over, to add or remove a server."""
-    whole: Any = partial(FullRaft, snapshot_every=1, trailing_entries=0)
-    made: Any = raft_reads(protocol=whole, nodes=nodes, requests=2, **bounds)
+    """Return FullRaft with a register. Clients write, read, transfer and reconfigure."""
+    full: Any = partial(FullRaft, snapshot_every=1, trailing_entries=0)
+    made: Any = raft_reads(protocol=full, nodes=nodes, requests=2, **bounds)
     first, new = made.nodes[:members], frozenset(made.nodes[members:])
     change = ConfChange(add=new) if new else ConfChange(remove=frozenset(first[-1:]))
     log = replace(made.protocol.log, quorum=majority(first))
@@ -54,7 +54,7 @@ def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
         pytest.param(2, {"terms": 2, "max_log": 2}, id="leader leaves", marks=pytest.mark.slow),
     ],
 )
-def test_reads_of_the_whole_are_linearizable(members: int, bounds: dict[str, Any]) -> None:
+def test_reads_of_full_raft_are_linearizable(members: int, bounds: dict[str, Any]) -> None:
     assert_holds(with_reads(members, nodes=2, **bounds))
 
 
@@ -73,7 +73,7 @@ def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     both_hold(raft_full(nodes=1, max_log=3))
 
 
@@ -91,8 +91,8 @@ def test_reads_are_linearizable_at_leaders_and_followers(model: Model) -> None:
 
 
 @pytest.mark.thorough
-def test_the_whole_holds_with_a_witness() -> None:
-    """Properties do not look at it, as in raft-witness."""
+def test_full_raft_holds_with_a_witness() -> None:
+    """Properties do not observe the witness, as in raft-witness."""
     one_at_a_time = Network(lossy=True, capacity=1)
     plain = raft_snapshots(
         protocol=FullRaft, terms=2, max_log=1, requests=1, noop=False, network=one_at_a_time
@@ -111,7 +111,7 @@ def test_the_whole_holds_with_a_witness() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(("nodes", "terms"), [pytest.param(3, 1, marks=pytest.mark.slow), (2, 2)])
-def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, terms: int) -> None:
+def test_full_raft_refines_the_raft_spec_with_a_fixed_configuration(nodes: int, terms: int) -> None:
     one_at_a_time = Network(lossy=True, capacity=1)
     assert_holds(
         raft_snapshots(
@@ -136,10 +136,10 @@ def test_the_whole_refines_the_spec_of_raft_while_its_members_stay(nodes: int, t
         ),
     ],
 )
-def test_the_whole_refines_the_spec_of_changing_members(bounds: dict[str, Any]) -> None:
+def test_full_raft_refines_the_membership_spec(bounds: dict[str, Any]) -> None:
     assert_holds(raft_full(refinement=True, **bounds))
 
 
 @pytest.mark.slow
-def test_the_whole_holds_though_a_server_crashes() -> None:
+def test_full_raft_holds_though_a_server_crashes() -> None:
     assert_holds(raft_full(terms=2, faults=Faults(crashes=1)))

@@ -12,19 +12,19 @@ from support.agreement import both_hold
 from support.mutants import assert_holds
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     ours, theirs = ({rule.name for rule in rules(of)} for of in (Membership, Raft))
 
     assert ours - theirs <= {bug.rule for bug in bugs.listed} | {"settled_members"}
 
 
-def test_engine_and_oracle_agree() -> None:
-    """On a server that another replaces: joint consensus, and a leader that leaves."""
+def test_engine_and_reference_agree() -> None:
+    """One server replaces another: joint consensus, and a leader that removes itself."""
     both_hold(raft_membership(nodes=1, remove=1, terms=1, max_log=3))
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree_on_a_server_that_is_removed() -> None:
+def test_engine_and_reference_agree_on_a_server_that_is_removed() -> None:
     both_hold(raft_membership(nodes=2, spare=0, add=0, remove=1))
 
 

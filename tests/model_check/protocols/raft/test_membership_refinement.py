@@ -1,4 +1,4 @@
-"""Raft refines its spec while its members change; without a rule it violates the guard for it."""
+"""Raft refines its spec across membership changes, and each mutant violates a guard."""
 
 from typing import Any
 
@@ -31,26 +31,26 @@ ONE_REPLACES_ANOTHER = {"nodes": 1, "spare": 1, "add": 1, "remove": 1}
     ],
 )
 def test_raft_refines_its_spec_while_members_change(bounds: dict[str, Any]) -> None:
-    """Every step a few actions or a stutter; and every relation comes to hold of something."""
+    """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(raft_membership(refinement=True, **bounds))
 
     assert stands(result)
     assert all(result.examples.values())
 
 
-# bug -> the action that its step would be, and the guard that fails.
+# By mutant: the closest action of the spec, and text from the guard that fails.
 BREAKS = {
     "J02": ("change", "(1, 2) \N{LESS-THAN OR EQUAL TO} (1, 1) does not hold"),  # not committed
-    "J03": ("change", "one_apart(({n1, n2, n3}), ({n3}))"),  # quorums need not meet
-    "J05": ("elect", "quorum_of({n1}, ({n1}, {n2})) does not hold"),  # an outsider's vote
+    "J03": ("change", "one_apart(({n1, n2, n3}), ({n3}))"),  # quorums need not intersect
+    "J05": ("elect", "quorum_of({n1}, ({n1}, {n2})) does not hold"),  # a non-voter's vote
     "J16": ("change", "(1, 2) \N{LESS-THAN OR EQUAL TO} (1, 1) does not hold"),  # joint consensus
 }
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("number", BREAKS)
-def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
-    """The guard is the rule that it is without; it fails no later than the property falls."""
+def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
+    """The guard for the removed rule fails no later than the property is violated."""
     bug, (action, because) = ZOO[number], BREAKS[number]
     model = bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
     violation = explore(model).violation

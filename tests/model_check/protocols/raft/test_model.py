@@ -1,11 +1,10 @@
-"""Raft, exhaustively: the engine against the oracle, and the bounds that CI checks.
+"""Exhaustive checks of Raft: the engine against the reference explorer, and the bounds for CI.
 
-What each bound can see: three servers are the fewest with a majority that is not all; a second
-term is needed for two leaders and for conflicting entries, a third for an entry that is replaced
-and comes back. Committing an entry of an old term by counting (Figure 8) goes wrong only with four
-terms: see the zoo. ``capacity`` bounds how many messages wait for one node; with 1 there is no
-reordering at one door, with no capacity nothing is ever lost for good, which is the most that a
-network can do to safety.
+Three servers are the fewest whose majority is not all of them. Two leaders and conflicting entries
+need a second term, and an entry that is overwritten and reappears needs a third. The Figure 8 bug
+needs four terms: see the zoo. ``capacity`` limits the messages in flight to one node. With a
+capacity of 1, a node's messages are never reordered. Without a limit, any sent message can arrive
+at any time, which is the worst case for safety.
 """
 
 import pytest
@@ -29,7 +28,7 @@ NETWORKS = [
 @pytest.mark.thorough(after=2)
 @pytest.mark.parametrize("faults", NONE_OR_ONE, ids=str)
 @pytest.mark.parametrize("network", NETWORKS, ids=str)
-def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
+def test_engine_and_reference_agree(network: Network, faults: Faults) -> None:
     """Two servers, two terms, one entry: every network, every fault."""
     model = raft(
         nodes=2, terms=1 if faults != Faults() else 2, max_log=1, network=network, faults=faults
@@ -50,7 +49,7 @@ def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
     ],
     ids=str,
 )
-def test_engine_and_oracle_agree_on_more(bounds: dict[str, object]) -> None:
+def test_engine_and_reference_agree_on_more(bounds: dict[str, object]) -> None:
     """Three servers; client requests; two commands."""
     model = raft(**bounds)  # type: ignore[arg-type]
 
@@ -61,7 +60,7 @@ def test_engine_and_oracle_agree_on_more(bounds: dict[str, object]) -> None:
 
 @pytest.mark.thorough
 def test_symmetry_sees_one_state_of_each_orbit() -> None:
-    """Three servers are renamed in six ways; few states are their own image."""
+    """Three servers have six permutations, and few states are fixed by one."""
     model = raft(terms=2, max_log=1, network=Network(delivery=ANY, lossy=True, capacity=1))
     orbits, states = explore(model, reduce=False), explore(model, symmetry=False, reduce=False)
 
@@ -70,7 +69,7 @@ def test_symmetry_sees_one_state_of_each_orbit() -> None:
 
 @pytest.mark.thorough
 def test_three_servers_two_terms_any_messages() -> None:
-    """Loss, duplication and reordering without limit: what was ever sent may arrive at any time."""
+    """Unlimited loss, duplication and reordering."""
     holds(raft(terms=2, max_log=2))
 
 

@@ -1,4 +1,4 @@
-"""Raft in a partition: majority side commits, if it is large enough."""
+"""Raft in a network partition: only a side with a majority makes progress."""
 
 import pytest
 
@@ -14,12 +14,12 @@ from support.mutants import assert_holds, explore
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(("nodes", "witnesses"), [(5, 0), (5, 1), (3, 1)])
-def test_the_larger_side_goes_on(nodes: int, witnesses: int) -> None:
+def test_the_majority_side_makes_progress(nodes: int, witnesses: int) -> None:
     assert_holds(raft_partition(nodes=nodes, partition_size=nodes // 2, witnesses=witnesses))
 
 
 @pytest.mark.parametrize("nodes", [2, 4])
-def test_neither_half_goes_on(nodes: int) -> None:
+def test_an_even_split_makes_no_progress(nodes: int) -> None:
     result = explore(raft_partition(nodes=nodes, partition_size=nodes // 2))
 
     assert result.verdict is Verdict.UNREACHED
@@ -27,18 +27,18 @@ def test_neither_half_goes_on(nodes: int) -> None:
 
 
 @pytest.mark.thorough
-def test_what_was_committed_in_the_partition_stays_when_it_heals() -> None:
+def test_committed_entries_survive_the_healing_of_the_partition() -> None:
     assert_holds(raft_partition(liveness=True))
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     both_hold(raft_partition(nodes=3, partition_size=1))
 
 
 @pytest.mark.thorough
 def test_the_old_leader_cannot_commit_and_then_follows() -> None:
-    """The run of docs/explanation/split-brain.md: five servers, of which the leader reaches one."""
+    """The trace in docs/explanation/split-brain.md: five servers, of which the leader reaches one."""
     trace = example_trace(raft_partition(liveness=True)).trace
     assert trace.gst is not None
     apart = Trace(trace.initial, trace.steps[: trace.gst]).end
@@ -49,7 +49,7 @@ def test_the_old_leader_cannot_commit_and_then_follows() -> None:
 
 
 def seen(state: GlobalState) -> list[tuple[bool, list[tuple[object, int]], int]]:
-    """Of each server: whether it leads, its log, how much of it is committed."""
+    """Return each server's leadership, log and commit index."""
     servers = [each.state for each in state.locals]
     return [
         (isinstance(each.role, Leader), [(e.command, e.term) for e in each.log], each.commit)

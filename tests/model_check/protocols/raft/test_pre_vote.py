@@ -1,4 +1,4 @@
-"""Pre-vote and check-quorum: a working leader stays, and each of their rules is needed for that."""
+"""PreVote and CheckQuorum keep a working leader stable, and each of their rules is needed."""
 
 from typing import Any
 
@@ -10,7 +10,7 @@ from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.model import ModelError
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.bugs.pre_vote import CALM, bugs
+from paxiom.model_check.protocols.raft.bugs.pre_vote import LIVENESS, bugs
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
 from support.agreement import both_hold, stands
 from support.mutants import (
@@ -21,7 +21,7 @@ from support.mutants import (
 
 
 @pytest.mark.parametrize("bug", each([*bugs.listed, *bugs.survivors]))
-def test_a_bug_removes_one_rule(bug: Bug) -> None:
+def test_a_mutant_removes_one_rule(bug: Bug) -> None:
     assert bug.rule in dir(PreVoteRaft)
 
 
@@ -32,7 +32,7 @@ def test_every_rule_has_a_mutant() -> None:
 
 
 class PlainRaft(PreVoteRaft):
-    """Without any of the additions."""
+    """Raft without PreVote and CheckQuorum."""
 
     def needs_pre_votes(self, server: Server) -> bool:
         return False
@@ -45,8 +45,8 @@ class PlainRaft(PreVoteRaft):
 
 
 @pytest.mark.thorough
-def test_in_plain_raft_one_broken_connection_is_enough_for_no_leader_to_stay() -> None:
-    bounds: dict[str, Any] = {**CALM, "reachable_peers": 1}
+def test_one_broken_link_prevents_a_stable_leader_in_plain_raft() -> None:
+    bounds: dict[str, Any] = {**LIVENESS, "reachable_peers": 1}
     plain, whole = (
         explore(raft_pre_vote(protocol=each, **bounds)) for each in (PlainRaft, PreVoteRaft)
     )
@@ -57,7 +57,7 @@ def test_in_plain_raft_one_broken_connection_is_enough_for_no_leader_to_stay() -
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     both_hold(raft_pre_vote(nodes=2, max_log=0, noop=False))
 
 
@@ -72,6 +72,6 @@ def test_raft_with_pre_votes_refines_the_spec_of_raft() -> None:
     assert_holds(raft_pre_vote(terms=1, refinement=True))
 
 
-def test_a_broken_link_without_a_calm_network_is_refused() -> None:
+def test_a_broken_link_without_liveness_is_rejected() -> None:
     with pytest.raises(ModelError, match="need liveness=True"):
         raft_pre_vote(reachable_peers=1)

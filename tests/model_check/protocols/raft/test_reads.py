@@ -1,4 +1,4 @@
-"""Reads without the log: they see the latest value, and each of their rules is needed for that."""
+"""ReadIndex and lease reads are linearizable, and each of their rules is needed."""
 
 import pytest
 
@@ -33,19 +33,19 @@ def test_reads_under_leases_are_linearizable(model: Model) -> None:
     assert stands(explore(model))
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     ours = {rule.name for of in (ReadIndexRaft, LeaseRaft) for rule in rules(of)}
 
     assert ours - {rule.name for rule in rules(Raft)} <= {bug.rule for bug in BUGS}
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     both_hold(raft_reads(nodes=2, max_log=1, noop=False))
     both_hold(raft_leases(nodes=2, terms=1, requests=1))
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
-def test_reads_are_linearizable_though_leaders_write_entries_of_their_own(nodes: int) -> None:
+def test_reads_are_linearizable_with_no_op_entries(nodes: int) -> None:
     assert_holds(raft_reads(nodes=nodes))

@@ -1,4 +1,4 @@
-"""Raft refines its spec, and Raft without one of its rules does not, for the reason it must."""
+"""Raft refines its spec, and each mutant violates the guard for its removed rule."""
 
 from typing import Any
 
@@ -32,7 +32,7 @@ ZOO = {bug.number: bug for bug in (*elections.listed, *logs.listed)}
     ],
 )
 def test_raft_refines_its_spec(bounds: dict[str, Any]) -> None:
-    """Every step a few actions or a stutter; and every relation comes to hold of something."""
+    """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(raft(refinement=True, **bounds))
 
     assert stands(result)
@@ -51,34 +51,34 @@ def test_both_explorers_agree() -> None:
 
 
 def refining(bug: Bug) -> Model:
-    """The bounds of a bug, with refinement."""
+    """Return the mutant at its bounds, with refinement checking."""
     return bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
 
 
-# bug -> the action that its step would be, and the guard that fails, in parts.
+# By mutant: the closest action of the spec, and text from the guard that fails.
 BREAKS = {
     "R03": ("grant", ("log(n2, j, x, v) \N{RIGHTWARDS ARROW} x < 1",)),  # a shorter, later log
     "R05": ("grant", ("x < 0", "because log(n")),  # any log is up to date
-    "R07": ("grant", ("stood(n1, 1, 0, 0)",)),  # that it stood is not on disk
-    "R08": ("stand", ("\N{NOT SIGN}seen(n1, 0)",)),  # its term is not
+    "R07": ("grant", ("stood(n1, 1, 0, 0)",)),  # its candidacy is not persisted
+    "R08": ("stand", ("\N{NOT SIGN}seen(n1, 0)",)),  # its term is not persisted
     "R10": ("grant", ("\N{FOR ALL} d: Node. vote(n3, 1, d)",)),  # votes twice
     "R11": ("elect", ("\N{NOT SIGN}vote(n2, 2, n1)",)),  # with a vote of an earlier term
     "R12": ("elect", ("\N{NOT SIGN}vote(n3, 1, n1)",)),  # with a vote counted twice
-    "Q6": ("elect", ("\N{NOT SIGN}vote(",)),  # with too few
+    "Q6": ("elect", ("\N{NOT SIGN}vote(",)),  # with too few votes
     "R01": ("commit", ("term_log(2, 1, 2, None)",)),  # Figure 8: the entry is of an earlier term
-    "R13b": ("acknowledge", ("log(n2, 1, 1, None)",)),  # what is not on disk
-    "R18": ("store", ("term_log(1, 0, 0, None)",)),  # nothing: it only truncates
+    "R13b": ("acknowledge", ("log(n2, 1, 1, None)",)),  # an entry that is not persisted
+    "R18": ("store", ("term_log(1, 0, 0, None)",)),  # truncates without storing an entry
     "R19": ("apply", ("2 \N{LESS-THAN OR EQUAL TO} 1",)),  # beyond the commit index
-    "R24": ("commit", ("\N{NOT SIGN}acked(n1, 2, 1)",)),  # what another vouched for in vain
+    "R24": ("commit", ("\N{NOT SIGN}acked(n1, 2, 1)",)),  # on a false acknowledgement
 }
 SLOW = {"R01", "R03", "R05", "R19", "R24"}
 
-# No action takes entries that do not follow, recreates entries after a crash, or applies what is
-# not on disk: what these do is like nothing in the spec.
+# These steps match no action at all: the spec cannot store entries after a gap, recreate entries
+# after a crash, or apply an entry that is not persisted.
 NOTHING_LIKE_IT = ("R14", "R27", "R29")
 
-# The spec has no such thing as a follower's commit index, nextIndex or matchIndex: where only these
-# go wrong, and nothing is committed or applied by them, there is nothing to see.
+# The spec has no follower commit index, nextIndex or matchIndex. Refinement misses a bug in these
+# unless it causes a wrong entry to be committed or applied.
 UNSEEN = ("R20", "R21", "R22", "R23", "R25")
 
 
@@ -86,8 +86,8 @@ UNSEEN = ("R20", "R21", "R22", "R23", "R25")
 @pytest.mark.parametrize(
     "number", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
 )
-def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
-    """The guard is the rule that it is without; it fails no later than the property falls."""
+def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
+    """The guard for the removed rule fails no later than the property is violated."""
     bug, (action, because) = ZOO[number], BREAKS[number]
     model = refining(bug)
     violation = explore(model).violation

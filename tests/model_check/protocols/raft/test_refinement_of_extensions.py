@@ -1,6 +1,6 @@
-"""Raft refines its spec also with reads, with leases and with witnesses.
+"""Raft refines its spec with ReadIndex, leases and witnesses.
 
-The other extensions have such a test beside their own ones.
+Refinement of the other extensions is tested in their own files.
 """
 
 from dataclasses import replace
@@ -49,8 +49,8 @@ def test_raft_refines_its_spec_while_it_reads(model: Model, terms: int, length: 
     assert_holds(refining(model, service.log, facts, terms, length))
 
 
-class FactsWithData(RaftMapping):
-    """Record what a witness stores as if it had the commands, too."""
+class MappingWithData(RaftMapping):
+    """Records a witness's log as if it contained the commands."""
 
     def __init__(self, protocol: Any) -> None:
         super().__init__(protocol)
@@ -68,4 +68,4 @@ class FactsWithData(RaftMapping):
 def test_raft_refines_its_spec_with_a_witness() -> None:
     model = raft_witness(terms=1, max_log=2, network=Network(lossy=True, capacity=1))
 
-    assert_holds(refining(model, model.protocol, FactsWithData(model.protocol), 1, 2))
+    assert_holds(refining(model, model.protocol, MappingWithData(model.protocol), 1, 2))

@@ -1,4 +1,4 @@
-"""Sessions on Raft: requests take effect once, and every rule of sessions is needed for that."""
+"""Client sessions on Raft execute each request at most once, and each of their rules is needed."""
 
 import pytest
 
@@ -10,14 +10,14 @@ from support.agreement import both_hold
 from support.mutants import assert_holds
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     assert {rule.name for rule in rules(Sessions)} == {
         bug.rule for bug in bugs.listed if bug.original is Sessions
     }
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     both_hold(raft_sessions(nodes=2, terms=1, requests=2, session_expiries=1))
 
 

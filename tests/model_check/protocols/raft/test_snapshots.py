@@ -13,7 +13,7 @@ from support.agreement import both_hold
 from support.mutants import assert_holds
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     ours, theirs = ({rule.name for rule in rules(of)} for of in (SnapshotRaft, Raft))
     removed = {bug.rule for bug in bugs.listed}
 
@@ -22,12 +22,12 @@ def test_every_rule_has_a_bug_that_removes_it() -> None:
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     both_hold(raft_snapshots(nodes=2, max_log=1))
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree_on_a_snapshot_that_is_installed() -> None:
+def test_engine_and_reference_agree_on_a_snapshot_that_is_installed() -> None:
     both_hold(raft_snapshots(terms=1, max_log=1))
 
 

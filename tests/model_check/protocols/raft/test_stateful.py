@@ -1,7 +1,7 @@
-"""Raft in long random runs of 3, 5 and 7 servers: it holds, and the runs come far.
+"""Long random traces of Raft with 3, 5 and 7 servers violate nothing, and make progress.
 
-Shares are lower bounds well below what was measured; each test says what that was. They differ
-much from seed to seed: Hypothesis repeats parts of runs within others.
+The asserted shares are well below the measured ones, which each test records. They vary widely
+between seeds, because Hypothesis reuses parts of one example in others.
 """
 
 from dataclasses import replace
@@ -23,8 +23,8 @@ TROUBLE = ("crash", Move.DROP, Move.DUPLICATE, Move.DELAY, Move.PARTITION, Move.
 Replicas = tuple[RaftReplica | None, ...]
 
 
-def stormy(nodes: int, protocol: type[Raft] = Raft) -> Model:
-    """Crashes within steps, losses, duplicates, two values that clients ask for."""
+def with_faults(nodes: int, protocol: type[Raft] = Raft) -> Model:
+    """Return a model with two values, mid-step crashes, message loss and duplication."""
     return raft(
         protocol=protocol,
         nodes=nodes,
@@ -55,11 +55,11 @@ def logs_conflict(replicas: Replicas) -> bool:
         pytest.param(7, 0.7, 0.5, 0.01, marks=pytest.mark.slow),
     ],
 )
-def test_random_runs_hold_and_make_progress(
+def test_random_traces_hold_and_make_progress(
     nodes: int, elect: float, commit: float, conflict: float
 ) -> None:
-    """Measured with 4 seeds: 89 to 100 of 100 runs elect, and 65 to 100 commit."""
-    model = stormy(nodes)
+    """Measured with 4 seeds: 89 to 100 of 100 examples elect, and 65 to 100 commit."""
+    model = with_faults(nodes)
     tally = run(replace(model, properties=(*model.properties, logs_conflict)), runs=60, seed=1)
 
     assert tally.share(ELECT) > elect
@@ -71,9 +71,9 @@ def test_random_runs_hold_and_make_progress(
 
 @pytest.mark.slow
 def test_a_vote_for_any_log_is_found() -> None:
-    """Within 350 runs, as R04 of the zoo. A leader then lacks what was committed."""
+    """Within 350 examples, like the mutant R04. A leader then lacks a committed entry."""
     with pytest.raises(Violated) as caught:
-        run(stormy(3, VotesForAnyLog), runs=350, seed=1)
+        run(with_faults(3, VotesForAnyLog), runs=350, seed=1)
 
     assert caught.value.violation.name in {
         "leader completeness",

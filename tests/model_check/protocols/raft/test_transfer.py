@@ -1,4 +1,4 @@
-"""Leadership transfer: another server takes over at once, and each of its rules is needed."""
+"""Leadership transfer completes without a timeout, and each of its rules is needed."""
 
 import pytest
 
@@ -16,18 +16,18 @@ from support.mutants import (
 
 
 @pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_bug_removes_one_rule(bug: Bug) -> None:
+def test_a_mutant_removes_one_rule(bug: Bug) -> None:
     assert bug.rule in vars(TransferRaft)
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     ours, theirs = ({rule.name for rule in rules(of)} for of in (TransferRaft, PreVoteRaft))
 
     assert ours - theirs == {"may_resume", *(bug.rule for bug in bugs.listed)} - theirs
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     both_hold(raft_transfer(nodes=2, terms=1, max_log=0, noop=False))
 
 

@@ -1,4 +1,4 @@
-"""Witnesses in Raft: they hold."""
+"""Raft with witnesses is safe."""
 
 import pytest
 
@@ -13,5 +13,5 @@ def test_witnesses_hold() -> None:
 
 
 @pytest.mark.thorough
-def test_engine_and_oracle_agree() -> None:
+def test_engine_and_reference_agree() -> None:
     both_hold(raft_witness(terms=1, max_log=1))

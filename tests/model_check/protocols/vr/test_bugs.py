@@ -1,11 +1,11 @@
-"""Every rule of Viewstamped Replication has a bug that removes it."""
+"""Every rule of Viewstamped Replication has a mutant."""
 
 from paxiom.impl.vr import ViewstampedReplication
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.protocols.vr.bugs import bugs
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     rules_ = {rule.name for rule in rules(ViewstampedReplication)}
 
     assert rules_ == {bug.rule for bug in (*bugs.listed, *bugs.survivors)}

@@ -1,4 +1,4 @@
-"""Viewstamped Replication within bounds: exhaustively by both explorers, and at random beyond."""
+"""Viewstamped Replication within bounds: exhaustively by both explorers, and randomly beyond."""
 
 from typing import Any
 
@@ -23,7 +23,7 @@ NETWORKS = [
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("faults", NONE_OR_ONE, ids=str)
 @pytest.mark.parametrize("network", NETWORKS, ids=str)
-def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
+def test_engine_and_reference_agree(network: Network, faults: Faults) -> None:
     """Two nodes, two views: every network, every fault."""
     model = vr(nodes=2, network=network, faults=faults)
     oracle = reference.explore(model, max_states=50_000)
@@ -44,14 +44,14 @@ def test_engine_and_oracle_agree(network: Network, faults: Faults) -> None:
     ],
     ids=str,
 )
-def test_engine_and_oracle_agree_on_more(bounds: dict[str, Any]) -> None:
+def test_engine_and_reference_agree_on_more(bounds: dict[str, Any]) -> None:
     """Three nodes; three views; several requests; a second crash."""
     both_hold(vr(**bounds))
 
 
 @pytest.mark.thorough
 def test_two_views() -> None:
-    """242,176 states: any message lost, repeated or late, and the primary replaced at any time."""
+    """242,176 states: messages are lost, duplicated or delayed, and the view changes any time."""
     holds(vr())
 
 
@@ -81,21 +81,21 @@ def test_recovery_and_two_requests() -> None:
 
 @pytest.mark.slow
 def test_recovery_and_a_view_change() -> None:
-    """33,008,570 states: a crash, within a step too, while the view is changed."""
+    """33,008,570 states: a crash, possibly mid-step, during a view change."""
     holds(vr(faults=Faults(crashes=1)))
 
 
 @pytest.mark.slow
 def test_a_lost_disk() -> None:
-    """2,556,640 states: what is left is a quorum, and goes on."""
+    """2,556,640 states: the remaining replicas are a quorum, and make progress."""
     holds(vr(faults=Faults(disk_losses=1)))
 
 
 # --- at random, beyond bounds ---------------------------------------------------------------------
 
 
-def stormy(nodes: int) -> Model:
-    """Two clients, each with two requests; crashes within steps, losses, duplicates."""
+def with_faults(nodes: int) -> Model:
+    """Return a model with two clients, mid-step crashes, message loss and duplication."""
     return vr(
         nodes=nodes,
         clients=2,
@@ -108,9 +108,9 @@ def stormy(nodes: int) -> Model:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.slow)])
-def test_random_runs_hold_and_make_progress(nodes: int) -> None:
-    """Measured with 4 seeds: of 100 runs 48-92 commit, 40-92 carry a log into a later view."""
-    tally = run(stormy(nodes), runs=25, steps=100, seed=1)
+def test_random_traces_hold_and_make_progress(nodes: int) -> None:
+    """Measured with 4 seeds: of 100 examples 48-92 commit, 40-92 carry a log into a later view."""
+    tally = run(with_faults(nodes), runs=25, steps=100, seed=1)
 
     assert tally.share("some commit") > 0.25
     assert tally.share("a log is carried") > 0.15

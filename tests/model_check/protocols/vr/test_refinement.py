@@ -1,4 +1,4 @@
-"""Viewstamped Replication refines the view change; without one of its rules it does not."""
+"""Viewstamped Replication refines the ViewChange spec, and its mutants do not."""
 
 from collections.abc import Hashable
 from typing import Any
@@ -32,7 +32,7 @@ ZOO = {bug.number: bug for bug in bugs.listed}
     ],
 )
 def test_viewstamped_replication_refines_its_spec(bounds: dict[str, Any]) -> None:
-    """Every step a few actions or a stutter; and every relation comes to hold of something."""
+    """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(vr(refinement=True, **bounds))
 
     assert stands(result)
@@ -60,24 +60,24 @@ def test_models_beyond_the_spec_are_rejected(bounds: dict[str, Any], why: str) -
 
 
 def refining(bug: Bug) -> Model:
-    """The bounds of a bug, with refinement; the spec has no recovery."""
+    """Return the mutant at its bounds with refinement checking, and without crashes."""
     shown = {name: value for name, value in bug.found_at.items() if name != "faults"}
     return bug.model(protocol=bug.protocol, refinement=True, **shown)
 
 
-# bug -> the action that its step would be, and the guard that fails, in parts.
+# By mutant: the closest action of the spec, and text from the guard that fails.
 BREAKS = {
-    "VR1": ("acknowledge", "normal("),  # in a view that it has no log of
-    "VR2": ("start_view", "\N{NOT SIGN}seen("),  # that it gave up the view is not on disk
-    "VR3": ("start_view", "0 < 1"),  # another of the quorum was normal in a later view
-    "VR3b": ("start_view", "\N{NOT SIGN}acked("),  # another has more of that view
-    "VR8": ("commit", "\N{NOT SIGN}acked("),  # what no quorum has
+    "VR1": ("acknowledge", "normal("),  # in a view whose log it lacks
+    "VR2": ("start_view", "\N{NOT SIGN}seen("),  # the view change is not persisted
+    "VR3": ("start_view", "0 < 1"),  # a quorum member was normal in a later view
+    "VR3b": ("start_view", "\N{NOT SIGN}acked("),  # a quorum member has a longer log
+    "VR8": ("commit", "\N{NOT SIGN}acked("),  # without a quorum
     "VR10": ("start_view", "\N{NOT SIGN}acked("),  # with too few logs
-    "VR12": ("acknowledge", "filled("),  # what is not in the log of the view
-    "VR16": ("acknowledge", "\N{NOT SIGN}left("),  # in a view that it gave up
+    "VR12": ("acknowledge", "filled("),  # an entry that the view's log lacks
+    "VR16": ("acknowledge", "\N{NOT SIGN}left("),  # in a view that it has left
 }
 
-# The spec has no client table, and all know at once what is committed; recovery is beyond it.
+# The spec has no client table, no per-replica commit number and no recovery.
 UNSEEN = ("VR6", "VR9", "VR4", "VR4d", "VR13", "VR14")
 
 
@@ -85,8 +85,8 @@ UNSEEN = ("VR6", "VR9", "VR4", "VR4d", "VR13", "VR14")
 @pytest.mark.parametrize(
     "number", [pytest.param(n, marks=[pytest.mark.slow] * (n == "VR3")) for n in BREAKS]
 )
-def test_a_bug_violates_a_guard_of_the_spec(number: str) -> None:
-    """The guard is the rule that it is without; it fails no later than the property falls."""
+def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
+    """The guard for the removed rule fails no later than the property is violated."""
     bug, (action, because) = ZOO[number], BREAKS[number]
     model = refining(bug)
     violation = explore(model).violation
@@ -112,7 +112,7 @@ def test_a_step_without_an_action_is_reported() -> None:
 
 @pytest.mark.thorough
 def test_a_log_with_gaps_is_found_in_the_next_view() -> None:
-    """VR7: PrepareOk says more than is in the log, which the next view shows."""
+    """VR7: PrepareOk acknowledges more than the log contains, which the next view exposes."""
     mutant = ZOO["VR7"].protocol
     violation = explore(
         vr(protocol=mutant, nodes=2, operations=2, requests=2, refinement=True)
@@ -137,7 +137,7 @@ class RepliesEarly(ViewstampedReplication):
 
 
 class AppliesTwins(ViewstampedReplication):
-    """Executes another request than the one that is committed."""
+    """Executes a different request from the committed one."""
 
     def finish_step(self, before: Replica, step: Step[Replica]) -> Step[Replica]:
         settled = super().finish_step(before, step)

@@ -1,4 +1,4 @@
-"""Every rule of Zab has a bug that removes it."""
+"""Every rule of Zab has a mutant."""
 
 import pytest
 
@@ -17,7 +17,7 @@ class AcceptsFromThePast(Zab):
         return True
 
 
-class FollowsNobodyInParticular(FollowsAnyLeader):
+class AcceptsFromAnyLeader(FollowsAnyLeader):
     """It also accepts messages from any leader."""
 
     def may_accept(self, server: Server, epoch: int) -> bool:
@@ -26,11 +26,11 @@ class FollowsNobodyInParticular(FollowsAnyLeader):
 
 @pytest.mark.thorough
 def test_following_one_leader_or_checking_the_epoch_is_enough() -> None:
-    """A leader's messages arrive in order, so that none of a lower epoch comes after a promise.
+    """Either check alone keeps Zab safe, but removing both does not.
 
-    Both together are not needed: without either of them Zab holds, without both it does not.
+    A leader's messages arrive in order, so none of a lower epoch follows a promise.
     """
-    neither = explore(zab(protocol=FollowsNobodyInParticular)).violation
+    neither = explore(zab(protocol=AcceptsFromAnyLeader)).violation
     past = explore(zab(protocol=AcceptsFromThePast, **ONE_ELECTION))
     correct = explore(zab(**ONE_ELECTION))
 
@@ -41,7 +41,7 @@ def test_following_one_leader_or_checking_the_epoch_is_enough() -> None:
     assert (neither.name, len(neither.trace)) == ("leader completeness", 17)
 
 
-def test_every_rule_has_a_bug_that_removes_it() -> None:
+def test_every_rule_has_a_mutant() -> None:
     """Except the one that the test above removes."""
     names = {rule.name for rule in rules(Zab)}
 

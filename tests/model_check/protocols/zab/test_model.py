@@ -1,4 +1,4 @@
-"""Zab within bounds: exhaustively by both explorers, and at random beyond."""
+"""Zab within bounds: exhaustively by both explorers, and randomly beyond."""
 
 from typing import Any
 
@@ -19,8 +19,8 @@ from support.faults import NONE_OR_ONE
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("faults", NONE_OR_ONE, ids=str)
 @pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
-def test_engine_and_oracle_agree(nodes: int, faults: Faults) -> None:
-    """One possible leader, named once after each start; every fault, also within a step."""
+def test_engine_and_reference_agree(nodes: int, faults: Faults) -> None:
+    """One possible leader and one election per start, with every fault, also mid-step."""
     model = zab(nodes=nodes, leaders=1, elections=1, faults=faults)
     oracle = reference.explore(model, max_states=50_000)
 
@@ -38,7 +38,7 @@ def test_engine_and_oracle_agree(nodes: int, faults: Faults) -> None:
     ],
     ids=str,
 )
-def test_engine_and_oracle_agree_on_more(bounds: dict[str, Any]) -> None:
+def test_engine_and_reference_agree_on_more(bounds: dict[str, Any]) -> None:
     """Two possible leaders; two epochs."""
     both_hold(zab(**bounds))
 
@@ -70,15 +70,15 @@ def test_two_epochs_under_one_leader() -> None:
     ids=str,
 )
 def test_two_epochs_with_a_fault(faults: Faults) -> None:
-    """At any time, within a step too."""
+    """The fault may occur at any time, also mid-step."""
     holds(zab(leaders=1, faults=faults))
 
 
 # --- at random, beyond bounds ---------------------------------------------------------------------
 
 
-def stormy(nodes: int, protocol: type[Zab] = Zab) -> Model:
-    """All may lead; crashes within steps, two values."""
+def with_faults(nodes: int, protocol: type[Zab] = Zab) -> Model:
+    """Return a model in which all nodes may lead, with two values and mid-step crashes."""
     crash = Faults(crashes=1)
     return zab(
         protocol=protocol, nodes=nodes, leaders=nodes, requests=2, value_count=2, faults=crash
@@ -90,14 +90,14 @@ def stormy(nodes: int, protocol: type[Zab] = Zab) -> Model:
     ("nodes", "lead", "commit", "carry"),
     [(3, 0.4, 0.4, 0.3), pytest.param(5, 0.1, 0.1, 0, marks=pytest.mark.slow)],
 )
-def test_random_runs_hold_and_make_progress(
+def test_random_traces_hold_and_make_progress(
     nodes: int, lead: float, commit: float, carry: float
 ) -> None:
-    """At least these shares of the runs lead, commit, begin an epoch with a history.
+    """Check the shares of examples that elect, commit, and begin an epoch with a history.
 
-    With 4 seeds: 73-94, 70-82, 63-72 of three nodes; 25-51, 17-48, 0-5 of five.
+    Measured with 4 seeds: 73-94, 70-82 and 63-72 for three nodes; 25-51, 17-48 and 0-5 for five.
     """
-    tally = run(stormy(nodes), runs=60, steps=100, seed=1)
+    tally = run(with_faults(nodes), runs=60, steps=100, seed=1)
 
     assert tally.share("some leader") > lead
     assert tally.share("some commit") > commit
@@ -108,9 +108,9 @@ def test_random_runs_hold_and_make_progress(
 
 @pytest.mark.thorough
 def test_random_tests_find_a_node_that_delivers_pending_transactions() -> None:
-    """Z02 of the zoo: with 4 seeds after 3 to 7 runs."""
+    """The mutant Z02. Measured with 4 seeds: found after 3 to 7 examples."""
     with pytest.raises(Violated) as caught:
-        run(stormy(3, DeliversPending), runs=30, seed=1)
+        run(with_faults(3, DeliversPending), runs=30, seed=1)
 
     assert caught.value.violation.name in {"durability", "state machine safety"}
 

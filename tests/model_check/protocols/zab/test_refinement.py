@@ -32,7 +32,7 @@ CRASH = Faults(crashes=1)
     ids=str,
 )
 def test_zab_refines_its_spec(bounds: dict[str, Any]) -> None:
-    """Every step an action or a few; and every relation comes to hold of something."""
+    """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(zab(refinement=True, **bounds))
 
     assert stands(result)
@@ -50,7 +50,7 @@ def test_both_explorers_agree() -> None:
     assert (one.states, one.transitions) == (other.states, other.transitions)
 
 
-# What the spec does not allow of a step of each mutant, at the bounds that show the bug.
+# Why the spec rejects a step of each mutant, at the bounds where the mutant is found.
 FALLS = {
     "Z01": "commit(",
     "Z02": "commit(",
@@ -77,7 +77,7 @@ FALLS = {
     "ZB18": "append(",
     "ZB19": "start_view(",
 }
-# The spec lets a primary append before a quorum has joined, and values have no numbers there.
+# The spec lets a primary append before a quorum has joined, and its values have no zxids.
 UNSEEN = {"ZB09", "ZB10"}
 SLOW = {"Z03", "ZB01", "ZB02", "ZB03", "ZB07", "ZB08", "ZB19"}
 
@@ -87,8 +87,8 @@ SLOW = {"Z03", "ZB01", "ZB02", "ZB03", "ZB07", "ZB08", "ZB19"}
     "number",
     [pytest.param(n, marks=[pytest.mark.slow] if n in SLOW else []) for n in FALLS],
 )
-def test_a_bug_takes_a_step_that_the_spec_does_not_allow(number: str) -> None:
-    """The action that it would be has a guard that fails, or there is none."""
+def test_a_mutant_takes_a_step_that_the_spec_does_not_allow(number: str) -> None:
+    """Either a guard of the closest action fails, or no action matches."""
     found = bug(number)
     model = found.model(protocol=found.protocol, refinement=True, **found.wrong, **found.found_at)
     violation = explore(model).violation
@@ -109,12 +109,14 @@ def test_the_spec_allows_to_broadcast_at_once() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("control", bugs.survivors, ids=lambda control: control.number)
-def test_a_harmless_deviation_refines_the_spec(control: Bug) -> None:
-    result = explore(control.model(protocol=control.protocol, refinement=True, **control.found_at))
+@pytest.mark.parametrize("survivor", bugs.survivors, ids=lambda survivor: survivor.number)
+def test_a_surviving_mutant_refines_the_spec(survivor: Bug) -> None:
+    result = explore(
+        survivor.model(protocol=survivor.protocol, refinement=True, **survivor.found_at)
+    )
 
     assert stands(result)
 
 
-def test_every_bug_is_covered() -> None:
+def test_every_mutant_is_covered() -> None:
     assert {each.number for each in bugs.listed} == set(FALLS) | UNSEEN
