@@ -1,4 +1,4 @@
-"""``paxiom verify`` claims only what it has shown."""
+"""``paxiom verify`` claims only what it has established."""
 
 import json
 from collections.abc import Callable, Iterable

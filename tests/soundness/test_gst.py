@@ -171,7 +171,7 @@ def test_assumptions_after_gst_are_printed(network: Network, phrase: str) -> Non
     assert phrase in assumptions(model)["after GST"]
 
 
-def test_a_link_may_stay_broken() -> None:
+def test_a_link_may_stay_partitioned() -> None:
     network = Network(partitioned=((N1, N2),), capacity=1)
     protocol = Automata(ECHO.initial, {"asked": ECHO.initial[0]}, ECHO.on_message)
     model = model_of(protocol, network=network)

@@ -79,7 +79,7 @@ def test_only_a_node_that_stays_down_is_exempt(prop: Property, *, restarts: bool
 
 
 @pytest.mark.parametrize("kind", [Kind.AT_TERMINAL_STATES, Kind.STAYS_REACHABLE])
-def test_stopping_is_no_way_out(kind: Kind) -> None:
+def test_a_crash_stop_does_not_make_a_goal_reachable(kind: Kind) -> None:
     assert verdict(model_of(WAITING, temporal(kind), faults=Faults(crash_stops=1))) == "VIOLATED"
 
 

@@ -1,4 +1,4 @@
-"""Rounds are renumbered wherever they are declared, and only if the model cannot tell."""
+"""Rounds are renumbered wherever they are declared, and only if that preserves behaviour."""
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
@@ -39,7 +39,7 @@ class Server(NamedTuple):
 
 @dataclass(frozen=True)
 class Order:
-    """A message whose class does not tell what it means."""
+    """A message whose meaning is not determined by its class."""
 
     text: str
     term: Round = 0
@@ -181,7 +181,7 @@ def test_each_timer_of_a_class_is_fair(choices: tuple[type, ...], expected: str)
     assert verdict(model_of(protocol, prop, rounds=replace(ROUNDS, choices=choices))) == expected
 
 
-def test_a_round_that_falls_is_named() -> None:
+def test_a_decreasing_round_is_reported() -> None:
     protocol = Repeating(lambda state, _: Server(state.term + 1), Server(), nodes=(N1, N2))
 
     with pytest.raises(ModelError, match=r"'recover' .* fell from 2 to 0"):

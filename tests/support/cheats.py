@@ -163,11 +163,11 @@ def checked(*properties: Property) -> Callable[[int], Model]:
 
 
 CHEATS: list[tuple[Callable[[int], Model], str]] = [
-    (partial(rumours, protocol=Favouring), "Favouring.request of Ask(command=a) at n"),
+    (partial(rumours, protocol=Favouring), "Favouring.request of ClientRequest(command=a) at n"),
     (partial(rumours, protocol=Prejudiced), "Prejudiced.receive of Deliver(envelope=Envelope("),
     (partial(rumours, protocol=Impatient), "timers(Gossip(id=n"),
-    (partial(rumours, protocol=Stubborn), "Stubborn.request of Ask(command="),
-    (partial(rumours, protocol=Deaf), "Deaf.request of Ask(command="),
+    (partial(rumours, protocol=Stubborn), "Stubborn.request of ClientRequest(command="),
+    (partial(rumours, protocol=Deaf), "Deaf.request of ClientRequest(command="),
     (partial(rumours, protocol=Failing), "Failing.fire of Fire(timer=Tell(peer=n"),
     (partial(rumours, protocol=Leading), "the locals of the initial state"),
     (lambda nodes: replace(rumours(nodes), observe=only_first), "observe(Gossip(id=n"),

@@ -1,4 +1,4 @@
-"""``paxiom trace example``: one run to all that the properties of a model call reachable."""
+"""``paxiom trace example``: one trace that satisfies every ``@reachable`` property."""
 
 import pytest
 
@@ -11,17 +11,17 @@ from support.command import Run, refused
 
 
 def seen(model: Model) -> dict[str, int]:
-    """What a tour shows, and after which step."""
+    """Return the step at which the example trace first satisfies each property."""
     steps = behaviour_document(model, example_trace(model).trace).steps
     return {name: step.number for step in steps for name in step.examples}
 
 
-def test_each_part_of_a_tour_is_a_shortest_run() -> None:
+def test_each_segment_is_a_shortest_trace() -> None:
     """A timeout, a vote, its arrival; an entry stored, and its acknowledgement."""
     assert seen(raft(terms=1)) == {"some leader": 3, "some commit": 5}
 
 
-def test_a_tour_goes_on_when_the_network_is_calm() -> None:
+def test_the_trace_continues_after_gst() -> None:
     """Three servers: a write, an election and a write; a heartbeat to the two others."""
     model = raft_partition(nodes=3, partition_size=1, liveness=True)
 
@@ -42,7 +42,7 @@ def test_a_tour_goes_on_when_the_network_is_calm() -> None:
         (["--nodes=4"], 1, "two leaders: NEVER\none side goes on: NEVER\n"),
     ],
 )
-def test_what_a_tour_does_not_reach_is_named(
+def test_unreached_properties_are_reported(
     paxiom: Run, words: list[str], code: int, told: str
 ) -> None:
     ran = paxiom("trace", "example", "raft-partition", *words)
@@ -52,5 +52,5 @@ def test_what_a_tour_does_not_reach_is_named(
     assert "a write is stuck" in ran.out
 
 
-def test_a_model_that_calls_nothing_reachable_has_no_tour(paxiom: Run) -> None:
+def test_a_model_without_reachable_properties_has_no_example(paxiom: Run) -> None:
     assert "with @reachable" in refused(paxiom("trace", "example", "paxos-dueling"))

@@ -1,4 +1,4 @@
-"""Smaller bounds for a counterexample."""
+"""Shrinking the bounds of a counterexample."""
 
 import json
 import re
@@ -29,7 +29,7 @@ from support.zoo_runs import zoo_run
 
 pytestmark = pytest.mark.thorough
 
-# As a user has them: a bug and what it has as options.
+# A user's model: a bug whose bounds are options.
 MINE = """
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.model.model import Faults, Network
@@ -65,7 +65,7 @@ def alone(model: Model, name: str) -> Model:
     return replace(model, properties=tuple(p for p in model.properties if p.name == name))
 
 
-# Weak quorums at bounds far above what it takes to see them disagree.
+# Weak quorums at bounds far larger than the disagreement needs.
 WIDE: dict[str, Any] = {"nodes": 3, "ballots": 3, "phase1": 1, "phase2": 1}
 
 
@@ -80,10 +80,10 @@ def weak() -> tuple[Origin, Shrinking]:
 
 
 @pytest.mark.thorough
-def test_the_smallest_bounds_show_it_and_no_smaller_do(
+def test_the_shrunk_bounds_are_minimal(
     weak: tuple[Origin, Shrinking],
 ) -> None:
-    """By the reference explorer, which shares no search with what found them."""
+    """Checked by the reference explorer, which is independent of the search that found them."""
     _, done = weak
     found, name = values_of(done), done.violation.name
 
@@ -105,7 +105,7 @@ def test_the_smallest_bounds_show_it_and_no_smaller_do(
 
 
 @pytest.mark.thorough
-def test_the_run_found_is_within_the_bounds_found(
+def test_the_shrunk_trace_is_within_the_shrunk_bounds(
     weak: tuple[Origin, Shrinking],
 ) -> None:
     _, done = weak
@@ -118,7 +118,7 @@ def test_the_run_found_is_within_the_bounds_found(
 @pytest.mark.thorough
 @pytest.mark.parametrize("number", ["P03", "R07", "R31b", "Q6"])
 def test_the_bounds_of_the_zoo_cannot_be_lowered(number: str) -> None:
-    """No bug is shown with one fault, term, node or entry less."""
+    """No mutant is found with one fault, term, node or entry fewer."""
     bug = zoo.bug(number)
     document = read(zoo_run(number))
     violation = replay(bug.broken(), document)
@@ -150,7 +150,7 @@ def test_an_incomplete_search_proves_nothing(weak: tuple[Origin, Shrinking]) -> 
 
 @pytest.fixture
 def run_of(paxiom: Run) -> Callable[..., None]:
-    """A run of the user's model, found by a search."""
+    """Search the user's model and save its counterexample."""
 
     def find(*words: str) -> None:
         Path("mine.py").write_text(MINE)
@@ -161,7 +161,7 @@ def run_of(paxiom: Run) -> Callable[..., None]:
 
 @pytest.mark.thorough
 def test_a_users_model_is_shrunk_along_its_options(paxiom: Run, run_of: Find) -> None:
-    """To the bounds and the length that the zoo has of the same bug."""
+    """The result has the bounds and length that the zoo records for the same bug."""
     run_of("mine.py", "--nodes=3", "--terms=3", "--capacity=3", "--crashes=1")
     told = paxiom("trace", "shrink", "run", "mine.py", "-q", "--trace", "small", "--max-states=20k")
     bug = zoo.bug("R05")
@@ -204,7 +204,7 @@ def test_a_single_axis_may_be_lowered(paxiom: Run, run_of: Find) -> None:
     assert "ounterexample to " in trace.splitlines()[0]
 
 
-def test_a_model_without_options_loses_steps_alone(paxiom: Run, run_of: Find) -> None:
+def test_a_model_without_options_only_loses_steps(paxiom: Run, run_of: Find) -> None:
     run_of("mine.py:fixed")
     told = paxiom("trace", "shrink", "run", "mine.py:fixed", "-q")
 
@@ -225,7 +225,7 @@ def test_a_model_without_options_loses_steps_alone(paxiom: Run, run_of: Find) ->
         ),
     ],
 )
-def test_it_refuses_what_cannot_be_shrunk(
+def test_a_trace_that_cannot_be_shrunk_is_rejected(
     paxiom: Run, run_of: Find, words: list[str], reason: str
 ) -> None:
     run_of("mine.py", *SMALL, "--crashes=0")

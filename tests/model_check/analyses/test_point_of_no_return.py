@@ -1,4 +1,4 @@
-"""The point of no return, against graphs whose answer is known and against brute force."""
+"""The point of no return, checked on hand-made graphs and against brute force."""
 
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass, replace
@@ -27,12 +27,12 @@ pytestmark = pytest.mark.thorough
 
 V = TypeVar("V")
 BAD = 9
-STATES_MAX = 500  # that brute force is asked to look at
+STATES_MAX = 500  # limit for the brute-force search
 
 
 @dataclass(frozen=True)
 class Walk(Protocol[int, str]):
-    """One node that goes along the edges of a graph, each a timer."""
+    """A single node that walks a graph; each edge is a timer."""
 
     edges: frozenset[tuple[int, int]]
     nodes: tuple[NodeId, ...] = node_ids(1)
@@ -42,14 +42,14 @@ class Walk(Protocol[int, str]):
         return Step(0)
 
     def receive(self, state: int, source: NodeId, message: str) -> None:
-        """Nobody says anything."""
+        """There are no messages."""
 
     def timers(self, state: int) -> Iterable[int]:
-        """Go on to any neighbour."""
+        """Offer every neighbour."""
         return sorted(after for before, after in self.edges if before == state)
 
     def fire(self, state: int, timer: Hashable) -> Step[int]:
-        """Go there."""
+        """Move to the neighbour."""
         assert isinstance(timer, int)
         return Step(timer)
 
@@ -79,17 +79,17 @@ def along(model: Model, path: list[int]) -> Violation:
 @pytest.mark.parametrize(
     ("edges", "path", "step"),
     [
-        ("01 12 29", [0, 1, 2, 9], 0),  # there is no way out
-        ("01 12 29 13", [0, 1, 2, 9], 2),  # out by 3, as long as one is at 1
+        ("01 12 29", [0, 1, 2, 9], 0),  # there is no escape
+        ("01 12 29 13", [0, 1, 2, 9], 2),  # escape to 3, but only from 1
         ("01 12 29 23", [0, 1, 2, 9], 3),
-        ("01 12 29 21 10", [0, 1, 2, 9], 0),  # round and round is no way out
+        ("01 12 29 21 10", [0, 1, 2, 9], 0),  # a cycle that can reach 9 is no escape
         ("01 12 29 24 42", [0, 1, 2, 9], 0),
-        ("01 12 29 24 45 54", [0, 1, 2, 9], 3),  # round and round elsewhere is one
+        ("01 12 29 24 45 54", [0, 1, 2, 9], 3),  # a cycle that cannot reach 9 is an escape
         ("01 12 29 13 31", [0, 1, 2, 9], 0),  # out by 3 and back again
         ("01 12 29 93 03", [0, 1, 2, 9], 1),  # what comes after 9 does not count
     ],
 )
-def test_the_way_out_is_known(edges: str, path: list[int], step: int) -> None:
+def test_hand_made_graphs(edges: str, path: list[int], step: int) -> None:
     model = walking((int(edge[0]), int(edge[1])) for edge in edges.split())
 
     found = no_return(model, along(model, path))
@@ -97,7 +97,7 @@ def test_the_way_out_is_known(edges: str, path: list[int], step: int) -> None:
     assert found.states <= len({*edges.replace(" ", "")})
 
 
-def test_a_step_outside_of_the_bounds_is_no_way_out() -> None:
+def test_a_pruned_step_is_not_an_escape() -> None:
     edges = [(0, 1), (1, 2), (2, 9), (1, 30)]
     free, tight = walking(edges), walking(edges, (Bound("small", lambda state: state <= BAD),))
 
@@ -106,7 +106,7 @@ def test_a_step_outside_of_the_bounds_is_no_way_out() -> None:
 
 
 @given(st.frozensets(st.tuples(st.integers(0, 7), st.integers(0, 9)), min_size=6, max_size=24))
-def test_on_a_random_graph_it_is_as_defined(
+def test_random_graphs_match_the_definition(
     edges: frozenset[tuple[int, int]],
 ) -> None:
     model = walking(edges)
@@ -121,7 +121,7 @@ def test_on_a_random_graph_it_is_as_defined(
 
 
 def graph(edges: Iterable[tuple[int, int]]) -> dict[int, set[int]]:
-    """Write edges as neighbours; what is bad is not left again."""
+    """Convert edges to adjacency lists; the violating state is terminal."""
     found: dict[int, set[int]] = {BAD: set()}
     for before, after in edges:
         found.setdefault(after, set())
@@ -130,7 +130,7 @@ def graph(edges: Iterable[tuple[int, int]]) -> dict[int, set[int]]:
 
 
 def is_doomed(after: Mapping[V, set[V]], vertex: V) -> bool:
-    """Whether all that can be reached can reach 9: the definition, word for word."""
+    """Whether 9 is reachable from every reachable state: the literal definition."""
     return all(BAD in reached(after, each) for each in reached(after, vertex))
 
 
@@ -144,8 +144,8 @@ def reached(after: Mapping[V, set[V]], vertex: V) -> set[V]:
 
 @pytest.mark.thorough
 @given(random_models(small=False), st.integers(1, 3))
-def test_on_a_random_protocol_it_is_as_defined(model: Model, steps: int) -> None:
-    """Of those with a violation and few states, however long one goes on after it."""
+def test_random_protocols_match_the_definition(model: Model, steps: int) -> None:
+    """Restricted to protocols that have a violation and a small state space."""
     assert isinstance(model.protocol, TableProtocol)
     model = replace(model, protocol=replace(model.protocol, steps=steps))
     violation = explore(model, max_states=STATES_MAX).violation
@@ -161,7 +161,7 @@ def test_on_a_random_protocol_it_is_as_defined(model: Model, steps: int) -> None
 
 
 def everything(model: Model, violation: Violation) -> dict[Hashable, set[Hashable]] | None:
-    """Find all states and steps, with 9 for what violates; None if there are too many."""
+    """Return the state graph, with 9 for every violation; None if it is too large."""
     found: dict[Hashable, set[Hashable]] = {BAD: set()}
     new = [violation.trace.initial]
     while new:
@@ -180,8 +180,8 @@ def everything(model: Model, violation: Violation) -> dict[Hashable, set[Hashabl
 
 
 @pytest.mark.parametrize("limit", range(1, 9))
-def test_what_is_not_determined_is_not_guessed(limit: int) -> None:
-    """With too few states, the answer is only what is certain."""
+def test_an_undetermined_point_is_not_guessed(limit: int) -> None:
+    """If the state limit is reached, only what is certain is reported."""
     model = walking([(0, 1), (1, 2), (2, 3), (3, 9), (3, 4), (4, 5), (5, 3), (0, 6)])
     found = no_return(model, along(model, [0, 1, 2, 3, 9]), limit)
 

@@ -1,4 +1,4 @@
-"""Replays of saved runs."""
+"""Replaying saved traces."""
 
 import json
 from dataclasses import replace
@@ -27,13 +27,13 @@ from support.zoo_runs import EACH_BUG, zoo_run
 
 pytestmark = pytest.mark.thorough
 
-# Crashes between steps and within them, lost disks, losses, queues; a run of no protocol's fault.
+# Crashes between steps and within them, lost disks, losses, queues; a bug in the configuration.
 SLOW = pytest.param("P07", marks=pytest.mark.slow)  # millions of states
 BUGS = ("P01", SLOW, "R05", "R07", "R09", "R13b", "R25", "R29", "R31b")
 
 
 def saved(model: Model, result: Result) -> TraceDocument:
-    """The counterexample as it comes back from a file."""
+    """Return the counterexample after a round trip through a file."""
     assert result.violation is not None
     return parse("saved", dumps(trace_document(model, result.violation)).encode())
 
@@ -42,7 +42,7 @@ def of(number: str) -> TraceDocument:
     return saved(zoo.bug(number).broken(), explore(zoo.bug(number).broken()))
 
 
-# --- the same run ------------------------------------------------------------------------------
+# --- the same trace ----------------------------------------------------------------------------
 
 
 @pytest.mark.thorough(after=2)
@@ -86,37 +86,37 @@ def test_a_counterexample_of_any_protocol_is_violated_again(model: Model) -> Non
 
 @pytest.mark.parametrize("number", ["R21", "R22", "R23"])
 def test_the_repaired_protocol_passes(number: str) -> None:
-    """The last step no longer does harm, or the node ignores its message."""
+    """The last step is now harmless, or the node ignores its message."""
     assert replay(zoo.bug(number).correct(), of(number)) is None
 
 
-def test_a_run_that_is_no_longer_possible_names_the_step() -> None:
-    """Two votes that Raft would not give: the first of them cannot be counted."""
+def test_a_mismatch_names_the_disabled_step() -> None:
+    """Raft would not grant these two votes, so the first cannot be delivered."""
     with pytest.raises(
         TraceMismatchError, match=r"step \d of 8 is not enabled .*: receive \w+ at n\d"
     ):
         replay(zoo.bug("R05").correct(), of("R05"))
 
 
-def test_a_fault_that_the_model_does_not_allow_is_not_possible() -> None:
+def test_a_fault_that_the_model_does_not_allow_is_disabled() -> None:
     model = replace(zoo.bug("R07").broken(), faults=Faults())
 
     with pytest.raises(TraceMismatchError, match=r"step \d of 7 is not enabled .*crash at n\d"):
         replay(model, of("R07"))
 
 
-def test_a_step_outside_the_bounds_is_not_possible() -> None:
+def test_a_step_outside_the_bounds_is_disabled() -> None:
     with pytest.raises(TraceMismatchError, match="fire election at n"):
         replay(zoo.bug("R05").too_small(), of("R05"))
 
 
 def test_a_fault_after_other_effects_is_another_step() -> None:
-    """The answer is sent before the crash; with the rule, the write comes first."""
+    """The mutant responds before the crash; the correct protocol persists first."""
     with pytest.raises(TraceMismatchError, match=r"crash at n\d after 1 of its effects"):
         replay(zoo.bug("R13b").correct(), of("R13b"))
 
 
-def test_a_node_or_a_property_that_is_not_there_is_named() -> None:
+def test_a_missing_node_or_property_is_named() -> None:
     document = as_json(of("R31b"))
     fewer = replace(zoo.bug("R31b").broken(), properties=())
     document["steps"][0]["node"] = "n9"
@@ -127,8 +127,8 @@ def test_a_node_or_a_property_that_is_not_there_is_named() -> None:
         replay(zoo.bug("R31b").broken(), read(document))
 
 
-def test_a_handler_that_raises_ends_the_run() -> None:
-    """Whatever the property: there is no state to go on from."""
+def test_an_exception_in_a_handler_ends_the_trace() -> None:
+    """The property is irrelevant, because there is no successor state."""
 
     class Refuses(zoo.bug("R21").protocol):  # type: ignore[misc]
         def follower_commit_index(self, server: Any, append: Any) -> int:
@@ -185,7 +185,7 @@ def test_it_reads_standard_input(paxiom: Run, mine: str) -> None:
     assert paxiom("trace", "replay", "-", mine, stdin=told.out.encode()).code == 1
 
 
-def test_it_refuses_a_run_of_something_else(paxiom: Run, mine: str) -> None:
+def test_a_trace_of_another_model_is_rejected(paxiom: Run, mine: str) -> None:
     paxiom("check", mine, "--trace=found")
 
     message = refused(paxiom("trace", "replay", "found", "raft", "--nodes=1"))
@@ -207,7 +207,7 @@ def test_it_refuses_a_run_of_something_else(paxiom: Run, mine: str) -> None:
         ([], "FILE"),
     ],
 )
-def test_it_refuses_what_is_wrong_politely(
+def test_invalid_input_gets_a_clear_error(
     paxiom: Run, mine: str, words: list[str], reason: str
 ) -> None:
     paxiom("check", mine, "--trace=found")
@@ -216,7 +216,7 @@ def test_it_refuses_what_is_wrong_politely(
     assert reason in refused(paxiom("trace", "replay", *words))
 
 
-def test_what_goes_wrong_in_a_users_file_names_its_line(paxiom: Run, mine: str) -> None:
+def test_an_error_in_a_users_file_names_its_line(paxiom: Run, mine: str) -> None:
     paxiom("check", mine, "--trace=found")
     broken = "import dataclasses\n" + MINE.replace("bug.broken()", "worse()")
     broken += "\ndef worse():\n"
@@ -226,7 +226,7 @@ def test_what_goes_wrong_in_a_users_file_names_its_line(paxiom: Run, mine: str) 
     assert "mine.py, line 11: " in refused(paxiom("trace", "replay", "found", mine))
 
 
-# --- where a run departs -------------------------------------------------------------------------
+# --- where a trace departs -----------------------------------------------------------------------
 
 
 def beside(model: Model, document: dict[str, Any]) -> ReplayComparison:
@@ -240,7 +240,7 @@ def test_the_same_protocol_departs_nowhere(number: str) -> None:
 
 
 def test_a_departure_has_the_step_that_is_taken_instead() -> None:
-    """A vote that goes to disk now: the same messages, and another disk after the crash."""
+    """The vote is now persisted: the same messages, but a different disk after the crash."""
     found = beside(zoo.bug("R07").correct(), zoo_run("R07"))
     assert found.departs_at is not None
     old, new = zoo_run("R07")["steps"][found.departs_at - 1], found.instead
@@ -278,11 +278,11 @@ def test_a_departure_in_the_initial_state_is_found_first() -> None:
     assert beside(zoo.bug("R07").broken(), document).departs_at == 0
 
 
-# --- which model a run is of ---------------------------------------------------------------------
+# --- the origin of a trace -----------------------------------------------------------------------
 
 
-def test_the_run_of_a_built_in_model_or_a_bug_names_it(paxiom: Run) -> None:
-    """Broken by its options alone: quorums that need not meet."""
+def test_a_trace_names_its_built_in_model_or_mutant(paxiom: Run) -> None:
+    """The options alone break the model: its quorums need not intersect."""
     words = ["paxos", "--nodes=2", "--ballots=2", "--phase1=1", "--phase2=1", "--lossy"]
     assert paxiom("check", *words, "--trace=found").code == 1
     Path("bug").write_text(json.dumps(zoo_run("R31b")))
@@ -297,7 +297,7 @@ def test_the_run_of_a_built_in_model_or_a_bug_names_it(paxiom: Run) -> None:
         assert again.out.startswith("Counterexample to ")
 
 
-def test_options_are_added_to_those_of_the_run(paxiom: Run) -> None:
+def test_options_are_added_to_those_of_the_trace(paxiom: Run) -> None:
     words = ["paxos", "--nodes=2", "--ballots=2", "--phase1=1", "--phase2=1"]
     assert paxiom("check", *words, "--trace=found").code == 1
 
@@ -328,7 +328,7 @@ def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
         ({"target": "paxos", "options": {"nodes": [1]}}, "--nodes takes an integer"),
     ],
 )
-def test_an_origin_that_makes_no_sense_is_refused(paxiom: Run, origin: object, reason: str) -> None:
+def test_an_invalid_origin_is_rejected(paxiom: Run, origin: object, reason: str) -> None:
     document = zoo_run("P03")
     document["origin"] = origin
     Path("found").write_text(json.dumps(document))

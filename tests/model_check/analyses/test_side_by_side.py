@@ -1,4 +1,4 @@
-"""The run of a mutant, replayed on the protocol that has the rule."""
+"""A mutant's counterexample, replayed on the correct protocol."""
 
 import pytest
 
@@ -26,10 +26,10 @@ def described(recorded: TraceDocument, second: ReplayComparison) -> str:
 
 
 @pytest.mark.parametrize("bug", SHORT)
-def test_the_rule_keeps_the_run_from_going_wrong(bug: Bug) -> None:
-    """The same schedule up to where they part, and no property is violated in the rest of it.
+def test_the_rule_prevents_the_violation(bug: Bug) -> None:
+    """The traces agree until they diverge, and the rest of the replay violates no property.
 
-    If the bug is a wrong number of nodes, they part in the initial state.
+    If the bug is a wrong number of nodes, they diverge in the initial state.
     """
     first = read(zoo_run(bug.number))
     second = with_the_rule(bug, first)
@@ -68,7 +68,7 @@ def test_what_the_rule_does_instead_is_described(number: str, description: str) 
     assert description in text
 
 
-def test_a_run_beside_itself_never_parts() -> None:
+def test_a_trace_never_diverges_from_itself() -> None:
     first = read(zoo_run("R11"))
     second = compare_replay(zoo.bug("R11").broken(), first)
 

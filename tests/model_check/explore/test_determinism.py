@@ -43,7 +43,7 @@ VARYING = {"seconds", "compile_seconds", "memory", "workers", "rate"}
 
 
 def outcome(folder: Path, seed: str, *arguments: str) -> dict[str, Any]:
-    """Run the command in a Python of its own; keep what must not vary."""
+    """Run the command in a subprocess; return the parts that must be deterministic."""
     command = "from paxiom.model_check.cli.main import main; main()"
     process = subprocess.run(  # noqa: S603 - our own interpreter
         [sys.executable, "-P", "-c", command, "check", *arguments, "--json"],

@@ -1,4 +1,4 @@
-"""A result says what never made a difference: a HOLDS that is empty is not silent."""
+"""Coverage warnings: a vacuous HOLDS is never silent."""
 
 import subprocess
 import sys
@@ -98,7 +98,7 @@ def test_a_message_that_nobody_handles(explore: Explore, word: object, kind: str
 
 
 class Polite(Greeter):
-    """Ignores by an answer that changes nothing."""
+    """Ignores a message by returning a step that changes nothing."""
 
     def receive(self, state: str, source: NodeId, message: object) -> Step[str]:
         return super().receive(state, source, message) or Step(state)
@@ -183,7 +183,7 @@ def test_asserts_that_python_ignores() -> None:
 
 
 @both_explorers
-def test_bounds_that_cut_off_everything(explore: Explore) -> None:
+def test_bounds_that_prune_every_step(explore: Explore) -> None:
     silence = (Bound("silence", lambda state: state != "spoke"),)
     (warning,) = told(explore, modelled(Alone(nodes=(ONE,)), bounds=silence))
 
@@ -237,7 +237,7 @@ def test_a_rule_whose_override_never_differs(explore: Explore) -> None:
 
 
 class Loud(Greeter):
-    """Says the same, by other means, and has a rule of its own."""
+    """An equivalent override, plus a new rule."""
 
     @property
     def others(self) -> tuple[NodeId, ...]:  # type: ignore[override]
@@ -261,12 +261,12 @@ def test_a_rule_that_is_never_called(explore: Explore) -> None:
     assert warning.startswith("Tuned.unheard was never called")
 
 
-# --- states without a next step ----------------------------------------------------------------
+# --- deadlocks ---------------------------------------------------------------------------------
 
 
 @both_explorers
-def test_dead_ends_are_counted_and_one_is_shown(explore: Explore) -> None:
-    """Greeted, nobody has anything left to do."""
+def test_deadlocks_are_counted_and_one_is_shown(explore: Explore) -> None:
+    """After the greeting, no step is enabled."""
     result = explore(modelled(Greeter()), deadlock=True)
 
     assert result.deadlocks == 1
@@ -278,18 +278,18 @@ def test_dead_ends_are_counted_and_one_is_shown(explore: Explore) -> None:
 
 
 @both_explorers
-def test_a_state_whose_steps_are_cut_off_is_not_a_dead_end(explore: Explore) -> None:
+def test_a_state_whose_steps_are_pruned_is_not_a_deadlock(explore: Explore) -> None:
     bound = Bound("nobody is greeted", lambda state: state != "greeted")
     result = explore(modelled(Greeter(), bounds=(bound,)))
 
     assert (result.deadlocks, result.deadlock) == (0, None)
 
 
-# --- searches without end ----------------------------------------------------------------------
+# --- infinite state spaces ---------------------------------------------------------------------
 
 
 class Insistent(Greeter):
-    """Goes on and on."""
+    """Sends forever."""
 
     def fire(self, state: str, timer: object) -> Step[str]:
         return Step(state, (Send(TWO, self.word),))
@@ -317,7 +317,7 @@ class Term:
 
 
 class Counting(Greeter):
-    """Counts without end."""
+    """Counts without bound."""
 
     def start(self, node: NodeId) -> Step[Any]:
         return Step(Term())
@@ -330,7 +330,7 @@ class Counting(Greeter):
 
 
 class Logging(Counting):
-    """Has a log that grows without end."""
+    """Has a log that grows without bound."""
 
     def fire(self, state: Any, timer: object) -> Step[Any]:
         return Step(replace(state, log=(*state.log, 1)))

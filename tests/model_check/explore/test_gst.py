@@ -1,4 +1,4 @@
-"""Once the network is calm, protocols decide; without one of their rules, they do not."""
+"""Protocols decide after GST, and their liveness mutants do not."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -49,7 +49,7 @@ class ReusesItsBallot(Paxos):
 
 
 class WaitsForTheNewView(ViewstampedReplication):
-    """A replica whose view change comes to nothing does not start another."""
+    """A replica that does not start another view change when one fails."""
 
     def timers(self, state: Replica) -> tuple[ViewTimer, ...]:
         """Time out only in a view that has started."""
@@ -66,7 +66,7 @@ class ProposesAPromisedEpoch(Zab):
 
 
 class TriesOnePrimary(Pbft):
-    """A replica whose view change comes to nothing does not start another."""
+    """A replica that does not start another view change when one fails."""
 
     def suspects(self, replica: PbftReplica) -> bool:
         """Time out only in a view that has started."""
@@ -118,7 +118,7 @@ def test_a_rule_without_which_nothing_is_decided(
 
 @pytest.mark.thorough
 def test_raft_needs_its_way_to_commit_old_entries() -> None:
-    """Bug R02 is found, not with one term less, and not with the rule."""
+    """Bug R02 is found, but not with one term fewer, and not in the correct protocol."""
     bug = zoo.bug("R02")
 
     assert_caught(bug)
@@ -143,8 +143,10 @@ def _summary(found: Result) -> tuple[object, ...]:
         ),
     ],
 )
-def test_both_explorers_go_on_from_the_same_states(make: Make, bounds: dict[str, Any]) -> None:
-    """Without symmetry, which leaves out starts."""
+def test_both_explorers_continue_from_the_same_states_at_gst(
+    make: Make, bounds: dict[str, Any]
+) -> None:
+    """Symmetry is off, because it would omit some of these states."""
     model = replace(make(**bounds), symmetry=())
 
     assert _summary(engine.explore(model)) == _summary(reference.explore(model))
@@ -162,5 +164,5 @@ def test_both_explorers_go_on_from_the_same_states(make: Make, bounds: dict[str,
         pytest.param(pbft, {"requests": 1}, id="pbft"),
     ],
 )
-def test_nodes_with_two_rivals_decide(make: Make, bounds: dict[str, Any]) -> None:
+def test_dueling_proposers_decide_after_gst(make: Make, bounds: dict[str, Any]) -> None:
     assert engine.explore(make(liveness=True, **bounds)).verdict is Verdict.HOLDS

@@ -1,7 +1,7 @@
-"""States with lower rounds stand for those with higher ones: compared on runs that rename nothing.
+"""Renumbering rounds is a bisimulation: tested on traces with the original round numbers.
 
-Each state of such a run, in which rounds rise and rise, must be like the one that stands for it:
-properties judge both alike, the same steps are possible, and lead to states that correspond again.
+Each state of such a trace must be equivalent to its representative: both satisfy the same
+properties and enable the same steps, which lead to equivalent states again.
 """
 
 import random
@@ -33,13 +33,13 @@ MODELS: dict[str, Callable[[], Model]] = {
 }
 
 
-def judged(model: Model, state: GlobalState) -> list[bool]:
-    """Ask each property about a state."""
+def evaluated(model: Model, state: GlobalState) -> list[bool]:
+    """Evaluate each property in a state."""
     return [satisfied(model, state, prop) for prop in model.properties]
 
 
 class Trusting(States):
-    """States that are renamed without a check that it makes no difference."""
+    """Renumbers states without checking that this preserves behaviour."""
 
     def _require_same(self, state: GlobalState, renamed: GlobalState) -> None: ...
 
@@ -47,7 +47,7 @@ class Trusting(States):
 def first_difference(
     model: Model, seed: int, steps: int = 25, kind: type[States] = Trusting
 ) -> int | None:
-    """Take random steps without renaming, and the same between renamed states."""
+    """Take random steps with the original rounds, and the same steps between representatives."""
     chance, states = random.Random(seed), kind(model)  # noqa: S311 - reproducible
     real = initial_state(model)
     stand_in = states.renamed(real)
@@ -60,7 +60,7 @@ def first_difference(
             for taken in (states.successors(real), states.successors(stand_in))
         ]
         same = states.renamed(real) == stand_in and Counter(after[0]) == Counter(after[1])
-        if not same or judged(model, real) != judged(model, stand_in):
+        if not same or evaluated(model, real) != evaluated(model, stand_in):
             return number
         possible = [step for step in states.successors(real) if step.target]
         if not possible:
@@ -73,7 +73,7 @@ def first_difference(
 
 @pytest.mark.thorough(after=2)
 @pytest.mark.parametrize("name", MODELS)
-def test_a_long_run_is_like_the_one_with_low_rounds(name: str) -> None:
+def test_a_long_trace_matches_its_renumbered_version(name: str) -> None:
     model = MODELS[name]()
 
     assert all(first_difference(model, seed) is None for seed in range(3))
@@ -81,7 +81,7 @@ def test_a_long_run_is_like_the_one_with_low_rounds(name: str) -> None:
 
 @pytest.mark.thorough
 @given(counting_models(), st.integers(0, 1000))
-def test_random_protocols_cannot_tell_which_rounds_they_are_in(model: Model, seed: int) -> None:
+def test_random_protocols_are_invariant_under_renumbering(model: Model, seed: int) -> None:
     assert first_difference(model, seed) is None
 
 
@@ -111,7 +111,7 @@ class ForgetsWhatIsInFlight(Trusting):
 
 
 @pytest.mark.parametrize("mistake", [ClosesEveryGap, LooksAtTheHighest, ForgetsWhatIsInFlight])
-def test_a_mistake_in_the_renaming_shows(mistake: type[States]) -> None:
+def test_a_mistake_in_the_renumbering_is_detected(mistake: type[States]) -> None:
     model = raft_elections(nodes=2, max_round_gap=3)
 
     assert any(first_difference(model, seed, kind=mistake) is not None for seed in range(20))
@@ -121,7 +121,7 @@ def test_a_mistake_in_the_renaming_shows(mistake: type[States]) -> None:
 def test_the_search_itself_notices_a_mistake(
     mistake: type[States], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It compares each state with the one that stands for it."""
+    """It compares each state with its representative."""
     monkeypatch.setattr(States, "_lowest", vars(mistake)["_lowest"])
 
     with pytest.raises(ModelError, match="cannot be renamed"):

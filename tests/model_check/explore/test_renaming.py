@@ -1,4 +1,4 @@
-"""Renaming labels inside values, and values that refuse it."""
+"""Renaming labels inside values, and values that cannot be renamed."""
 
 from collections import namedtuple
 from collections.abc import Hashable
@@ -211,7 +211,7 @@ class Choosy:
         (Choosy(N1, N2), "cannot be renamed: ValueError: low must be below high"),
     ],
 )
-def test_values_that_cannot_be_renamed_are_refused(value: object, complaint: str) -> None:
+def test_values_that_cannot_be_renamed_are_rejected(value: object, complaint: str) -> None:
     with pytest.raises(ModelError, match=complaint) as refused:
         renaming(rumours(2), SWAP_BOTH)(value)
 
@@ -230,7 +230,7 @@ def test_paxos_is_not_symmetric_in_its_nodes() -> None:
 
 
 def test_paxos_is_not_symmetric_in_some_proposers() -> None:
-    """The types do not tell whose ballots there are, but the first ballot met does."""
+    """The types do not determine whose ballots exist, but the first ballot found does."""
     model = replace(paxos(nodes=3, ballots=3), symmetry=((N2, N3),))
     (exchange,) = Symmetry.of(model).generators
 

@@ -1,4 +1,4 @@
-"""Runs that count rounds for ever: found as loops, and protocols that can tell are refused."""
+"""Unbounded rounds: livelocks are found as lassos; models that depend on numbers are rejected."""
 
 from dataclasses import replace
 
@@ -19,8 +19,8 @@ from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.property import Subject, always_eventually
 
 
-def loop_of(result: Result) -> list[str]:
-    """List the steps of the loop of a violation."""
+def cycle_of(result: Result) -> list[str]:
+    """List the steps in the cycle of a counterexample."""
     assert result.verdict is Verdict.VIOLATED
     assert result.violation is not None
     trace = result.violation.trace
@@ -29,23 +29,23 @@ def loop_of(result: Result) -> list[str]:
 
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("nodes", [2, 3])
-def test_votes_may_be_split_for_ever(nodes: int) -> None:
-    """Every server stands in every term, and votes for itself (RAFT §5.2)."""
+def test_votes_may_be_split_forever(nodes: int) -> None:
+    """Every server campaigns in every term, and votes for itself (RAFT §5.2)."""
     result = reference.explore(raft_elections(nodes=nodes))
 
-    assert loop_of(result) == [f"n{node} fire election" for node in range(1, nodes + 1)]
+    assert cycle_of(result) == [f"n{node} fire election" for node in range(1, nodes + 1)]
 
 
 @pytest.mark.thorough
-def test_proposers_may_duel_for_ever() -> None:
+def test_proposers_may_duel_forever() -> None:
     """Two proposers interrupt each other before any acceptor votes (PMS §2.4)."""
-    steps = loop_of(reference.explore(paxos_dueling()))
+    steps = cycle_of(reference.explore(paxos_dueling()))
 
     assert {"n1 fire retry", "n2 fire retry"} <= set(steps)
 
 
 class TiresOfElections(Raft):
-    """A server that no longer stands after term 3: rounds are more than an order to it."""
+    """A server that stops campaigning after term 3, so it depends on round numbers."""
 
     def time_out(self, server: Server) -> Step[Server]:
         """Give up."""
@@ -61,12 +61,12 @@ class VotesInEvenTerms(Raft):
 
 
 @pytest.mark.parametrize("protocol", [TiresOfElections, VotesInEvenTerms])
-def test_a_protocol_that_can_tell_rounds_apart_is_refused(protocol: type[Raft]) -> None:
+def test_a_protocol_that_depends_on_round_numbers_is_rejected(protocol: type[Raft]) -> None:
     with pytest.raises(ModelError, match="rounds by more than their order"):
         reference.explore(raft_elections(protocol=protocol, nodes=2))
 
 
-def test_a_property_that_can_tell_rounds_apart_is_refused() -> None:
+def test_a_property_that_depends_on_round_numbers_is_rejected() -> None:
     made = raft_elections(nodes=2)
 
     @always_eventually(Subject.NODES)
@@ -81,11 +81,11 @@ def test_a_property_that_can_tell_rounds_apart_is_refused() -> None:
         reference.explore(judged)
 
 
-def test_a_monitor_that_records_rounds_is_refused() -> None:
+def test_a_monitor_that_records_rounds_is_rejected() -> None:
     with pytest.raises(ModelError, match="the monitor records"):
         reference.explore(replace(raft_elections(), monitor=raft().monitor, bounds=raft().bounds))
 
 
-def test_rounds_without_a_limit_need_a_network_that_stays_finite() -> None:
+def test_unbounded_rounds_need_a_finite_network() -> None:
     with pytest.raises(ModelError, match=r"need Network\(\)"):
         replace(raft_elections(), network=Network(delivery=Delivery.FIFO))

@@ -1,4 +1,4 @@
-"""The group, whole states under it, orbits, and models that are symmetric."""
+"""Symmetry groups, their action on global states, orbits, and symmetric models."""
 
 from collections import Counter
 from collections.abc import Hashable
@@ -63,7 +63,7 @@ def test_items_per_node_are_permuted_with_the_nodes() -> None:
     assert move((N1, N2, N3), cycle, ("n1's", "n2's", "n3's")) == ("n3's", "n1's", "n2's")
 
 
-# --- whole states --------------------------------------------------------------------------------
+# --- global states -------------------------------------------------------------------------------
 
 
 def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
@@ -130,7 +130,7 @@ def test_steps_commute_with_renaming(data: st.DataObject, network: Network, faul
 
 
 class Switches(Rumours):
-    """Nodes take a value and say nothing: the state is one choice per node."""
+    """Each node picks a value and sends nothing."""
 
     def timers(self, state: Gossip) -> tuple[()]:
         """Tell nobody."""

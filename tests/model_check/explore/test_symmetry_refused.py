@@ -1,4 +1,4 @@
-"""Models that are not symmetric, and the errors that say so."""
+"""Asymmetric models, and the errors that reject them."""
 
 from collections.abc import Callable, Hashable
 from dataclasses import replace
@@ -44,7 +44,7 @@ class Dish(Value):
         ((node_ids(2), values(15)), r"17 labels are interchangeable"),
     ],
 )
-def test_contradictory_sets_of_labels_are_refused(
+def test_contradictory_sets_of_labels_are_rejected(
     sets: tuple[tuple[Label, ...], ...], complaint: str
 ) -> None:
     with pytest.raises(ModelError, match=rf"model 'rumours': .*{complaint}"):
@@ -65,7 +65,7 @@ class Refusing(Rumours):
 
 @pytest.mark.parametrize("nodes", [2, 3, pytest.param(4, marks=pytest.mark.thorough)])
 @pytest.mark.parametrize(("cheat", "complaint"), CHEATS, ids=[text for _, text in CHEATS])
-def test_parts_that_treat_labels_differently_are_refused(
+def test_parts_that_treat_labels_differently_are_rejected(
     cheat: Callable[[int], Model], complaint: str, nodes: int
 ) -> None:
     with pytest.raises(ModelError) as refused:
@@ -95,7 +95,7 @@ def test_error_messages_may_differ_between_renamed_states() -> None:
     ],
 )
 def test_the_order_of_a_broadcast_is_irrelevant_even_if_interrupted(model: Model) -> None:
-    """A crash lets any of the messages go, not only the first."""
+    """After a crash, any subset of the messages may have been sent, not only a prefix."""
     assert stands(explore(model))
 
 
@@ -112,13 +112,13 @@ def test_the_order_of_a_broadcast_is_irrelevant_even_if_interrupted(model: Model
         ),
     ],
 )
-def test_an_initial_state_that_renaming_changes_is_refused(model: Model, part: str) -> None:
+def test_an_initial_state_that_renaming_changes_is_rejected(model: Model, part: str) -> None:
     with pytest.raises(ModelError, match=rf"changes {part}\. {REMEDY}"):
         Symmetry.of(model)
 
 
 class Faulty(Rumours):
-    """Answers one question wrongly."""
+    """Returns an asymmetric result for one call."""
 
     __slots__ = ()
     question: tuple[Hashable, ...] = ()
@@ -154,8 +154,8 @@ def questions(model: Model) -> list[tuple[Hashable, ...]]:
 @pytest.mark.parametrize(
     ("nodes", "every"), [(2, 3), pytest.param(2, 1, marks=SLOW), pytest.param(3, 3, marks=SLOW)]
 )
-def test_a_single_asymmetric_result_is_refused(nodes: int, every: int) -> None:
-    """Generators suffice because they are tried at every question of an orbit, not at one."""
+def test_a_single_asymmetric_result_is_rejected(nodes: int, every: int) -> None:
+    """Generators suffice because they are tested on every call in an orbit, not just one."""
     for Faulty.question in questions(rumours(nodes))[::every]:
         with pytest.raises(ModelError, match="changes Faulty"):
             explore(rumours(nodes, protocol=Faulty))

@@ -1,4 +1,4 @@
-"""Paxos refines its spec, and Paxos without one of its rules does not, for the reason it must."""
+"""Paxos refines its spec, and each mutant fails to for the expected reason."""
 
 from dataclasses import dataclass, replace
 from typing import Any
@@ -22,7 +22,7 @@ ZOO = {bug.number: bug for bug in bugs.listed}
 
 
 def refining(bug: Bug) -> Model:
-    """The bounds of a bug, with refinement."""
+    """Return a model with the bounds of a bug and with refinement checking."""
     return bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
 
 
@@ -48,7 +48,7 @@ ENVIRONMENTS: dict[str, dict[str, Any]] = {
 @pytest.mark.thorough
 @pytest.mark.parametrize("environment", ENVIRONMENTS)
 def test_paxos_refines_its_spec(environment: str) -> None:
-    """Every step an action or a stutter; and every relation comes to hold of something."""
+    """Every step is an action or stutters, and every relation becomes non-empty."""
     bounds = {"nodes": 2, "ballots": 2, **ENVIRONMENTS[environment]}
     result = explore(paxos(refinement=True, **bounds))
 
@@ -70,12 +70,12 @@ def test_both_explorers_agree() -> None:
 
 # bug -> the action that its step would be, the guard that fails, and why, in parts.
 BREAKS = {
-    "P01": ("propose", "(guard 4 of 4)", ("vote(",)),  # a vote is passed over
+    "P01": ("propose", "(guard 4 of 4)", ("vote(",)),  # a vote is ignored
     "P02": ("propose", "(guard 4 of 4)", ("vote(",)),  # the highest is
     "P03": ("cast", "\N{NOT SIGN}left(", ()),  # it votes where it had promised not to
-    # The vote that it reports is the last that it cast, and no more the highest.
+    # It reports the last vote it cast, which is no longer the highest.
     "P04": ("propose", "(guard 4 of 4)", ("vote(",)),
-    # Its promise forgotten, it promises less: sooner than a vote, which needs a proposal.
+    # Having forgotten its promise, it makes a lower one; a vote would take more steps.
     "P05": ("promise", "\N{NOT SIGN}left(", ()),
     "P06": ("propose", "(guard 4 of 4)", ("vote(",)),  # a vote is forgotten, so not reported
     "P07": ("promise", "\N{NOT SIGN}left(", ()),  # as P05
@@ -84,7 +84,7 @@ BREAKS = {
     "P11": ("decide", "vote(n, ", ("votes(", "\N{NOT SIGN}vote(")),  # of no one ballot
     "P12": ("decide", "vote(n, ", ("votes(", "\N{NOT SIGN}vote(")),  # of no acceptor
 }
-SLOW = {"P02", "P04", "P06", "P11"}  # a million states and more, but for P06
+SLOW = {"P02", "P04", "P06", "P11"}  # over a million states, except for P06
 
 
 @pytest.mark.thorough
@@ -92,7 +92,7 @@ SLOW = {"P02", "P04", "P06", "P11"}  # a million states and more, but for P06
     "number", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
 )
 def test_a_mutant_breaks_a_guard(number: str) -> None:
-    """The guard is the rule that it is without, and shows sooner than agreement breaks."""
+    """The guard matches the removed rule, and fails before agreement is violated."""
     bug, (action, guard, because) = ZOO[number], BREAKS[number]
     violation = explore(refining(bug)).violation
 
@@ -115,7 +115,7 @@ def test_a_mutant_breaks_a_guard(number: str) -> None:
     ["P08", *(pytest.param(each, marks=pytest.mark.slow) for each in ("P03", "P05", "P07"))],
 )
 def test_paxos_refines_its_spec_where_the_mutant_fails(number: str) -> None:
-    """Same bounds, the rule in place. Of P02, P04, P09 and P11 these are too large for a test."""
+    """The same bounds with the rule in place. Those of P02, P04, P09 and P11 are too large."""
     bug = ZOO[number]
     result = explore(bug.model(protocol=bug.original, refinement=True, **bug.found_at))
 
@@ -124,12 +124,12 @@ def test_paxos_refines_its_spec_where_the_mutant_fails(number: str) -> None:
 
 
 def test_each_bug_breaks_refinement() -> None:
-    """P13 in the way that comes next."""
+    """P13 is covered by the next test."""
     assert {*BREAKS, "P13"} == set(ZOO)
 
 
 def test_disjoint_quorums_are_not_an_instance_of_the_spec() -> None:
-    """P13 is refused before any search: the axiom is false."""
+    """P13 is rejected before any search, because the axiom is false."""
     with pytest.raises(ModelError, match="quorums intersect"):
         refining(ZOO["P13"])
 
@@ -139,13 +139,13 @@ def test_disjoint_quorums_are_not_an_instance_of_the_spec() -> None:
 
 @dataclass(frozen=True, slots=True)
 class Shout(Effect):
-    """An effect of a user's own."""
+    """A user-defined effect."""
 
     value: object
 
 
 class DecidesAlone(Paxos):
-    """Decides after one vote, and tells nobody."""
+    """Decides after one vote, without emitting Decide."""
 
     def on_accepted(self, server: Server, source: NodeId, vote: Vote) -> Step[Server] | None:
         if server.decided is not None:
@@ -157,14 +157,14 @@ class DecidesAlone(Paxos):
 
 
 class Replies(DecidesAlone):
-    """Tells the client."""
+    """Reports the decision to the client."""
 
     def announced(self, vote: Vote) -> tuple[Effect, ...]:
         return (Reply(vote.value),)
 
 
 class Shouts(DecidesAlone):
-    """Tells it in a way of its own."""
+    """Reports the decision with a custom effect."""
 
     def announced(self, vote: Vote) -> tuple[Effect, ...]:
         return (Shout(vote.value),)
@@ -180,7 +180,7 @@ def test_every_announcement_must_be_a_fact(protocol: type[Paxos], effect: str) -
 
 
 def test_a_relation_that_never_holds_breaks_the_chain() -> None:
-    """What is proved of decisions says nothing about a protocol without any."""
+    """A proof about decisions is vacuous for a protocol that never decides."""
     model = paxos(protocol=DecidesAlone, ballots=1, refinement=True)
     link = refinement_link(model, explore(model))
 

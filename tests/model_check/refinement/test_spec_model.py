@@ -1,4 +1,4 @@
-"""Specs of finite size, explored."""
+"""Model checking finite instances of specs."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -58,7 +58,7 @@ def test_every_spec_has_a_default_size(name: str) -> None:
     assert reference.explore(model, max_states=200).violation is None
 
 
-def test_a_spec_that_sizes_do_not_determine_is_refused() -> None:
+def test_a_spec_that_sizes_do_not_determine_is_rejected() -> None:
     """Which sets are quorums depends on the members."""
     with pytest.raises(ModelError, match="sizes do not determine where member holds"):
         instance(SPECS["raft-membership"]().system)
@@ -81,8 +81,8 @@ def eager() -> Model:
     return spec_model(instance(EagerPaxos().system, node=1, round=3, value=2))
 
 
-def test_a_violation_is_shown_by_a_shortest_run(eager: Model) -> None:
-    """A node alone: it proposes in two rounds before it votes in the lower, which it has left."""
+def test_a_violation_has_a_shortest_trace(eager: Model) -> None:
+    """A single node proposes in two rounds, then votes in the lower one, which it has left."""
     found = reference.explore(eager)
 
     assert told(engine.explore(eager, reduce=False)) == told(found)
@@ -149,7 +149,7 @@ class Heap(Sort):
 
 
 class Heaps(Spec):
-    """Relations of no term, of a set; a rigid one that sizes do not determine."""
+    """A nullary relation, a relation over sets, and a rigid one that sizes do not determine."""
 
     inside: Rigid[Thing, Heap]
     near: Rigid[Thing, Thing]
@@ -205,7 +205,7 @@ def test_sets_with_the_same_members_keep_different_names() -> None:
         ),
     ],
 )
-def test_sizes_out_of_range_are_refused(name: str, sizes: dict[str, int], message: str) -> None:
+def test_sizes_out_of_range_are_rejected(name: str, sizes: dict[str, int], message: str) -> None:
     with pytest.raises(ModelError, match=message):
         instance(SPECS[name]().system, **sizes)
 
@@ -215,9 +215,9 @@ def test_a_relation_that_sizes_do_not_determine_needs_a_custom_scope() -> None:
         instance(Heaps().system)
 
 
-def test_two_sizes_of_one_name_are_refused() -> None:
+def test_two_sizes_of_one_name_are_rejected() -> None:
     class Clashing(Heaps):
-        """One size for how many things there are, and for how many heaps are in ``thing``."""
+        """One parameter name would give both the number of things and the size of ``thing``."""
 
         thing: Rigid[Heap]
 
@@ -278,5 +278,5 @@ def test_the_options_of_a_spec_are_its_sizes(paxiom: Run) -> None:
         (["spec:paxos", "--phase1=1"], "violates the axiom 'quorums intersect'"),
     ],
 )
-def test_a_wrong_spec_is_refused(paxiom: Run, words: list[str], message: str) -> None:
+def test_a_wrong_spec_is_rejected(paxiom: Run, words: list[str], message: str) -> None:
     assert message in refused(paxiom("check", *words, "--reference"))

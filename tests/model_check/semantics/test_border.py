@@ -1,4 +1,4 @@
-"""What a model returns is used exactly as it is, or refused, by both explorers."""
+"""Both explorers use a model's values exactly as returned, or reject them."""
 
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, field
@@ -33,7 +33,7 @@ ONE, TWO = NODES = node_ids(2)
 
 @dataclass(frozen=True, slots=True)
 class Choosing(Protocol[Any, Any]):
-    """Nodes that start as "idle" and once do one of ``steps``, each a timer of its own."""
+    """Nodes that start as "idle" and take one of ``steps``, each of which is a timer."""
 
     steps: tuple[Any, ...] = ()
     nodes: tuple[NodeId, ...] = NODES[:1]
@@ -110,7 +110,7 @@ class Note:
 
 @dataclass(frozen=True, eq=False)
 class Half:
-    """Compares half of what it holds."""
+    """Compares only one of its two fields."""
 
     seen: int
     unseen: int
@@ -150,14 +150,14 @@ ALIKE = {
 
 @both_explorers
 @pytest.mark.parametrize(("one", "other"), ALIKE.values(), ids=ALIKE)
-def test_equal_but_different_states_are_refused(explore: Explore, one: Any, other: Any) -> None:
-    with pytest.raises(ModelError, match=r"at n1 in .* equals another value that is not the same"):
+def test_equal_but_different_states_are_rejected(explore: Explore, one: Any, other: Any) -> None:
+    with pytest.raises(ModelError, match=r"at n1 in .* equals a different value"):
         explore(choosing(Step(one), Step(other)))
 
 
 @dataclass(frozen=True)
 class Last(Monitor):
-    """Remembers what was decided last, or its like."""
+    """Remembers the last decision, or a value equal to it."""
 
     like: Callable[[Any], Hashable] = lambda value: value
     first: Hashable = "nothing"
@@ -213,24 +213,24 @@ PLACES = {
 
 @both_explorers
 @pytest.mark.parametrize("model", PLACES.values(), ids=PLACES)
-def test_equal_but_different_values_are_refused_everywhere(explore: Explore, model: Model) -> None:
+def test_equal_but_different_values_are_rejected_everywhere(explore: Explore, model: Model) -> None:
     with pytest.raises(
         ModelError, match=r"does not distinguish Prepare.* of class Prepare from Abort"
     ):
         explore(model)
 
 
-def test_random_runs_refuse_equal_but_different_values() -> None:
+def test_random_testing_rejects_equal_but_different_values() -> None:
     model = choosing(Step(1), Step(True))  # noqa: FBT003
-    with pytest.raises(ModelError, match="equals another value that is not the same"):
+    with pytest.raises(ModelError, match="equals a different value"):
         simulate(model, walks=10, depth=3)
-    with pytest.raises(ModelError, match="equals another value that is not the same"):
+    with pytest.raises(ModelError, match="equals a different value"):
         Schedule(model).make(Move.TIMER, 0, 0)
 
 
 @both_explorers
 def test_equal_values_of_the_same_classes_are_identified(explore: Explore) -> None:
-    """However they were made."""
+    """It does not matter how they were constructed."""
     result = explore(choosing(*(lambda: Step(Note((Map(x=1.5), Half(1, 2)))) for _ in range(2))))
 
     assert result.states == 2
@@ -240,7 +240,7 @@ def test_equal_values_of_the_same_classes_are_identified(explore: Explore) -> No
 
 
 def asking(subject: Subject, predicate: Callable[..., bool], **parts: Any) -> Model:
-    """Ask of two nodes that show None, or what ``observe`` says."""
+    """Check a property on two nodes whose observation is None, or is given by ``observe``."""
     prop = always(subject)(predicate)
     everything = {"observe": lambda _: None, "monitor": Last(), "properties": (prop,), **parts}
     return choosing(protocol=Choosing(nodes=NODES), **everything)
@@ -293,7 +293,7 @@ def test_a_node_that_is_down_appears_as_none(explore: Explore) -> None:
 
 
 class Odd(BaseException):
-    """No Exception, and cannot say what it is."""
+    """Not an Exception, and its ``__str__`` raises."""
 
     def __str__(self) -> str:
         raise ValueError
@@ -357,7 +357,7 @@ def failing(error: BaseException) -> dict[str, Model]:
 
 @both_explorers
 @ERRORS
-def test_an_exit_outside_of_handlers_is_refused(explore: Explore, error: BaseException) -> None:
+def test_an_exit_outside_of_handlers_is_rejected(explore: Explore, error: BaseException) -> None:
     for part, model in failing(error).items():
         with pytest.raises(ModelError, match=rf"^{part}.* raised {type(error).__name__}"):
             explore(model)
@@ -421,7 +421,7 @@ class Forgetful(Choosing):
         ("recover", {"protocol": Forgetful(), "faults": Faults(crashes=1)}),
     ],
 )
-def test_a_handler_without_a_return_is_refused(
+def test_a_handler_without_a_return_is_rejected(
     explore: Explore, handler: str, parts: dict[str, Any]
 ) -> None:
     complaint = f"^{handler} at n1 .*: must return a Step, not None; is there a return"
@@ -438,7 +438,7 @@ def test_only_requests_and_messages_can_be_ignored(explore: Explore) -> None:
 
 
 @both_explorers
-def test_a_monitor_without_a_return_is_refused(explore: Explore) -> None:
+def test_a_monitor_without_a_return_is_rejected(explore: Explore) -> None:
     model = choosing(Step(1, (Decide(1),)), monitor=Last(lambda _: None))
     with pytest.raises(ModelError, match=r"the monitor's record of .* is None; is there a return"):
         explore(model)
@@ -449,7 +449,7 @@ def test_a_monitor_without_a_return_is_refused(explore: Explore) -> None:
 
 @dataclass(unsafe_hash=True)
 class Count:
-    """Can be hashed and changed."""
+    """Hashable but mutable."""
 
     number: int = 0
 
@@ -527,19 +527,19 @@ def test_states_that_cannot_be_compared(explore: Explore) -> None:
         explore(choosing(lambda: Step(array)))
 
 
-# --- every step is judged -------------------------------------------------------------------
+# --- every step is checked ------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Quiet(Choosing):
-    """A node whose state never changes, in a world where other things do."""
+    """A node whose own state never changes, while the rest of the global state does."""
 
     def tick(self, state: Hashable) -> Step[Any]:
         """Let time pass."""
         return Step(state)
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Any]:
-        """Begin as ever."""
+        """Restart in the initial state."""
         return Step(self.first)
 
     def start(self, node: NodeId) -> Step[Any]:
@@ -593,7 +593,7 @@ def test_step_properties_are_evaluated_for_stuttering_steps(
 
 
 def picks(choose: Callable[[frozenset[Any]], Hashable]) -> Model:
-    """Make a model of a node that holds a set in a tuple and then chooses something of it."""
+    """Return a model whose node holds a set inside a tuple and picks a member of it."""
 
     @dataclass(frozen=True, slots=True)
     class Picking(Choosing):
@@ -617,7 +617,7 @@ def picks(choose: Callable[[frozenset[Any]], Hashable]) -> Model:
     ],
     ids=["a", "b", "c", "max", "tuple", "join"],
 )
-def test_a_result_that_depends_on_the_order_of_a_set_is_refused(
+def test_a_result_that_depends_on_the_order_of_a_set_is_rejected(
     explore: Explore, choose: Callable[[frozenset[Any]], Hashable]
 ) -> None:
     with pytest.raises(ModelError, match="the same input gave two outputs"):

@@ -1,4 +1,4 @@
-"""Byzantine nodes: sending everything at once covers all that a faulty node can do."""
+"""Byzantine nodes: sending every signable message at once covers all Byzantine behaviour."""
 
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
@@ -30,52 +30,64 @@ from support.random.protocols import TableProtocol, random_models
 
 ANY_TIME = Network(delivery=Delivery.DUPLICATING)
 MOST_STATES = 300
-Seen = tuple[NodeId, tuple[Hashable, ...], Hashable]  # the liar, the states of the others, history
+Seen = tuple[
+    NodeId, tuple[Hashable, ...], Hashable
+]  # the Byzantine node, the states of the others, history
 
 
-# --- a liar who says one thing at a time -------------------------------------------------------
+# --- a Byzantine node that sends one message at a time ---------------------------------------------------
 
 
-def told_one_by_one(model: Model, liar: NodeId) -> set[Seen]:
-    """Find all that can happen to the others if ``liar`` may say one thing before each step.
+def sent_one_by_one(model: Model, byzantine_node: NodeId) -> set[Seen]:
+    """Return the correct nodes' reachable states, given one Byzantine message per step.
 
-    It arrives at once: what arrives later can as well be said later.
+    The message arrives immediately: a delayed message could equally be sent later.
     """
     honest = replace(model, faults=Faults())
     start = initial_state(honest)
     seen, waiting = {start}, [start]
     while waiting:
         here = waiting.pop()
-        lies = frozenset((each, 1) for each in _lies(honest, here, liar)) - here.flight
+        lies = (
+            frozenset((each, 1) for each in _byzantine_messages(honest, here, byzantine_node))
+            - here.flight
+        )
         offered = replace(here, flight=here.flight | lies)
         for place, node in enumerate(model.nodes):
-            for step in steps_at(honest, offered, place) if node != liar else ():
+            for step in steps_at(honest, offered, place) if node != byzantine_node else ():
                 if step.target:
                     after = replace(step.target, flight=step.target.flight - lies)
                     if after not in seen:
                         seen.add(after)
                         waiting.append(after)
         assume(len(seen) < MOST_STATES)
-    return {_seen(state, liar, model.nodes.index(liar)) for state in seen}
+    return {_seen(state, byzantine_node, model.nodes.index(byzantine_node)) for state in seen}
 
 
-def _lies(model: Model, here: GlobalState, liar: NodeId) -> Iterator[Envelope]:
-    """Yield all that the liar can sign, and what it was sent, to pass on."""
-    heard = [each for each, _ in here.flight if each.to == liar and each.source != liar]
-    for to in model.protocol.others(liar):
+def _byzantine_messages(
+    model: Model, here: GlobalState, byzantine_node: NodeId
+) -> Iterator[Envelope]:
+    """Yield every message that the Byzantine node can sign or replay."""
+    heard = [
+        each
+        for each, _ in here.flight
+        if each.to == byzantine_node and each.source != byzantine_node
+    ]
+    for to in model.protocol.others(byzantine_node):
         yield from (
-            Envelope(liar, to, message) for message in model.adversary.byzantine_messages(liar)
+            Envelope(byzantine_node, to, message)
+            for message in model.adversary.byzantine_messages(byzantine_node)
         )
         yield from (replace(each, to=to) for each in heard)
 
 
-def _seen(state: GlobalState, liar: NodeId, place: int) -> Seen:
+def _seen(state: GlobalState, byzantine_node: NodeId, place: int) -> Seen:
     others = (*state.locals[:place], *state.locals[place + 1 :])
-    return liar, others, state.history
+    return byzantine_node, others, state.history
 
 
-def told_at_once(model: Model) -> set[Seen]:
-    """Find all that can happen to the others according to the explorers."""
+def sent_at_once(model: Model) -> set[Seen]:
+    """Return the correct nodes' reachable states according to the explorers."""
     start = initial_state(model)
     seen, waiting = {start}, [start]
     while waiting:
@@ -95,7 +107,7 @@ def told_at_once(model: Model) -> set[Seen]:
 @pytest.mark.thorough
 @given(random_models(small=False))
 def test_sending_everything_at_once_covers_every_choice(model: Model) -> None:
-    """Honest nodes reach the same states as with a liar that sends one message at a time."""
+    """Correct nodes reach the same states as when Byzantine messages are sent one at a time."""
     assert isinstance(model.protocol, TableProtocol)
     model = replace(
         model,
@@ -105,9 +117,11 @@ def test_sending_everything_at_once_covers_every_choice(model: Model) -> None:
         requests=None,
     )
 
-    found = told_at_once(model)
+    found = sent_at_once(model)
 
-    assert found == set().union(*(told_one_by_one(model, liar) for liar in model.nodes))
+    assert found == set().union(
+        *(sent_one_by_one(model, byzantine_node) for byzantine_node in model.nodes)
+    )
 
 
 # --- a broadcast -------------------------------------------------------------------------------
@@ -122,7 +136,7 @@ class Say:
 
 @dataclass(frozen=True, slots=True)
 class Echo:
-    """To all: the value that the first node said."""
+    """To all: the value that the first node sent."""
 
     value: str
 
@@ -145,7 +159,7 @@ class Broadcast(ByzantineProtocol[Listener, Say | Echo]):
 
     @property
     def tolerates(self) -> int:
-        """A third of the nodes."""
+        """Fewer than a third of the nodes."""
         return (len(self.nodes) - 1) // 3
 
     def start(self, node: NodeId) -> Step[Listener]:
@@ -196,23 +210,23 @@ def verdict(result: Result) -> tuple[str, int]:
     ("nodes", "quorum", "expected"),
     [(4, 3, ("HOLDS", 0)), (4, 2, ("agreement", 5)), (3, 2, ("agreement", 5))],
 )
-def test_four_nodes_bear_one_liar_and_three_do_not(
+def test_four_nodes_tolerate_one_byzantine_node_and_three_do_not(
     nodes: int, quorum: int, expected: tuple[str, int]
 ) -> None:
-    """Two values, each heard by one node and confirmed by the liar."""
+    """Each of two values is received by one node and confirmed by the Byzantine node."""
     assert verdict(explore(broadcasting(nodes, quorum))) == expected
 
 
-def test_more_liars_than_the_protocol_is_made_for_are_reported() -> None:
-    """With the violation, so that nobody takes it for a bug."""
+def test_more_byzantine_nodes_than_tolerated_are_reported() -> None:
+    """The warning accompanies the violation, so that nobody mistakes it for a bug."""
     result = explore(broadcasting(4, 3, faults=Faults(byzantine=2)))
 
     assert verdict(result)[0] == "agreement"
     assert result.warnings == ("2 Byzantine of 4 nodes: 4 tolerate 1",)
 
 
-def test_a_trace_has_only_lies_that_arrive() -> None:
-    """Each is marked where it arrives."""
+def test_a_trace_has_only_byzantine_messages_that_are_delivered() -> None:
+    """Each is marked at its delivery."""
     model = broadcasting(4, 2)
     violation = explore(model).violation
     assert violation
@@ -224,7 +238,7 @@ def test_a_trace_has_only_lies_that_arrive() -> None:
 
 
 class Whispering(Broadcast):
-    """The first node speaks to the second only."""
+    """The first node sends only to the second."""
 
     def start(self, node: NodeId) -> Step[Listener]:
         """The first node says a."""
@@ -238,7 +252,7 @@ def third_hears_nothing(nodes: tuple[Listener | None, ...]) -> bool:
     return first is None or last is None or last.said is None
 
 
-def test_a_faulty_node_passes_on_what_others_have_signed() -> None:
+def test_a_byzantine_node_replays_what_others_have_signed() -> None:
     """It cannot sign this itself."""
     model = broadcasting(3, 3, Whispering, observe=lambda state: state)
     model = replace(model, properties=(third_hears_nothing,))
@@ -259,22 +273,22 @@ class Credulous(Broadcast):
         return super().receive(state, source, message)
 
 
-def test_an_honest_handler_that_raises_on_a_lie_is_a_violation() -> None:
-    """It is shown with its trace; without liars nothing is wrong."""
+def test_an_exception_on_a_byzantine_message_is_a_violation() -> None:
+    """It is reported with a trace; without Byzantine nodes the model holds."""
     assert verdict(explore(broadcasting(4, 3, Credulous))) == (RAISED, 2)
     assert verdict(explore(broadcasting(4, 3, Credulous, faults=Faults()))) == ("HOLDS", 0)
 
 
 @pytest.mark.thorough
-def test_random_tests_have_liars() -> None:
-    """They find what only a liar can cause, and hold where nobody can."""
+def test_random_testing_has_byzantine_nodes() -> None:
+    """It finds violations that need a Byzantine node, and passes if there is none."""
     with pytest.raises(AssertionError, match="is Byzantine from the start"):
         run_at_random(broadcasting(3, 2), runs=200, seed=1)
     assert run_at_random(broadcasting(4, 3), runs=50, seed=1).actions["Byzantine fault"]
 
 
 class Silent(Broadcast):
-    """Does not say what a faulty node can sign."""
+    """Does not declare which messages a Byzantine node can sign."""
 
     byzantine_messages = ByzantineProtocol.byzantine_messages
 
@@ -297,9 +311,9 @@ class Hasty(Broadcast):
         (Broadcast, {"network": replace(ANY_TIME, senders=False)}, "senders=True"),
     ],
 )
-def test_models_that_would_not_cover_all_lies_are_refused(
+def test_models_that_would_miss_byzantine_behaviour_are_rejected(
     protocol: type[Broadcast], parts: dict[str, Any], complaint: str
 ) -> None:
-    """The message says what to do."""
+    """The error includes a remedy."""
     with pytest.raises(ModelError, match=complaint):
         explore(broadcasting(4, 3, protocol, **parts))

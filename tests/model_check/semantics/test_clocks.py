@@ -1,4 +1,4 @@
-"""Clocks that are never more than a few ticks apart, and how nodes may use them."""
+"""Clocks with bounded skew, and how nodes may use them."""
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
@@ -26,7 +26,7 @@ Watch = tuple[NodeId, int | None]  # whose it is, and what it shows
 
 @dataclass(frozen=True)
 class Stopwatches(Protocol[Watch, str]):
-    """The first node starts its watch and says so; the others start theirs when they hear it."""
+    """The first node starts its watch and notifies the others, which then start theirs."""
 
     nodes: tuple[NodeId, ...]
 
@@ -97,7 +97,7 @@ def stopwatches(
 @both_explorers
 @pytest.mark.parametrize("skew", [1, 2, 3])
 def test_a_clock_may_gain_twice_the_skew_between_two_moments(explore: Explore, skew: int) -> None:
-    """From as far behind as may be to as far ahead: why a lease needs that margin."""
+    """A clock can go from maximally behind to maximally ahead, so leases need that margin."""
     most = (gains_no_more_than(2 * skew), gains(2 * skew))
 
     result = explore(stopwatches(skew, most))
@@ -122,7 +122,7 @@ def test_engine_and_reference_agree(faults: Faults) -> None:
 def test_the_states_of_clocks_alone_are_counted_by_hand(
     explore: Explore, nodes: int, skew: int
 ) -> None:
-    """How far each is ahead of the slowest: all but those in which none is the slowest."""
+    """Count all offsets from the slowest clock, except those in which no offset is zero."""
     counted = sum(min(ahead) == 0 for ahead in product(range(skew + 1), repeat=nodes))
     model = stopwatches(skew, (gains(0),), nodes=nodes)
     never = (Bound("never started", lambda state: state[1] is None),)
@@ -134,7 +134,7 @@ def test_the_states_of_clocks_alone_are_counted_by_hand(
 
 @both_explorers
 def test_the_clock_of_a_node_that_is_down_keeps_ticking(explore: Explore) -> None:
-    """Else one that never recovers would hold back all others."""
+    """Otherwise a node that never recovers would stop all other clocks."""
     model = stopwatches(1, (gains_no_more_than(2), gains(2)), faults=Faults(crash_stops=1), nodes=3)
 
     result = explore(model)
@@ -160,18 +160,18 @@ def test_without_a_skew_there_are_no_clocks() -> None:
     assert not any(result.examples.values())
 
 
-def test_random_runs_have_clocks_too() -> None:
+def test_random_testing_has_clocks_too() -> None:
     tally = run(stopwatches(1, (gains_no_more_than(2), gains(2))), runs=20, steps=60, seed=1)
 
     assert tally.share("is ahead") > 0
 
 
-def test_a_skew_of_zero_is_refused() -> None:
+def test_a_skew_of_zero_is_rejected() -> None:
     with pytest.raises(ModelError, match=r"skew=0: no clock could tick; choose 1 or more, or None"):
         stopwatches(0, (gains(1),))
 
 
-def test_a_protocol_without_tick_is_refused() -> None:
+def test_a_protocol_without_tick_is_rejected() -> None:
     class Deaf(Stopwatches):
         tick = Protocol.tick
 

@@ -1,4 +1,4 @@
-"""What may happen at a node, and what is left of a step that a fault cuts short."""
+"""The events at a node, and the partial effects of a step that a fault interrupts."""
 
 from dataclasses import dataclass
 
@@ -21,7 +21,7 @@ def cut_short(*effects: Effect) -> set[tuple[Effect, ...]]:
     return set(partial_effects(effects))
 
 
-def test_effects_are_carried_out_in_order() -> None:
+def test_effects_are_executed_in_order() -> None:
     assert cut_short(DISK, TO_1, APPLY) == {(), (DISK,), (DISK, TO_1)}
 
 
@@ -84,7 +84,7 @@ def test_a_duplicate_timer_or_command_is_one_step() -> None:
     assert result.actions == {"fire wake": 2, "request": 2}
 
 
-def test_nothing_arrives_on_a_broken_connection() -> None:
+def test_nothing_arrives_across_a_partition() -> None:
     model = rumours(2, network=Network(partitioned=((N2, N1),)))
 
     assert explore(rumours(2)).actions["receive Rumour"]
@@ -92,6 +92,6 @@ def test_nothing_arrives_on_a_broken_connection() -> None:
     both_hold(model)
 
 
-def test_a_broken_connection_of_unknown_nodes_is_refused() -> None:
+def test_a_partition_of_unknown_nodes_is_rejected() -> None:
     with pytest.raises(ModelError, match="partition names unknown nodes: \\[n3\\]"):
         rumours(2, network=Network(partitioned=((N1, N3),)))

@@ -1,4 +1,4 @@
-"""Networks that forget who sent a message."""
+"""Networks that do not track the senders of messages."""
 
 from dataclasses import dataclass, replace
 
@@ -57,7 +57,7 @@ def greeting(**network: object) -> Model:
 
 @both_explorers
 def test_without_senders_equal_messages_are_one(explore: Explore) -> None:
-    """Of which n2 greets or not, and n3 has received none, one or two: by hand, 2 + 3 states."""
+    """By hand: n2 has greeted or not, and n3 has received up to two messages: 2 + 3 states."""
     model = replace(greeting(senders=False), properties=())
 
     result = explore(model)
@@ -85,7 +85,7 @@ def test_receivers_get_none_but_traces_show_the_sender(explore: Explore) -> None
 
 
 @pytest.mark.parametrize("delivery", [Delivery.ONCE, Delivery.DUPLICATING])
-def test_random_runs_support_networks_without_senders(delivery: Delivery) -> None:
+def test_random_testing_supports_networks_without_senders(delivery: Delivery) -> None:
     with pytest.raises(Violated) as found:
         run(greeting(delivery=delivery, lossy=True, senders=False), runs=50, seed=1)
 

@@ -1,4 +1,4 @@
-"""A wrong protocol gets an error that says where and what to do, from both explorers."""
+"""Both explorers reject an ill-formed protocol with an error that gives its location and a fix."""
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
@@ -159,7 +159,7 @@ def test_a_handler_that_breaks_a_rule(
         ),
     ],
 )
-def test_a_handler_that_modifies_its_state_is_refused(
+def test_a_handler_that_modifies_its_state_is_rejected(
     explore: Explore, first: Callable[[], Any], on_tick: Callable[[Any], Any]
 ) -> None:
     with pytest.raises(ModelError, match=r"at n1 in state .*frozen dataclasses"):
@@ -205,7 +205,7 @@ def test_a_timer_without_its_comma(explore: Explore) -> None:
 
 
 @both_explorers
-def test_a_property_without_a_return_is_refused(explore: Explore) -> None:
+def test_a_property_without_a_return_is_rejected(explore: Explore) -> None:
     @always(Subject.NODES)
     def silent(nodes: tuple[object, ...]) -> bool:  # type: ignore[return]
         """Nothing is said."""
@@ -269,7 +269,7 @@ def knows_all(nodes: tuple[object, ...], history: object) -> bool:
 
 
 class Homeless(Protocol[Any, Any]):
-    """Has nowhere to run."""
+    """Has no nodes."""
 
     def start(self, node: NodeId) -> Step[Any]:
         return Step(0)
@@ -372,7 +372,7 @@ class Homeless(Protocol[Any, Any]):
         ),
     ],
 )
-def test_a_contradictory_model_is_refused(settings: dict[str, Any], complaint: str) -> None:
+def test_a_contradictory_model_is_rejected(settings: dict[str, Any], complaint: str) -> None:
     sound: dict[str, Any] = {"name": "odd", "protocol": Ticking(Step), "properties": ()}
 
     with pytest.raises(ModelError, match=f"^model 'odd': .*{complaint}"):

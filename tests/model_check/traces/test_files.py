@@ -168,7 +168,11 @@ def test_a_violation_in_the_initial_state_has_no_steps() -> None:
         ("Fail", "crashes permanently", "n2 crashes permanently"),
         ("Fail", "crashes and loses its disk", "n2 crashes and loses its disk"),
         ("Recover", None, "n2 restarts"),
-        ("Sing", None, "n2 receive hello x"),  # of a later version: its action is all we have
+        (
+            "Sing",
+            None,
+            "n2 receive hello x",
+        ),  # an event of a later version: only its action is known
     ],
 )
 def test_every_kind_of_step_has_a_description(event: str, fault: str | None, words: str) -> None:
@@ -178,7 +182,7 @@ def test_every_kind_of_step_has_a_description(event: str, fault: str | None, wor
     assert f"2. {words}" in [line.strip() for line in text_of(document).splitlines()]
 
 
-def test_a_message_that_is_ignored_in_its_turn_is_discarded() -> None:
+def test_an_ignored_message_at_the_head_of_a_queue_is_discarded() -> None:
     _, document = violation_of(twice(silence, "x"))
     document["steps"][1]["action"] = "discard hello x"
 
@@ -200,7 +204,7 @@ def test_a_trace_from_a_file_looks_like_the_live_one(
     assert load(None, BytesIO(dumps(document).encode())) == load(file, BytesIO())
 
 
-def test_a_trace_file_has_every_state_of_the_run(stubborn: tuple[Result, dict[str, Any]]) -> None:
+def test_a_trace_file_has_every_state_of_the_trace(stubborn: tuple[Result, dict[str, Any]]) -> None:
     result, document = stubborn
     assert result.violation is not None
     trace = result.violation.trace

@@ -67,7 +67,7 @@ def test_the_documentation_names_every_field() -> None:
 
 
 def places(value: Any, path: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
-    """Every place in a document above the values of the protocol."""
+    """Yield every path in a document, excluding those inside the protocol's values."""
     found = [path] if path else []
     match value:
         case dict() if not any(name.startswith("$") for name in value):

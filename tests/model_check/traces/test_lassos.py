@@ -1,4 +1,4 @@
-"""Runs that go on for ever: recorded, shown, exported, replayed and shrunk."""
+"""Lassos: recording, displaying, exporting, replaying and shrinking them."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -48,13 +48,13 @@ def models() -> dict[str, Any]:
 
 
 def shown(model: Model) -> TraceDocument:
-    """Return the run that a check shows."""
+    """Return the trace that a check reports."""
     trace = record_of(model, explore(model)).trace
     assert trace is not None
     return trace
 
 
-def test_a_loop_is_recorded_with_what_fairness_asks_of_it(models: dict[str, Any]) -> None:
+def test_a_cycle_is_recorded_with_its_fairness_constraints(models: dict[str, Any]) -> None:
     loop = shown(models["polite"]).cycle
 
     assert loop is not None
@@ -63,7 +63,7 @@ def test_a_loop_is_recorded_with_what_fairness_asks_of_it(models: dict[str, Any]
 
 
 def test_a_message_that_comes_too_late_does_not_have_to_arrive() -> None:
-    """Split votes: by the time that it could arrive, n2 stands itself (RAFT §5.2)."""
+    """Split votes: by the time it could arrive, n2 is a candidate itself (RAFT §5.2)."""
     loop = shown(raft_elections(nodes=2)).cycle
 
     assert loop is not None
@@ -75,8 +75,8 @@ def test_a_message_that_comes_too_late_does_not_have_to_arrive() -> None:
     ]
 
 
-def test_a_run_that_ends_needs_no_step(models: dict[str, Any]) -> None:
-    """The question or the answer is lost, and nobody asks again."""
+def test_a_stuttering_lasso_has_no_constraints(models: dict[str, Any]) -> None:
+    """The request or the response is lost, and nobody retries."""
     document = shown(models["asking"]())
     loop = document.cycle
 
@@ -85,7 +85,7 @@ def test_a_run_that_ends_needs_no_step(models: dict[str, Any]) -> None:
     assert loop.constraints == []
 
 
-def test_a_run_out_of_the_bounds_says_which(models: dict[str, Any]) -> None:
+def test_a_trace_that_leaves_the_bounds_names_the_bound(models: dict[str, Any]) -> None:
     document = shown(models["counting"])
 
     assert (document.verdict, document.bound, document.cycle) == (
@@ -102,7 +102,7 @@ def test_a_run_out_of_the_bounds_says_which(models: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize("name", ["polite", "asking"])
-def test_a_loop_is_replayed_and_still_violates(models: dict[str, Any], name: str) -> None:
+def test_a_replayed_lasso_still_violates(models: dict[str, Any], name: str) -> None:
     model = models[name]
     model = model if isinstance(model, Model) else model()
 
@@ -110,21 +110,21 @@ def test_a_loop_is_replayed_and_still_violates(models: dict[str, Any], name: str
 
 
 @pytest.mark.parametrize("name", ["they pass", "nobody gives up", "there is hope"])
-def test_what_a_replay_can_tell_of_each_kind(name: str) -> None:
-    """Of settling and dead ends, the same as the search; not whether anything can still follow."""
+def test_replay_of_each_temporal_operator(name: str) -> None:
+    """Replay agrees with the search on <>[]P and terminal states; reachability needs a search."""
     make = run_path(str(SOURCE / "examples" / "corridor.py"))["model"]
     model = make(losses=1)
     model = replace(model, properties=tuple(each for each in model.properties if each.name == name))
     found = explore(model).violation
 
     if name == "there is hope":
-        with pytest.raises(TraceMismatchError, match="ask paxiom check"):
+        with pytest.raises(TraceMismatchError, match="use paxiom check"):
             replay(model, shown(model))
     else:
         assert replay(model, shown(model)) == found
 
 
-def test_a_loop_that_does_not_close_is_refused(models: dict[str, Any]) -> None:
+def test_a_cycle_that_does_not_close_is_rejected(models: dict[str, Any]) -> None:
     document = as_json(shown(models["polite"]))
     del document["steps"][1]
 
@@ -132,27 +132,27 @@ def test_a_loop_that_does_not_close_is_refused(models: dict[str, Any]) -> None:
         replay(models["polite"], read(document))
 
 
-def test_a_loop_that_leaves_out_what_must_happen_is_refused(models: dict[str, Any]) -> None:
-    """With a timer that asks again, the run that waits is not fair."""
+def test_an_unfair_cycle_is_rejected(models: dict[str, Any]) -> None:
+    """With a retry timer, the behaviour that waits forever is not fair."""
     document, better = shown(models["asking"]()), models["asking"](patient=False)
 
-    with pytest.raises(TraceMismatchError, match="not fair: 'fire again' at n1 is possible"):
+    with pytest.raises(TraceMismatchError, match="not fair: 'fire again' at n1 is enabled"):
         replay(better, document)
 
 
-def test_a_timer_that_is_possible_now_and_then_must_fire(models: dict[str, Any]) -> None:
-    """A message need not arrive if it cannot at times; a timer must fire all the same."""
+def test_a_timer_that_is_enabled_infinitely_often_must_fire(models: dict[str, Any]) -> None:
+    """Deliveries are only weakly fair, but timers are strongly fair."""
     document = shown(models["moody"])
 
     assert document.cycle is not None
     assert document.cycle.first < len(document.steps)
     assert explore(models["impatient"]).verdict is Verdict.HOLDS
-    with pytest.raises(TraceMismatchError, match="not fair: 'fire leave' at n1 is possible"):
+    with pytest.raises(TraceMismatchError, match="not fair: 'fire leave' at n1 is enabled"):
         replay(models["impatient"], document)
 
 
-def test_a_step_that_changes_nothing_is_none(models: dict[str, Any]) -> None:
-    """It does not have to be taken, and taking it again and again is no loop."""
+def test_a_stuttering_step_is_not_an_action(models: dict[str, Any]) -> None:
+    """Fairness does not require it, and repeating it does not form a cycle."""
     model = models["tired"]
     document = shown(model)
     repeated = as_json(document)
@@ -165,12 +165,12 @@ def test_a_step_that_changes_nothing_is_none(models: dict[str, Any]) -> None:
         replay(model, read(repeated))
 
 
-def test_a_loop_without_one_of_its_steps_owes_it(models: dict[str, Any]) -> None:
-    """Staying where the run begins, with a message on its way."""
+def test_a_cycle_that_omits_an_enabled_step_is_unfair(models: dict[str, Any]) -> None:
+    """The behaviour stutters in its initial state while a message is in flight."""
     document = as_json(shown(models["polite"]))
     document["steps"] = []
 
-    with pytest.raises(TraceMismatchError, match="'receive after you' at n2 is possible"):
+    with pytest.raises(TraceMismatchError, match="'receive after you' at n2 is enabled"):
         replay(models["polite"], read(document))
 
 
@@ -190,14 +190,16 @@ def test_a_loop_without_one_of_its_steps_owes_it(models: dict[str, Any]) -> None
         ),
     ],
 )
-def test_the_verdict_says_how_the_run_goes_on(paxiom: Run, name: str, code: int, says: str) -> None:
+def test_the_verdict_describes_how_the_behaviour_continues(
+    paxiom: Run, name: str, code: int, says: str
+) -> None:
     ran = paxiom("check", f"{write('mine.py', FOR_EVER)}:{name}")
 
     assert ran.code == code
     assert ran.out.startswith(says)
 
 
-def test_a_saved_loop_is_shown_replayed_and_shrunk(paxiom: Run) -> None:
+def test_a_saved_lasso_is_shown_replayed_and_shrunk(paxiom: Run) -> None:
     target = f"{write('mine.py', FOR_EVER)}:polite"
     paxiom("check", target, "--trace", "run.json")
 
@@ -210,7 +212,7 @@ def test_a_saved_loop_is_shown_replayed_and_shrunk(paxiom: Run) -> None:
     assert paxiom("trace", "shrink", "run.json", target).code == 0
 
 
-def test_a_loop_becomes_a_test_that_fails_until_it_is_gone(
+def test_a_lasso_exports_as_a_test_that_fails_until_it_is_fixed(
     paxiom: Run, models: dict[str, Any]
 ) -> None:
     target = f"{write('mine.py', FOR_EVER)}:asking"
@@ -223,8 +225,8 @@ def test_a_loop_becomes_a_test_that_fails_until_it_is_gone(
     require_holds(models["asking"](patient=False), document)
 
 
-def test_a_loop_is_shrunk_to_the_smallest_bounds(paxiom: Run) -> None:
-    """One loss instead of two; the run that shows it is closed and fair as well."""
+def test_a_lasso_is_shrunk_to_the_smallest_bounds(paxiom: Run) -> None:
+    """One loss instead of two; the shrunk lasso is still closed and fair."""
     target = f"{write('mine.py', FOR_EVER)}:asking"
     paxiom("check", target, "--drops=2", "--trace", "run.json")
     ran = paxiom("trace", "shrink", "run.json", target, "--only=drops", "--trace", "less.json")
@@ -234,7 +236,7 @@ def test_a_loop_is_shrunk_to_the_smallest_bounds(paxiom: Run) -> None:
     assert paxiom("trace", "replay", "less.json", target).code == 1
 
 
-def test_a_run_out_of_the_bounds_is_replayed_with_exit_code_3(paxiom: Run) -> None:
+def test_a_trace_that_leaves_the_bounds_replays_with_exit_code_3(paxiom: Run) -> None:
     target = f"{write('mine.py', FOR_EVER)}:counting"
     paxiom("check", target, "--trace", "run.json")
     ran = paxiom("trace", "replay", "run.json", target)
@@ -243,7 +245,7 @@ def test_a_run_out_of_the_bounds_is_replayed_with_exit_code_3(paxiom: Run) -> No
 
 
 @pytest.mark.parametrize(("name", "index"), [("polite", 1), ("asking", 1), ("counting", None)])
-def test_itf_says_to_which_state_the_last_one_leads(
+def test_itf_records_the_start_of_the_cycle(
     models: dict[str, Any], name: str, index: int | None
 ) -> None:
     """The loop "ends in the last state" (ADR-015 of Apalache)."""
@@ -253,8 +255,8 @@ def test_itf_says_to_which_state_the_last_one_leads(
     assert written.get("loop") == index
 
 
-def test_a_loop_on_a_calm_network_is_replayed() -> None:
-    """A node that hears no votes proposes again and again; its rounds rise."""
+def test_a_lasso_after_gst_is_replayed() -> None:
+    """A node that receives no votes proposes forever, in ever higher rounds."""
     model = paxos(protocol=Deaf, nodes=2, ballots=1, value_count=1, liveness=True)
     document = shown(model)
     loop = document.cycle
@@ -272,9 +274,9 @@ def test_a_loop_on_a_calm_network_is_replayed() -> None:
 
 
 @pytest.mark.thorough
-def test_messages_that_a_calm_network_has_lost_are_not_in_the_way() -> None:
+def test_messages_lost_at_gst_do_not_block_a_queue() -> None:
     """On a FIFO network, they would arrive before all others."""
-    bug = zoo.bug("V01")  # its run begins with a message that is lost
+    bug = zoo.bug("V01")  # its trace begins with a message that is lost
     in_order = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
     model = bug.model(protocol=bug.protocol, **{**bug.wrong, **bug.found_at, "network": in_order})
     document = record_of(model, engine.explore(model)).trace

@@ -1,4 +1,4 @@
-"""Files that are not valid traces are refused with the reason."""
+"""Invalid trace files are rejected with the reason."""
 
 import copy
 import json
@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 from paxiom.model_check.traces.files import TraceFileError, load, parse
 from paxiom.model_check.view.text.layout import as_text
 from paxiom.model_check.view.text.trace import trace_lines
+from support.command import Run
 from support.counting import (
     counting,
     saying,
@@ -62,11 +63,28 @@ def written(document: object) -> bytes:
         (b'{"format": "paxiom trace", "version": NaN}', "NaN is not a JSON number"),
     ],
 )
-def test_a_file_that_is_not_a_trace_is_refused_with_the_reason(content: bytes, reason: str) -> None:
+def test_a_file_that_is_not_a_trace_is_rejected_with_the_reason(
+    content: bytes, reason: str
+) -> None:
     assert reason in refused(content)
 
 
-def test_a_trace_cut_short_anywhere_is_refused() -> None:
+@pytest.mark.parametrize("command", ["show", "replay", "shrink"])
+def test_a_trace_of_the_previous_version_is_rejected_and_left_untouched(
+    paxiom: Run, tmp_path: Path, command: str
+) -> None:
+    content = written(small() | {"version": 2}).replace(b'"ClientRequest"', b'"Ask"')
+    path = tmp_path / "old.json"
+    path.write_bytes(content)
+
+    ran = paxiom("trace", command, str(path))
+
+    assert ran.code == 2
+    assert "version 2 of the trace format; this paxiom reads 3" in " ".join(ran.err.split())
+    assert path.read_bytes() == content
+
+
+def test_a_trace_truncated_anywhere_is_rejected() -> None:
     content = written(small())
 
     for length in range(0, len(content), 997):
@@ -139,7 +157,7 @@ STRANGE: list[tuple[tuple[Any, ...], object, str]] = [
 
 
 @pytest.mark.parametrize(("path", "value", "complaint"), STRANGE, ids=str)
-def test_a_field_that_makes_no_sense_is_refused(
+def test_an_inconsistent_field_is_rejected(
     path: tuple[Any, ...], value: object, complaint: str
 ) -> None:
     document = inner = small()
@@ -150,7 +168,7 @@ def test_a_field_that_makes_no_sense_is_refused(
     assert complaint in refused(written(document))
 
 
-def test_a_message_in_flight_a_billion_times_is_refused() -> None:
+def test_a_message_in_flight_a_billion_times_is_rejected() -> None:
     document = small()
     flying = {"source": "n1", "to": "n2", "message": "hello", "copies": 10**9}
     document["initial"]["flight"] = [flying]
@@ -159,7 +177,7 @@ def test_a_message_in_flight_a_billion_times_is_refused() -> None:
 
 
 @pytest.mark.parametrize(("depth", "is_shown"), [(50, True), (900, False)])
-def test_values_that_are_nested_too_deeply_are_refused(*, depth: int, is_shown: bool) -> None:
+def test_values_that_are_nested_too_deeply_are_rejected(*, depth: int, is_shown: bool) -> None:
     nested: Any = []
     for _ in range(depth):
         nested = [nested]
@@ -184,7 +202,7 @@ def test_a_file_too_large_for_a_trace_is_not_read_to_its_end(tmp_path: Path) -> 
     ("name", "reason"),
     [("nowhere.json", "No such file"), (".", "directory"), ("a\0b", "null byte")],
 )
-def test_a_place_that_is_not_a_file_is_refused(tmp_path: Path, name: str, reason: str) -> None:
+def test_a_path_that_is_not_a_file_is_rejected(tmp_path: Path, name: str, reason: str) -> None:
     with pytest.raises(TraceFileError, match=reason):
         load(tmp_path / name, BytesIO())
 
@@ -268,7 +286,9 @@ DOCUMENT["steps"][1]["quorums"] = [{"field": "quorum", "members": ["n1", "n2"]}]
 
 @pytest.mark.thorough
 @given(st.sampled_from(PLACES), MISCHIEF)
-def test_a_trace_with_any_content_is_shown_or_refused(path: tuple[Any, ...], value: object) -> None:
+def test_a_trace_with_any_content_is_shown_or_rejected(
+    path: tuple[Any, ...], value: object
+) -> None:
     document = copy.deepcopy(DOCUMENT)
     inner: Any = document
     for key in path[:-1]:

@@ -1,4 +1,4 @@
-"""What follows from a trace: the fates of messages, causes, and the steps that matter."""
+"""Causal analysis of a trace: the fates of messages, causes, and the relevant steps."""
 
 import json
 import re
@@ -28,7 +28,7 @@ from support.zoo_runs import zoo_run
 
 
 def in_flight(told: Story, model: Model, step: int) -> Counter[str]:
-    """Count the messages in flight after a step, as the story has them."""
+    """Count the messages in flight after a step, according to the analysis."""
     stays = model.network.delivery is Delivery.DUPLICATING
     return Counter(
         written(each.source, each.to, each.body)
@@ -105,7 +105,7 @@ def p03() -> TraceDocument:
 
 
 @pytest.mark.thorough
-def test_a_document_lists_what_each_state_violates_and_witnesses(p03: TraceDocument) -> None:
+def test_a_document_lists_what_each_state_violates_and_satisfies(p03: TraceDocument) -> None:
     names = [each.name for each in p03.properties]
     decided = [step.number for step in p03.steps if step.examples]
 
@@ -118,7 +118,7 @@ def test_a_document_lists_what_each_state_violates_and_witnesses(p03: TraceDocum
 
 
 @pytest.mark.thorough
-def test_a_document_lists_what_is_violated_once_the_network_is_calm() -> None:
+def test_a_document_lists_what_is_violated_after_gst() -> None:
     run = zoo_run("R16")
 
     assert run["gst"] == len(run["steps"]) - 1
@@ -198,7 +198,7 @@ def test_a_voter_that_counts_itself_has_sent_nothing() -> None:
     assert re.search(r" counted itself at step \d and sent n", why[3])
 
 
-def test_a_run_that_violates_nothing_is_a_document_too() -> None:
+def test_a_trace_that_violates_nothing_is_a_document_too() -> None:
     model = paxos(nodes=2, ballots=1)
     document = behaviour_document(model, Trace(initial_state(model), ()))
 
@@ -228,7 +228,7 @@ def test_a_message_has_one_fate(delivery: Delivery, ends: list[tuple[str, int]],
 def told(
     delivery: Delivery, flight: list[tuple[str, str, int]], events: list[tuple[str, int]]
 ) -> Story:
-    """The story of a made-up run: messages 7 to n2, delivered and lost."""
+    """Analyse a made-up trace in which the message 7 is sent to n2, delivered and lost."""
     names = {"Deliver": "receive", "Discard": "discard", "Lose": "lose"}
     network = Network(delivery=delivery)
     model = Model(
@@ -277,7 +277,7 @@ def test_copies_are_taken_oldest_first_and_a_queue_in_its_order() -> None:
     assert [sorted(each.causes) for each in queue.moments] == [[], [1]]
 
 
-def test_a_trace_that_delivers_what_was_never_sent_is_refused(p03: TraceDocument) -> None:
+def test_a_trace_that_delivers_what_was_never_sent_is_rejected(p03: TraceDocument) -> None:
     document = as_json(p03)
     step = next(step for step in document["steps"] if step["event"]["$"] == "Deliver")
     step["source"] = "n9"

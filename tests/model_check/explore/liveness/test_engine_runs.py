@@ -1,4 +1,4 @@
-"""Properties of whole runs in the engine: on small graphs, and against the reference explorer."""
+"""Temporal properties in the engine: on small graphs, and against the reference explorer."""
 
 import random
 import signal
@@ -27,7 +27,7 @@ from support.spaces import known_of, space_of
 def both(
     graph: Graph, question: str, start: set[int], goal: set[int]
 ) -> tuple[GraphResult, GraphResult, bool]:
-    """Ask the engine and Python; also whether the engine finds any fair run."""
+    """Check with both implementations; also return whether the engine finds a fair behaviour."""
     place, numbers = space_of(graph)
     ours = getattr(space, question)(place, known_of(graph, numbers, start, goal))
     parts = (start, goal) if question == "leads_to" else (goal,)
@@ -49,7 +49,7 @@ def test_cases_that_others_got_wrong(case: dict[str, Any]) -> None:
     ("seed", "count"), [(1, 100), (3, 200), pytest.param(2, 1_000, marks=pytest.mark.slow)]
 )
 def test_random_graphs(seed: int, count: int) -> None:
-    """Both answer the same; runs to a state or out of the bounds are as short."""
+    """Verdicts agree, and so do the lengths of paths to a state or out of the bounds."""
     chance, verdicts = random.Random(seed), set()  # noqa: S311 - no secret
     for _ in range(count):
         graph = random_graph(chance)
@@ -74,13 +74,13 @@ def test_random_graphs(seed: int, count: int) -> None:
 @pytest.mark.thorough
 @given(models_with_loops())
 def test_engine_and_reference_agree(model: Model) -> None:
-    """Verdicts, what was owed, whether fair runs remain; each loop is fair and violates."""
+    """Verdicts, pending counts and fairness agree; each lasso is fair and a counterexample."""
     oracle = reference.explore(model)
     assume(exhausted(oracle))
     result = explore(model)
     ours, theirs = essence(result), essence(oracle)
     if oracle.violation and oracle.violation.trace.cycle_start is not None:
-        del ours["length"], theirs["length"]  # of several loops, each shows one
+        del ours["length"], theirs["length"]  # each may pick a different lasso
 
     assert ours == theirs
     assert (result.liveness is None) == (oracle.liveness is None)
@@ -107,8 +107,8 @@ DECIDING = replace(
 
 
 @pytest.mark.thorough
-def test_ctrl_c_while_runs_are_judged(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What was found of all states remains; nothing is said of their runs."""
+def test_ctrl_c_during_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Safety results are kept; temporal properties get no verdict."""
     monkeypatch.setattr("paxiom.model_check.explore.engine.limits.WATCH_SECONDS", 0)
     monkeypatch.setattr(space, "AT_ONCE", 1)
 
@@ -126,10 +126,10 @@ def test_ctrl_c_while_runs_are_judged(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.thorough
-def test_runs_are_judged_after_a_search_with_states_in_files(
+def test_liveness_is_checked_after_a_search_that_spills_to_disk(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """They are in memory by then, and nothing is let go while somebody watches."""
+    """The states are back in memory by then, and progress reports do not release them."""
 
     @stays_reachable(Subject.HISTORY)
     def can_decide(decisions: frozenset[object]) -> bool:

@@ -1,4 +1,4 @@
-"""Which runs are fair, and what they do: small cases, and random graphs against the definition."""
+"""Fair cycles and temporal properties: small cases, and random graphs against the definition."""
 
 import random
 from typing import Any
@@ -13,7 +13,7 @@ from support.liveness import CASES, edges, graph_of, is_fair, is_violated, rando
 
 
 def ask(graph: Graph, question: str, after: set[int] | None, goal: set[int]) -> GraphResult:
-    """Ask the question that is named."""
+    """Check the named temporal operator."""
     if question == "eventually_always":
         return graphs.eventually_always(graph, goal)
     return graphs.leads_to(graph, set(range(len(graph.steps))) if after is None else after, goal)
@@ -32,7 +32,7 @@ def test_cases_that_others_got_wrong(case: dict[str, Any]) -> None:
 def require_run(
     graph: Graph, question: str, after: set[int] | None, goal: set[int], run: Behaviour
 ) -> None:
-    """The run exists, is fair by definition, and violates the property."""
+    """Assert that the behaviour exists, is fair by definition, and violates the property."""
     assert run.cycle is not None
     taken = (*run.stem, *run.cycle)
     following = [*(state for state, _ in taken), run.end]
@@ -78,8 +78,8 @@ def test_random_graphs_agree_with_the_definition(seed: int, count: int) -> None:
     assert len(verdicts) == 6
 
 
-def test_what_stays_reachable_and_what_ends() -> None:
-    """By hand: 2 is a trap, 3 lies beyond the bounds."""
+def test_stays_reachable_and_terminal_states() -> None:
+    """By hand: 2 is a trap, and 3 lies outside the bounds."""
     graph = graph_of("0a1 1b0 1a2", "")
     assert graphs.stays_reachable(graph, {0}).verdict is Verdict.VIOLATED
     assert graphs.stays_reachable(graph, {2}).verdict is Verdict.HOLDS
@@ -97,10 +97,10 @@ def test_what_stays_reachable_and_what_ends() -> None:
     ("raising", "right"),
     [(frozenset({(0, "a")}), Verdict.VIOLATED), (frozenset(), Verdict.HOLDS)],
 )
-def test_a_step_that_only_starts_a_round_is_a_step(
+def test_a_step_that_only_starts_a_round_is_not_stuttering(
     raising: frozenset[tuple[int, Kind]], right: Verdict
 ) -> None:
-    """It leads to the same state but for its rounds: with it, a run does all that it must."""
+    """It is a self-loop after renumbering, but it counts as taken for fairness."""
     steps = [[(0, "a"), (1, "b")], [(0, "b"), (2, "a")], []]
     graph = Graph(steps, {"a": Fairness.STRONG, "b": Fairness.WEAK}, raising=raising)
 
