@@ -18,9 +18,6 @@ from support.checkout import SOURCE
 PUBLIC = ("paxiom", "paxiom.testing", "paxiom.logic", "paxiom.protocols")
 EXPORTS = [(module, name) for module in PUBLIC for name in import_module(module).__all__]
 INTERNAL = re.compile(r"(?:from|import) paxiom\.(?:model_check|proofs|impl\.runtime|spec\.logic).*")
-    r"^\s*(?:from|import) paxiom\.(?:model_check|proofs|impl\.runtime|spec\.logic)\b.*",
-    re.MULTILINE,
-)
 
 
 def test_dir_lists_the_exported_names() -> None:

@@ -561,6 +561,12 @@ class Model:
         return self.protocol.nodes
 
     @property
+    def log_protocol(self) -> LogProtocol[Any, Any]:
+        """The protocol of a model of a replicated log."""
+        assert isinstance(self.protocol, LogProtocol)
+        return self.protocol
+
+    @property
     def adversary(self) -> ByzantineProtocol[Any, Any]:
         """The protocol of a model with Byzantine faults, which defines what they can send."""
         assert isinstance(self.protocol, ByzantineProtocol)
@@ -889,7 +895,7 @@ def _byzantine_errors(model: Model) -> list[str]:
     elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
         found.append(
             f"it has Byzantine nodes, but {kind.__name__} does not define "
-            "byzantine_messages(node): return every message that a Byzantine node can sign on its own"
+            "byzantine_messages(node): return every message that such a node can sign on its own"
         )
     if network.delivery is not Delivery.DUPLICATING:
         found.append(

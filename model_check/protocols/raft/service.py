@@ -59,7 +59,7 @@ def replicated(
     return replace(
         plain,
         name=type(service).__name__.lower(),
-        protocol=Replicated(log=plain.protocol, service=sessions),
+        protocol=Replicated(log=plain.log_protocol, service=sessions),
         properties=(*properties, linearizable(service), applied_in_order),
         requests=Requests(nodes=plain.nodes, commands=tuple(Request(c, 1, o) for c, o in calls)),
         monitor=LoggedCallMonitor(RequestMonitor()),

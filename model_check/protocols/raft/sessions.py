@@ -138,7 +138,7 @@ def raft_sessions(
     return replace(
         plain,
         name="raft-sessions",
-        protocol=with_rules(Replicated(log=plain.protocol, service=service), protocol),
+        protocol=with_rules(Replicated(log=plain.log_protocol, service=service), protocol),
         properties=(
             spec.at_most_once,
             spec.replicas_agree,

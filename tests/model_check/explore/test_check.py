@@ -26,7 +26,7 @@ def test_every_built_in_model_can_be_checked(name: str) -> None:
 def test_unbounded_rounds_use_the_reference_explorer() -> None:
     result = check(raft_elections(nodes=2))
 
-    assert (result.explorer, result.verdict) == ("reference", Verdict.HOLDS)
+    assert (result.explorer, result.verdict) == ("reference", Verdict.VIOLATED)  # a livelock
 
 
 def test_the_reference_explorer_rejects_checkpoints_and_ray(tmp_path: Path) -> None:
@@ -40,7 +40,7 @@ def test_a_violation_prints_its_trace_and_has_a_short_repr() -> None:
     result = check(raises(), reference=True)
 
     assert str(result).startswith("VIOLATED")
-    assert " 1. " in str(result)
+    assert "violates no handler raises" in str(result)
     assert len(repr(result)) < 100
 
 

@@ -36,7 +36,7 @@ FALLS = "def test_it(model_check):\n    model_check(BROKEN)\n"
 
 @pytest.fixture(scope="module", autouse=True)
 def numba_is_loaded() -> None:
-    """Search once: pytester unloads the modules that a run imports, and Numba cannot be reloaded."""
+    """Search once: pytester unloads what a run imports, and Numba cannot be reloaded."""
     explore(paxos(nodes=1))
 
 

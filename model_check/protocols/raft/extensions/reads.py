@@ -115,7 +115,7 @@ def raft_reads(
     )
     shared: dict[str, Any] = {
         "name": "raft-reads",
-        "protocol": Replicated(log=plain.protocol, service=RequestVariable()),
+        "protocol": Replicated(log=plain.log_protocol, service=RequestVariable()),
         "observe": waiting,
     }
     if plain.after_gst:
