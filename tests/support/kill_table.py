@@ -22,7 +22,7 @@ from support.checkout import SOURCE
 
 PAGE = SOURCE / "docs/reference/zoo.md"
 END = "<!-- end of table -->\n"
-MAX_STATES = 1_000_000  # beyond them, a property that has not violated is not known to hold
+MAX_STATES = 1_000_000  # a property not violated within this limit is inconclusive
 UNKNOWN = "?"
 
 Kills = dict[str, str]  # the cells of one mutant's column, by property

@@ -148,7 +148,7 @@ class RejoinsEmpty(Paxos):
 class ReusesBallots(Paxos):
     """A proposer forgets its ballots in a crash, and reuses one.
 
-    Two proposers with the same ballot would be harmless here: an acceptor promises a ballot once,
+    Two proposers with the same ballot would be safe here: an acceptor promises a ballot once,
     to one of them, so at most one gets a majority of promises.
     """
 

@@ -30,13 +30,13 @@ class ClientKnowledge:
     """
 
     byzantine: int
-    answers: frozenset[tuple[NodeId, SpecResponse | LocalCommit]] = frozenset()
+    responses: frozenset[tuple[NodeId, SpecResponse | LocalCommit]] = frozenset()
     completed: frozenset[SpecResponse | LocalCommit] = frozenset()
 
 
-def subject(answer: SpecResponse | LocalCommit) -> SpecResponse | Certificate:
+def subject(response: SpecResponse | LocalCommit) -> SpecResponse | Certificate:
     """Return the part of a response that names the view and the request."""
-    return answer.certificate if isinstance(answer, LocalCommit) else answer
+    return response.certificate if isinstance(response, LocalCommit) else response
 
 
 class Clients(Monitor):
@@ -59,23 +59,23 @@ class Clients(Monitor):
         """Count a response, unless its request has completed."""
         assert isinstance(history, ClientKnowledge)
         match event:
-            case Emitted(node, Reply(SpecResponse() | LocalCommit() as answer)):
-                return self.count(history, node, answer)
+            case Emitted(node, Reply(SpecResponse() | LocalCommit() as response)):
+                return self.count(history, node, response)
             case _:
                 return history
 
     def count(
-        self, known: ClientKnowledge, node: NodeId, answer: SpecResponse | LocalCommit
+        self, known: ClientKnowledge, node: NodeId, response: SpecResponse | LocalCommit
     ) -> ClientKnowledge:
         """Add a response. If it completes its request, discard the others for that request."""
-        request = subject(answer).request
+        request = subject(response).request
         if request in {subject(each).request for each in known.completed}:
             return known
-        answers = known.answers | {(node, answer)}
-        if sum(each == answer for _, each in answers) < self.enough[type(answer)]:
-            return replace(known, answers=answers)
-        others = frozenset(each for each in answers if subject(each[1]).request != request)
-        return ClientKnowledge(known.byzantine, others, known.completed | {answer})
+        responses = known.responses | {(node, response)}
+        if sum(each == response for _, each in responses) < self.enough[type(response)]:
+            return replace(known, responses=responses)
+        others = frozenset(each for each in responses if subject(each[1]).request != request)
+        return ClientKnowledge(known.byzantine, others, known.completed | {response})
 
 
 # --- properties -------------------------------------------------------------------------------

@@ -109,7 +109,7 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
     """
     first, *others = model.nodes
     broken = tuple((first, each) for each in others[reachable_peers:])
-    calm = liveness_model(model, spec.one_leader_stays)
+    later = liveness_model(model, spec.one_leader_stays)
     rest = others[len(model.nodes) // 2 :]
     isolated = tuple((each, other) for each in rest for other in model.nodes if other != each)
     return replace(
@@ -121,7 +121,7 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
         ),
         bounds=(*model.bounds, only_campaign(first)),
         symmetry=(),
-        after_gst=replace(calm, network=replace(calm.network, partitioned=broken)),
+        after_gst=replace(later, network=replace(calm.network, partitioned=broken)),
     )
 
 

@@ -36,7 +36,7 @@ def test_engine_and_reference_agree(model: Model, states: int) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("values", [1, 2])
 def test_a_faulty_leader_of_one_view(values: int) -> None:
-    """This also covers a Byzantine backup with an honest leader."""
+    """Also covers a Byzantine backup with an honest leader."""
     assert_holds(hotstuff(views=1, value_count=values))
 
 

@@ -38,7 +38,7 @@ def test_engine_and_reference_agree() -> None:
 
 @pytest.mark.thorough
 def test_the_old_leader_cannot_commit_and_then_follows() -> None:
-    """The trace in docs/explanation/split-brain.md: five servers, of which the leader reaches one."""
+    """The trace in docs/explanation/split-brain.md: the leader reaches one of four followers."""
     trace = example_trace(raft_partition(liveness=True)).trace
     assert trace.gst is not None
     apart = Trace(trace.initial, trace.steps[: trace.gst]).end
