@@ -6,7 +6,7 @@ from unittest.mock import patch
 
 from paxiom import Model, Verdict, check
 from paxiom.model_check.explore.engine import checkpoint, search
-from paxiom.model_check.explore.engine.limits import Watch
+from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.result import Result
 
 
@@ -14,7 +14,7 @@ def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Resul
     """Stop and resume every ``rounds`` supersteps; return the result and the number of stages."""
     reasons = cycle([*[None] * (rounds - 1), "paused"])
     with (
-        patch.object(Watch, "__call__", lambda _: next(reasons)),
+        patch.object(Watchdog, "__call__", lambda _: next(reasons)),
         patch.object(search, "RESTART_THRESHOLD", 4),  # restart as early as a large search would
         patch.object(checkpoint, "_flush", lambda file: file.flush()),
     ):

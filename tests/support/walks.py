@@ -8,7 +8,12 @@ import numpy as np
 
 from paxiom.model_check.explore.engine.kernel import walkers as kernel
 from paxiom.model_check.explore.result import RAISED, Violation
-from paxiom.model_check.explore.walks.walkers import Batch, Counts, Ground, global_state_of
+from paxiom.model_check.explore.walks.walkers import (
+    WalkBatch,
+    WalkCoverage,
+    WalkTables,
+    global_state_of,
+)
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -22,19 +27,19 @@ from paxiom.model_check.semantics.global_state import (
 
 def walked(model: Model, *, walks: int, depth: int, rarity: int = 1) -> list[list[GlobalState]]:
     """The states that random walks come through, in order."""
-    ground = Ground(model, rarity)
+    shared = WalkTables(model, rarity)
     keys = np.arange(1, walks + 1, dtype=np.uint64) << np.uint64(40)
-    batch = Batch(ground, Counts(model, 2), keys, 0)
+    batch = WalkBatch(shared, WalkCoverage(model, 2), keys, 0)
     paths: list[list[GlobalState]] = [[] for _ in range(walks)]
     with ThreadPoolExecutor(2) as pool:
         for limit in range(depth + 1):
             batch.limit = limit
             batch.walkers.status[batch.walkers.status == kernel.ENDED] = kernel.WALKING
             while not batch.is_over:
-                batch.round(pool, 2)
+                batch.superstep(pool, 2)
             for number, path in enumerate(paths):
                 if batch.walkers.length[number] == limit:
-                    path.append(global_state_of(ground, batch.walkers, number))
+                    path.append(global_state_of(shared, batch.walkers, number))
     return paths
 
 

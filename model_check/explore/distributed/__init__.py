@@ -1,1 +1,1 @@
-"""One search on many machines."""
+"""Distributed search: one state space, partitioned over several machines."""

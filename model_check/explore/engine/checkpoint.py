@@ -1,17 +1,16 @@
-"""Checkpoints: a search that survives being killed.
+"""Checkpoints, from which a killed or interrupted search can be resumed.
 
-States are appended to files. The native tables and the list of handler calls go to a
-new file each time. The manifest records how many bytes of each file belong to the checkpoint, and
-their checksums. It is replaced atomically after everything else is on disk, so that the last
-complete checkpoint is always intact.
+States are appended to one file per shard. The native tables and the log of handler calls go to a
+new file each time. The manifest records the length and checksum of each file. It is replaced
+atomically once everything else is on disk, so the last complete checkpoint is always intact.
 
-If a search has several parts, each has a directory. No manifest is replaced before all new ones are
-on disk: then each part has either the old one or the new one, and the other as well until all have
-replaced theirs. So there is always a checkpoint that all have.
+In a distributed search each partition has its own directory, and the manifests are replaced in two
+phases. Every partition first writes its new manifest beside the old one; after a barrier, each
+renames it. Whenever the search is killed, there is thus a checkpoint that all partitions have.
 
-Python objects are not stored. Resuming repeats the handler calls in the same order and compares the
-results, which rebuilds the objects and detects a protocol that has changed. Then the properties are
-evaluated on all saved states.
+Python objects are not stored. Resuming replays the handler calls in order and compares the results,
+which rebuilds the objects and detects a changed protocol. The invariants are then checked again on
+all saved states. A checkpoint written by another version of the engine is rejected unmodified.
 """
 
 import hashlib
@@ -32,7 +31,7 @@ from paxiom.model_check.model.json_values import read_json, to_json
 from paxiom.model_check.model.model import Model, ModelError
 
 FORMAT = "paxiom checkpoint"
-CHUNK = 1 << 24
+CHUNK_BYTES = 1 << 24
 NEW_MANIFEST = "manifest.new"
 
 
@@ -85,17 +84,17 @@ class Checkpoint:
         self.directory, self.seconds = directory, seconds
         self._last = time.monotonic()
         self._number = 0
-        self._files: dict[str, list[int]] = {}  # name -> its length and checksum
+        self._files: dict[str, list[int]] = {}  # name -> [length, checksum]
         self._packing: tuple[list[int], int] = [], 0  # of the states in the files
-        self._restarts = 0  # of the search, when it found those states
+        self._restarts = 0  # of the search that found those states
         self._generation = 0
 
     def close(self) -> None:
         """Unlock the directory."""
         self._lock.release()
 
-    def claim(self) -> None:
-        """Refuse to overwrite the checkpoint of another search."""
+    def require_empty(self) -> None:
+        """Raise ModelError if the directory holds a checkpoint, which would be overwritten."""
         if (self.directory / MANIFEST).exists():
             raise ModelError(
                 f"{self.directory} already holds a checkpoint: resume it (--resume), remove it, or "
@@ -107,7 +106,7 @@ class Checkpoint:
         return time.monotonic() - self._last >= self.seconds
 
     def write(self, search: Search) -> None:
-        """Save the search. Call this between rounds only."""
+        """Save the search. Call this only between supersteps."""
         self._number += 1
         self._write_states(search)
         tables = f"tables-{self._number}.npz"
@@ -135,26 +134,26 @@ class Checkpoint:
             "initial": initial,
             "restarts": search.restarts,
             "restart_threshold": search.restart_threshold,
-            "parts": search.communicator.count,
+            "partitions": search.communicator.count,
             "shards": [
                 {"count": s.count, "cursor": s.cursor, "stop": s.stop, "ends": s.ends}
                 for s in search.store.shards
             ],
-            "todo": [each.tolist() for each in search.deferred_items()],
+            "deferred": [each.tolist() for each in search.deferred_items()],
             "depth": search.depth,
             "length": search.length,
             "reduced": search.tables.reduction.enabled,
             "unreduced_reason": search.tables.reduction.unreduced_reason,
-            "surprised": search.tables.reduction.misspeculated,
+            "misspeculated": search.tables.reduction.misspeculated,
             "transitions": search.transitions,
             "actions": search.actions.sum(axis=0).tolist(),
-            "cuts": search.pruned.sum(axis=0).tolist(),
+            "pruned": search.pruned.sum(axis=0).tolist(),
             "steps": [[f.state, *f.item] for f in search.violations if f.item],
         }
         with (self.directory / NEW_MANIFEST).open("w") as text:
-            json.dump(manifest | {"checksum": _sum_of(manifest)}, text)
+            json.dump(manifest | {"checksum": _manifest_checksum(manifest)}, text)
             _flush(text)
-        search.communicator.all_gather(None)  # all have come so far
+        search.communicator.all_gather(None)  # barrier between the two phases
         self._adopt_new_manifest()
         for pattern in ("tables-*.npz", "states-*"):
             for path in self.directory.glob(pattern):
@@ -187,11 +186,11 @@ class Checkpoint:
         """Return the checksum of the first ``size`` bytes of a file."""
         checksum = 0
         with (self.directory / name).open("rb") as file:
-            while chunk := file.read(min(size, CHUNK)):
+            while chunk := file.read(min(size, CHUNK_BYTES)):
                 size, checksum = size - len(chunk), zlib.crc32(chunk, checksum)
         return checksum
 
-    def _is_whole(self, name: str, size: int, checksum: int) -> bool:
+    def _is_intact(self, name: str, size: int, checksum: int) -> bool:
         try:
             return self._checksum(name, size) == checksum
         except OSError:
@@ -201,40 +200,40 @@ class Checkpoint:
         """Restore the last complete checkpoint into a new search."""
         manifest = self._manifest(search)
         symmetric = search.tables.symmetry is not None
-        if manifest["engine"] != ENGINE:
-            self._refuse("from another version of paxiom: start a new search in another directory")
-        if (parts := manifest["parts"]) != search.communicator.count:
-            self._refuse(f"of a search on {parts} machines: resume it on as many")
+        if (machines := manifest["partitions"]) != search.communicator.count:
+            self._reject(f"of a search on {machines} machines: resume it on the same number")
         if manifest["model"] != fingerprint(search.model, symmetric=symmetric):
-            self._refuse("for another model, other bounds or another symmetry")
+            self._reject("for another model, other bounds or another symmetry")
         if manifest["reduced"] and not search.tables.reduction.enabled:
-            self._refuse("of a reduced search: resume it without --no-reduction and --deadlock")
+            self._reject("of a reduced search: resume it without --no-reduction and --deadlock")
         if not manifest["reduced"]:
             search.tables.disable_reduction(manifest["unreduced_reason"])
         for name, each in manifest["files"].items():
-            if not self._is_whole(name, *each):
-                self._refuse(f"damaged: {name} has changed")
+            if not self._is_intact(name, *each):
+                self._reject(f"damaged: {name} has changed")
         self._read(search, manifest)
 
-    def _refuse(self, reason: str) -> NoReturn:
+    def _reject(self, reason: str) -> NoReturn:
         raise ModelError(f"the checkpoint in {self.directory} is {reason}")
 
     def _manifest(self, search: Search) -> dict[str, Any]:
-        """Return the latest manifest that all parts have."""
+        """Return the latest manifest that all partitions have, and complete its installation."""
         found = dict[int, tuple[str, dict[str, Any]]]()
         for name in (NEW_MANIFEST, MANIFEST):
             try:
                 manifest: dict[str, Any] = read_json((self.directory / name).read_bytes())
-                if manifest.pop("checksum") == _sum_of(manifest):
+                if manifest.pop("checksum") == _manifest_checksum(manifest):
                     found[manifest["number"]] = name, manifest
             except (OSError, ValueError, AttributeError, LookupError, TypeError):
-                pass  # as below
+                pass  # reported below if no manifest is usable
         common = set.intersection(*search.communicator.all_gather({*found}))
         if not common:
             raise ModelError(
                 f"no checkpoint to resume in {self.directory}: {MANIFEST} is damaged or missing"
             )
         name, manifest = found[max(common)]
+        if manifest["engine"] != ENGINE:
+            self._reject("from another version of paxiom: start a new search in another directory")
         if name == NEW_MANIFEST:
             self._adopt_new_manifest()
         return manifest
@@ -255,7 +254,7 @@ class Checkpoint:
             c = maps.Components(**{name: saved[name] for name in maps.Components._fields})
             calls = [(key, result) for key, result in saved["calls"].tolist()]
         search.tables.restore(c, calls, manifest["initial"])
-        search.tables.reduction.misspeculated |= manifest["surprised"]
+        search.tables.reduction.misspeculated |= manifest["misspeculated"]
         store = search.store
         self._packing = store.packing = tuple(manifest["packing"])
         store.width, store.layout = layout_for(*store.packing)
@@ -272,10 +271,12 @@ class Checkpoint:
         self._restarts = search.restarts = manifest["restarts"]
         search.restart_threshold = manifest["restart_threshold"]
         search.transitions = manifest["transitions"]
-        search.restore(manifest["todo"], manifest["actions"], manifest["cuts"], manifest["steps"])
+        search.restore(
+            manifest["deferred"], manifest["actions"], manifest["pruned"], manifest["steps"]
+        )
 
 
-def _sum_of(manifest: dict[str, Any]) -> int:
+def _manifest_checksum(manifest: dict[str, Any]) -> int:
     return zlib.crc32(json.dumps(manifest).encode())
 
 

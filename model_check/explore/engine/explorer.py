@@ -1,4 +1,4 @@
-"""Exploring a model: from a model to a result."""
+"""The engine's entry point: runs a breadth-first search of a model and assembles the result."""
 
 import signal
 import threading
@@ -18,9 +18,9 @@ from paxiom.model_check.explore.coverage import covered
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
-from paxiom.model_check.explore.engine.limits import Limits, Watch
+from paxiom.model_check.explore.engine.limits import SearchLimits, Watchdog
 from paxiom.model_check.explore.engine.liveness import check_liveness
-from paxiom.model_check.explore.engine.memory import folder, rarely_collecting
+from paxiom.model_check.explore.engine.memory import infrequent_gc, spill_directory
 from paxiom.model_check.explore.engine.search import Search, ViolationSite, new_search
 from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.images import is_small
@@ -33,7 +33,7 @@ from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.trace import Trace
 
-MOST_MEMORY = 0.9  # of the machine's: better to stop than to be killed
+MAX_MEMORY_FRACTION = 0.9  # of physical memory: stop before the operating system kills us
 
 
 @covered
@@ -53,80 +53,78 @@ def explore(
     reduce: bool = True,
     communicator: Communicator | None = None,
 ) -> Result:
-    """Visit every reachable state of ``model``, or enough of them to tell what holds in all.
+    """Check ``model`` by an exhaustive breadth-first search.
 
-    With ``reduce``, steps that only their own node can tell are merged with the next one, and
-    messages without a future are dropped: the verdict, the properties and the shortest runs are the
-    same, in far fewer states. Where that is not so, the engine visits all states, and the result
-    says why.
+    ``reduce`` enables partial-order reduction and dead-message elimination, which preserve the
+    verdict and the length of a shortest counterexample. For a model where they would not, the
+    engine searches the full state space, and the result gives the reason.
 
     ``workers`` is the number of threads (default: all cores); it does not affect the result. The
     search ends early, as INCOMPLETE, at a limit on distinct states, seconds or bytes of resident
-    memory (by default nine tenths of the machine's), and on Ctrl-C (``stopped`` is then
-    "interrupted"). ``on_progress`` receives the progress a few times per second. A resumed search keeps
-    saving to the same directory, unless ``checkpoint`` names another. ``deadlock`` requests a
-    shortest run to a state without a next step. Each part of a search on several machines is
-    called with its ``communicator``, and returns the same result.
+    memory (default: 90% of the machine's), and on Ctrl-C (``stopped`` is then "interrupted").
+    ``on_progress`` is called a few times per second. A resumed search keeps writing checkpoints to
+    the same directory, unless ``checkpoint`` names another. ``deadlock`` requests a shortest trace
+    to a deadlock. In a distributed search, each partition calls this function with its own
+    ``communicator``, and all return the same result.
 
-    Raises ModelError if the model or its protocol breaks a rule of the checker.
+    Raises ModelError if the model is invalid, or its protocol is impure or asymmetric.
     """
     if model.rounds:
         raise ModelError(
             f"model {model.name!r}: only the reference explorer supports rounds=: use paxiom.check"
         )
-    places = _directories(resume, checkpoint, checkpoint_seconds)
-    with rarely_collecting(), places as (old, saved):
-        group = (
-            Symmetry.of(model)
-            if symmetry and not (model.temporal_properties or model.after_gst)
-            else None
-        )
-        many = not is_small(group)
+    directories = _directories(resume, checkpoint, checkpoint_seconds)
+    with infrequent_gc(), directories as (resumed, saved):
+        needs_full_graph = model.temporal_properties or model.after_gst
+        group = Symmetry.of(model) if symmetry and not needs_full_graph else None
         began = time.monotonic()
-        features = [LARGE_GROUPS] * many + [TEMPORAL] * bool(model.temporal_properties)
+        needed = {LARGE_GROUPS: not is_small(group), TEMPORAL: model.temporal_properties}
+        features = [feature for feature, is_needed in needed.items() if is_needed]
         prepare(
             lambda: on_progress(Progress("compiling")) if on_progress else None, features=features
         )
         compiled = time.monotonic() - began
-        reason = _reason_for_all(model, deadlock=deadlock) if reduce else ""
+        reason = _unreduced_reason(model, deadlock=deadlock) if reduce else ""
         reduced = reduce and not reason
         used = group if group and group.order > 1 else None
         search = new_search(model, used, workers, reduced=reduced, communicator=communicator)
         search.tables.reduction.unreduced_reason = reason
-        memory = max_memory or int(psutil.virtual_memory().total * MOST_MEMORY)
-        limits = Limits(states=max_states, seconds=max_seconds, memory=memory)
-        watcher = Watch(search, limits, on_progress)
+        memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
+        limits = SearchLimits(states=max_states, seconds=max_seconds, memory=memory)
+        watchdog = Watchdog(search, limits, on_progress)
         if search.communicator.count == 1:  # partitions must all stop after the same superstep
-            search.memory_limit = watcher.over_memory
+            search.memory_limit = watchdog.over_memory
         with closing(search):
-            with interruptible(watcher):
+            with interruptible(watchdog):
                 try:
-                    _run(search, lambda: _must_stop(search, watcher, saved), old)
+                    _run(search, lambda: _must_stop(search, watchdog, saved), resumed)
                 except OSError as error:
                     search.communicator.abort(error)
-                    search.stopped = f"no room for more states in {folder()}: {error.strerror}"
+                    search.stopped = (
+                        f"cannot store more states in {spill_directory()}: {error.strerror}"
+                    )
                     search.violations, search.lost_successors = [], True
-                runs, violation = None, None
+                liveness, violation = None, None
                 if model.temporal_properties and not (search.violations or search.stopped):
-                    search.stopped = watcher.over_memory(graph_size(search.store))
+                    search.stopped = watchdog.over_memory(graph_size(search.store))
                 if model.temporal_properties and not (search.violations or search.stopped):
-                    watcher.limits, watcher.phase = replace(limits, states=None), "judging"
-                    runs, violation = check_liveness(search, watcher)
+                    watchdog.limits, watchdog.phase = replace(limits, states=None), "judging"
+                    liveness, violation = check_liveness(search, watchdog)
                 if search.stopped and saved and not search.lost_successors:
                     search.stopped = _save(search, saved) or search.stopped
                 count, nearest = (0, None) if violation else search.deadlocks()
-            run = None
+            trace = None
             if deadlock and nearest is not None:
-                run = trace_of(search, ViolationSite(0, nearest))
-            result = _result(search, watcher, compiled, runs, violation)
-            result = replace(result, deadlocks=count, deadlock=run)
+                trace = trace_of(search, ViolationSite(0, nearest))
+            result = _result(search, watchdog, compiled, liveness, violation)
+            result = replace(result, deadlocks=count, deadlock=trace)
             if not model.after_gst or result.violation or result.stopped:
                 return result
-            return _once_calm(search, result, limits)
+            return _check_after_gst(search, result, limits)
 
 
-def _once_calm(search: Search, result: Result, limits: Limits) -> Result:
-    """Go on with a calm network, in every state that was reached."""
+def _check_after_gst(search: Search, result: Result, limits: SearchLimits) -> Result:
+    """Check the properties after GST, which may occur in any reachable state."""
     reached: dict[GlobalState, int] = {}
 
     def starts() -> Iterator[GlobalState]:  # lazily, so that the limits apply
@@ -146,38 +144,38 @@ def _once_calm(search: Search, result: Result, limits: Limits) -> Result:
 def _directories(
     resume: Path | None, checkpoint: Path | None, seconds: float
 ) -> Iterator[tuple[Checkpoint | None, Checkpoint | None]]:
-    """Lock the directory to resume from and the one to save in; by default they are the same."""
+    """Lock the checkpoint directories to read and to write; by default they are the same."""
     with ExitStack() as stack:
-        old = stack.enter_context(closing(Checkpoint(resume, seconds))) if resume else None
-        saved = old
+        resumed = stack.enter_context(closing(Checkpoint(resume, seconds))) if resume else None
+        saved = resumed
         if checkpoint and not (resume and checkpoint.resolve() == resume.resolve()):
             saved = stack.enter_context(closing(Checkpoint(checkpoint, seconds)))
-            saved.claim()
-        yield old, saved
+            saved.require_empty()
+        yield resumed, saved
 
 
-def _must_stop(search: Search, watcher: Watch, saved: Checkpoint | None) -> str | None:
-    """Return why all parts of the search must stop, if they must; save it if it is time."""
-    told = search.communicator.all_gather((watcher(), bool(saved and saved.due())))
-    reason = next((reason for reason, _ in told if reason), None)
-    if saved and not reason and any(due for _, due in told):
+def _must_stop(search: Search, watchdog: Watchdog, saved: Checkpoint | None) -> str | None:
+    """Agree with all partitions on a reason to stop, if any; write a checkpoint if one is due."""
+    reports = search.communicator.all_gather((watchdog(), bool(saved and saved.due())))
+    reason = next((reason for reason, _ in reports if reason), None)
+    if saved and not reason and any(due for _, due in reports):
         return _save(search, saved)
     return reason
 
 
 def _save(search: Search, saved: Checkpoint) -> str | None:
-    """Save the search; return why it could not be saved, if so."""
+    """Write a checkpoint; return an error message if that fails."""
     try:
         saved.write(search)
     except OSError as error:
-        return f"cannot save the search in {saved.directory}: {error.strerror or error}"
+        return f"cannot write a checkpoint to {saved.directory}: {error.strerror or error}"
     return None
 
 
-def _run(search: Search, must_stop: Callable[[], str | None], old: Checkpoint | None) -> None:
-    """Search level by level, until all states are visited, one violates, or a limit is hit."""
-    if old:
-        old.read(search)
+def _run(search: Search, must_stop: Callable[[], str | None], resumed: Checkpoint | None) -> None:
+    """Search level by level until the frontier is empty, a property fails or a limit is hit."""
+    if resumed:
+        resumed.read(search)
         if search.check_saved() and not search.must_restart:
             return
     else:
@@ -193,20 +191,20 @@ def _run(search: Search, must_stop: Callable[[], str | None], old: Checkpoint | 
         search.finish_level(must_stop)
         if search.frontier and not (search.violations or search.stopped):
             search.stopped = must_stop()
-    if search.violations and search.must_restart:  # their paths are not in the tables any more
+    if search.violations and search.must_restart:  # the tables cannot reproduce their traces
         search.restart()
 
 
-def _reason_for_all(model: Model, *, deadlock: bool) -> str:
-    """Say why a reduced search would not do, if so."""
+def _unreduced_reason(model: Model, *, deadlock: bool) -> str:
+    """Return why partial-order reduction is unsound for this check, or an empty string."""
     if model.temporal_properties:
-        return f"{model.temporal_properties[0].name!r} is about whole runs"
+        return f"{model.temporal_properties[0].name!r} is a temporal property"
     if deadlock:
-        return "a dead end is wanted"
+        return "deadlock detection needs every state"
     if model.after_gst:
-        return "each of them may be the one in which the network becomes calm"
+        return "GST may occur in any state"
     if not model.network.can_defer_delivery:
-        return f"the bound {model.network.bound!r} counts messages that could be left waiting"
+        return f"the bound {model.network.bound!r} counts messages whose delivery would be deferred"
     return ""
 
 
@@ -217,86 +215,89 @@ class Interruptible(Protocol):
 
 
 @contextmanager
-def interruptible(watcher: Interruptible) -> Iterator[None]:
-    """Let Ctrl-C end the search after the current round; a second one ends it at once."""
+def interruptible(target: Interruptible) -> Iterator[None]:
+    """Make Ctrl-C stop the search after this superstep; a second one interrupts it at once."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
 
-    def interrupt(number: int, frame: object) -> None:  # noqa: ARG001 - a signal handler's form
-        watcher.interrupted = True
-        signal.signal(signal.SIGINT, before)
+    def interrupt(number: int, frame: object) -> None:  # noqa: ARG001 - a handler's signature
+        target.interrupted = True
+        signal.signal(signal.SIGINT, previous)
 
-    before = signal.signal(signal.SIGINT, interrupt)
+    previous = signal.signal(signal.SIGINT, interrupt)
     try:
         yield
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous)
 
 
 def _result(
     search: Search,
-    watcher: Watch,
+    watchdog: Watchdog,
     compiled: float,
-    runs: LivenessResult | None,
+    liveness: LivenessResult | None,
     violation: Violation | None,
 ) -> Result:
     model, store, tables = search.model, search.store, search.tables
-    components = sum(tables.native.component_counts)  # a trace makes more
-    finding = min(search.violations, key=lambda each: _order(search, each), default=None)
-    if finding and watcher.tell:
-        watcher.tell(watcher.progress("tracing"))
-    if finding:
-        prop = model.properties[finding.rank] if finding.rank >= 0 else None
-        violation = Violation.of(prop, trace_of(search, finding))
-    parts = search.communicator.all_gather(_Counts.of(search))
-    actions = np.sum([each.actions for each in parts], axis=0)
-    cuts = np.sum([each.cuts for each in parts], axis=0)
-    examples = {name: any(each.examples[name] for each in parts) for name in parts[0].examples}
+    components = sum(tables.native.component_counts)  # before tracing adds some
+    site = min(search.violations, key=lambda each: _order(search, each), default=None)
+    if site and watchdog.on_progress:
+        watchdog.on_progress(watchdog.progress("tracing"))
+    if site:
+        prop = model.properties[site.rank] if site.rank >= 0 else None
+        violation = Violation.of(prop, trace_of(search, site))
+    partitions = search.communicator.all_gather(_PartitionStats.of(search))
+    actions = np.sum([each.actions for each in partitions], axis=0)
+    pruned = np.sum([each.pruned for each in partitions], axis=0)
+    examples = {
+        name: any(each.examples[name] for each in partitions) for name in partitions[0].examples
+    }
     if tables.reduction.enabled:
-        for counts, more in zip(
-            (actions, cuts), tables.outcomes.coverage(tables.objects, tables.reduction), strict=True
-        ):
+        skipped = tables.outcomes.coverage(tables.objects, tables.reduction)
+        for counts, more in zip((actions, pruned), skipped, strict=True):
             counts[: len(more)] += more
     return Result(
         model=model.name,
         explorer="engine",
-        verdict=verdict_of(violation, search.stopped, examples, runs),
+        verdict=verdict_of(violation, search.stopped, examples, liveness),
         states=store.count,
         transitions=search.transitions,
         depth=search.deepest,
         violation=violation,
         stopped=search.stopped if not violation else None,
         examples=examples,
-        liveness=runs,
-        actions=_named(tables.objects.actions, actions),
+        liveness=liveness,
+        actions=_by_name(tables.objects.actions, actions),
         pruned={
-            name: int(cuts[number]) for number, name in enumerate(model.bound_names) if cuts[number]
+            name: int(pruned[number])
+            for number, name in enumerate(model.bound_names)
+            if pruned[number]
         },
         reduced=tables.reduction.enabled,
         unreduced_reason=tables.reduction.unreduced_reason,
         symmetry=tables.symmetry.order if tables.symmetry else 1,
         machines=search.communicator.count,
-        workers=sum(each.workers for each in parts),
-        seconds=watcher.seconds,
+        workers=sum(each.workers for each in partitions),
+        seconds=watchdog.seconds,
         compile_seconds=compiled,
         copies=tables.native.max_multiplicity(tables.delivery),
-        memory=sum(each.memory for each in parts),
-        disk=sum(each.disk for each in parts),
+        memory=sum(each.memory for each in partitions),
+        disk=sum(each.disk for each in partitions),
         tables=tables.memory,
         handler_calls=tables.handlers.count,
-        evaluations=sum(each.evaluations for each in parts),
+        evaluations=sum(each.evaluations for each in partitions),
         local_states=len(tables.objects.locals),
         components=components,
     )
 
 
 @dataclass(frozen=True, slots=True)
-class _Counts:
-    """What each part of a search counts for itself."""
+class _PartitionStats:
+    """The statistics of one partition."""
 
     actions: NDArray[np.int64]
-    cuts: NDArray[np.int64]
+    pruned: NDArray[np.int64]
     examples: dict[str, bool]
     workers: int
     memory: int
@@ -304,11 +305,11 @@ class _Counts:
     evaluations: int
 
     @classmethod
-    def of(cls, search: Search) -> "_Counts":
-        """Count for one part."""
+    def of(cls, search: Search) -> "_PartitionStats":
+        """Collect the statistics of the local partition."""
         return cls(
             actions=search.actions.sum(axis=0),
-            cuts=search.pruned.sum(axis=0),
+            pruned=search.pruned.sum(axis=0),
             examples=search.checker.examples,
             workers=search.workers,
             memory=search.store.memory,
@@ -317,14 +318,14 @@ class _Counts:
         )
 
 
-def _order(search: Search, finding: ViolationSite) -> tuple[int, int]:
-    """Prefer the first property, and then a state whose parts were found early: it is simpler."""
-    return finding.rank, int(search.ids(finding.state).sum())
+def _order(search: Search, site: ViolationSite) -> tuple[int, int]:
+    """Rank violations by property, then by how early their components were found (simpler)."""
+    return site.rank, int(search.ids(site.state).sum())
 
 
-def _named(names: list[str], counts: NDArray[np.int64]) -> dict[str, int]:
-    """Add up what was counted under each name."""
-    found = Counter[str]()
+def _by_name(names: list[str], counts: NDArray[np.int64]) -> dict[str, int]:
+    """Sum the counts by action name, omitting zeros."""
+    totals = Counter[str]()
     for name, count in zip(names, counts.tolist(), strict=False):
-        found[name] += count
-    return dict(+found)
+        totals[name] += count
+    return dict(+totals)

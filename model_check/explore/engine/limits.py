@@ -1,4 +1,4 @@
-"""Watching a search: its limits, its progress, and how much memory it takes."""
+"""Resource limits and progress reports of a search."""
 
 import time
 from collections.abc import Callable
@@ -10,29 +10,29 @@ from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED
 
-WATCH_SECONDS = 0.15
+POLL_SECONDS = 0.15
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Limits:
-    """When to stop; None means never."""
+class SearchLimits:
+    """The limits at which a search stops; None means unlimited."""
 
     states: int | None = None
     seconds: float | None = None
     memory: int | None = None  # bytes resident
 
 
-class Watch:
-    """Checks time and memory between rounds."""
+class Watchdog:
+    """Enforces the limits and reports progress, between supersteps."""
 
     def __init__(
         self,
         search: Search,
-        limits: Limits,
-        tell: Callable[[Progress], None] | None,
+        limits: SearchLimits,
+        on_progress: Callable[[Progress], None] | None,
     ) -> None:
         """Start the clock."""
-        self.search, self.limits, self.tell = search, limits, tell
+        self.search, self.limits, self.on_progress = search, limits, on_progress
         self.began = time.monotonic()
         self.interrupted, self.phase = False, "exploring"
         self._last = 0.0
@@ -40,11 +40,11 @@ class Watch:
 
     @property
     def seconds(self) -> float:
-        """The time since the start."""
+        """The elapsed time."""
         return time.monotonic() - self.began
 
     def __call__(self) -> str | None:
-        """Report progress from time to time; return why the search must stop, if it must."""
+        """Report progress if it is due, and return the reason to stop, if there is one."""
         limits, store = self.limits, self.search.store
         if self.interrupted or self.search.communicator.interrupted:
             return INTERRUPTED
@@ -52,15 +52,18 @@ class Watch:
             return f"reached {limits.states:,} states"
         if limits.seconds and self.seconds > limits.seconds:
             return f"reached {limits.seconds:g} seconds"
-        if self.seconds - self._last < WATCH_SECONDS:
+        if self.seconds - self._last < POLL_SECONDS:
             return None
         self._last = self.seconds
-        if self.tell:
-            self.tell(self.progress(self.phase, self._resident()))
+        if self.on_progress:
+            self.on_progress(self.progress(self.phase, self._resident()))
         return self.over_memory()
 
     def over_memory(self, size: int = 0) -> str | None:
-        """Return why ``size`` more bytes do not fit, even with the visited set on disk, if so."""
+        """Return the reason to stop if ``size`` more bytes would exceed the memory limit.
+
+        The visited set is first moved to disk, if that is necessary.
+        """
         limit, store = self.limits.memory, self.search.store
         if not limit or self._resident() + size <= limit:
             return None
@@ -70,7 +73,7 @@ class Watch:
         return self.over_memory(size)
 
     def _resident(self) -> int:
-        """Return the bytes of memory that cannot be had back from files."""
+        """Return the resident set size, after releasing the pages that are backed by files."""
         self.search.store.release()
         return int(self._process.memory_info().rss)
 

@@ -1,7 +1,7 @@
-"""Arrays in huge pages, or in files; and garbage.
+"""Memory management: arrays in huge pages or mapped files, and tuning of the garbage collector.
 
-A search accesses memory at random; with small pages, address translation would dominate. Pages are
-allocated when first touched, so unused capacity costs nothing.
+A search accesses memory at random, so with small pages TLB misses would dominate. Pages are
+allocated on first touch, so unused capacity costs nothing.
 """
 
 import gc
@@ -18,8 +18,8 @@ import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
 HUGE_PAGE = 1 << 21  # bytes
-LARGE = "/var/tmp"  # noqa: S108 - for large files: /tmp may be in memory
-MORE_GARBAGE = 30  # times as many new objects as usual before Python looks for cycles
+SPILL_DIRECTORY = "/var/tmp"  # noqa: S108 - /tmp may be a RAM disk
+GC_THRESHOLD_FACTOR = 30  # multiplies the garbage collector's first threshold
 _ADVICE = getattr(mmap, "MADV_HUGEPAGE", None)  # Linux
 
 
@@ -34,7 +34,7 @@ def zeros(count: int, dtype: DTypeLike) -> NDArray[Any]:
 
 
 def sparse(count: int, dtype: DTypeLike) -> NDArray[Any]:
-    """Return an array of zeros in small pages, of which only those written to take memory."""
+    """Return an array of zeros in small pages, which take memory only once they are written."""
     pages = mmap.mmap(-1, count * np.dtype(dtype).itemsize, access=mmap.ACCESS_COPY)
     if _ADVICE is not None:
         pages.madvise(mmap.MADV_NOHUGEPAGE)
@@ -42,57 +42,61 @@ def sparse(count: int, dtype: DTypeLike) -> NDArray[Any]:
 
 
 def grown(array: NDArray[Any], count: int) -> NDArray[Any]:
-    """Return a copy of ``array`` with room for ``count`` elements."""
+    """Return a copy of ``array``, padded with zeros to ``count`` elements."""
     bigger = zeros(count, array.dtype)
     bigger[: array.shape[0]] = array
     return bigger
 
 
-def folder() -> str:
-    """Return where files go: ``TMPDIR``, or a folder for large ones."""
-    return gettempdir() if "TMPDIR" in os.environ or not os.access(LARGE, os.W_OK) else LARGE
+def spill_directory() -> str:
+    """Return the directory for states that spill to disk: ``TMPDIR`` if set, else ``/var/tmp``."""
+    return (
+        gettempdir()
+        if "TMPDIR" in os.environ or not os.access(SPILL_DIRECTORY, os.W_OK)
+        else SPILL_DIRECTORY
+    )
 
 
-def nameless_file() -> IO[bytes]:
-    """Return a file that is gone when it is closed."""
-    return TemporaryFile(dir=folder())
+def spill_file() -> IO[bytes]:
+    """Return an anonymous temporary file in the spill directory."""
+    return TemporaryFile(dir=spill_directory())
 
 
 def in_file(file: IO[bytes], count: int, dtype: DTypeLike) -> NDArray[Any]:
-    """Return the content of ``file`` as an array, with room for so many elements."""
+    """Extend ``file`` to ``count`` elements, and map it as an array."""
     size = count * np.dtype(dtype).itemsize
-    if hasattr(os, "posix_fallocate"):  # it fails now if the disk is full, not when it is used
+    if hasattr(os, "posix_fallocate"):  # a full disk fails here, not on a later write
         os.posix_fallocate(file.fileno(), 0, size)
-    elif sys.platform != "win32":  # where mapping extends the file, and truncating would fail
+    elif sys.platform != "win32":  # on Windows, mapping the file extends it
         file.truncate(size)
     return np.frombuffer(mmap.mmap(file.fileno(), size), dtype, count)
 
 
 def release(array: NDArray[Any]) -> None:
-    """Let go of the memory of an array that is in a file, until it is used again."""
+    """Release the resident pages of a file-backed array; they are read again on demand."""
     if hasattr(mmap, "MADV_DONTNEED"):
         pages: Any = array.base
         pages.obj.madvise(mmap.MADV_DONTNEED)
 
 
-_one_at_a_time = Lock()
-_thresholds: list[tuple[int, int, int]] = []  # the usual ones, once for each search that is running
+_gc_lock = Lock()
+_thresholds: list[tuple[int, int, int]] = []  # the original ones, once per running search
 
 
 @contextmanager
-def rarely_collecting() -> Iterator[None]:
-    """Let Python look for garbage less often: a search keeps most of the objects that it makes.
+def infrequent_gc() -> Iterator[None]:
+    """Run the garbage collector less often, because most objects of a search stay alive.
 
-    Searches in several threads may overlap: after the last one, all is as it was before the first.
+    Searches in several threads may overlap. The last one to end restores the original thresholds.
     """
-    with _one_at_a_time:
-        first, *others = usual = _thresholds[0] if _thresholds else gc.get_threshold()
-        _thresholds.append(usual)
-        gc.set_threshold(MORE_GARBAGE * first, *others)
+    with _gc_lock:
+        first, *others = original = _thresholds[0] if _thresholds else gc.get_threshold()
+        _thresholds.append(original)
+        gc.set_threshold(GC_THRESHOLD_FACTOR * first, *others)
     try:
         yield
     finally:
-        with _one_at_a_time:
-            usual = _thresholds.pop()
+        with _gc_lock:
+            original = _thresholds.pop()
             if not _thresholds:
-                gc.set_threshold(*usual)
+                gc.set_threshold(*original)

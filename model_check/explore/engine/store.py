@@ -19,8 +19,8 @@ from paxiom.model_check.explore.engine.kernel.maps import mix
 from paxiom.model_check.explore.engine.memory import (
     grown,
     in_file,
-    nameless_file,
     release,
+    spill_file,
     zeros,
 )
 
@@ -127,7 +127,7 @@ class Shard:
         if size <= MANY:
             self.words = grown(before, size)
             return
-        is_there, self.file = self.file is not None, self.file or nameless_file()
+        is_there, self.file = self.file is not None, self.file or spill_file()
         self.words = in_file(self.file, size, np.uint64)
         if not is_there:
             self.words[: len(before)] = before
@@ -298,7 +298,7 @@ class Store:
     def _bytes(self, size: int) -> NDArray[np.uint8]:
         if not self.on_disk:
             return zeros(size, np.uint8)
-        with nameless_file() as file:
+        with spill_file() as file:
             return in_file(file, size, np.uint8)
 
     def restore(self, shard: Shard, words: NDArray[np.uint64]) -> None:

@@ -1,7 +1,7 @@
 """Simulation: random walks from the initial state, for state spaces too large to exhaust.
 
-The result depends on the numbers of walks, depth, seed and rarity, but not on the number of
-workers; unless a time limit or Ctrl-C ends it early.
+The result is determined by the model and the parameters of the walks. It does not depend on the
+number of workers, unless a time limit or Ctrl-C ends the simulation early.
 """
 
 import os
@@ -16,13 +16,19 @@ import psutil
 from paxiom.model_check.explore.engine.compiling import prepare
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
-from paxiom.model_check.explore.engine.limits import WATCH_SECONDS
+from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.engine.tables.native import TablesFullError
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shortened
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.explore.simulation import SimulationResult
-from paxiom.model_check.explore.walks.walkers import Batch, Counts, Found, Ground, global_states_of
+from paxiom.model_check.explore.walks.walkers import (
+    ViolatingWalk,
+    WalkBatch,
+    WalkCoverage,
+    WalkTables,
+    global_states_of,
+)
 from paxiom.model_check.model.model import MAX_COUNT, Model, reject_temporal
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -33,16 +39,16 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.semantics.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import replay
 
-FIRST_BATCH, LARGEST_BATCH = 64, 4096  # walks at a time: few while the tables are empty
-BATCH_STEPS = 1 << 20  # about as many as one batch may take
-MOST_TABLES = 1 << 28  # bytes: larger tables are forgotten between two batches
-MOST_RARITY = 1_000  # with more, 32 random bits would not do for a choice
-STRIDE = np.uint64(0xD1342543DE82EF95)  # between keys; odd, and unlike GOLDEN
+INITIAL_BATCH, MAX_BATCH = 64, 4096  # walks per batch; start small while the cache is cold
+BATCH_STEPS = 1 << 20  # the approximate limit of steps per batch
+MAX_TABLE_BYTES = 1 << 28  # bytes: larger tables are reset between batches
+MAX_RARITY = 1_000  # the 32 random bits of a choice would not suffice for more
+STRIDE = np.uint64(0xD1342543DE82EF95)  # between keys; odd, and different from GOLDEN
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Limits:
-    """The extent of a simulation; ``seconds`` None means no time limit."""
+class WalkLimits:
+    """The parameters of a simulation; ``seconds`` None means no time limit."""
 
     walks: int
     depth: int  # steps of one walk
@@ -51,15 +57,15 @@ class Limits:
     seconds: float | None = None
 
     def __post_init__(self) -> None:
-        """Refuse numbers out of range."""
-        for name, most in (("walks", None), ("depth", MAX_COUNT), ("rarity", MOST_RARITY)):
+        """Reject values that are out of range."""
+        for name, limit in (("walks", None), ("depth", MAX_COUNT), ("rarity", MAX_RARITY)):
             value = getattr(self, name)
             if value < 1:
                 raise ValueError(f"{name}={value}: must be at least 1")
-            if most and value > most:
-                raise ValueError(f"{name}={value}: must be at most {most}")
+            if limit and value > limit:
+                raise ValueError(f"{name}={value}: must be at most {limit}")
         if not 0 <= self.seed < 1 << 64:
-            raise ValueError(f"seed={self.seed}: a seed is a whole number from 0 to 2**64 - 1")
+            raise ValueError(f"seed={self.seed}: a seed is an integer from 0 to 2**64 - 1")
 
 
 def simulate(
@@ -73,13 +79,12 @@ def simulate(
     max_seconds: float | None = None,
     on_progress: Callable[[Progress], None] | None = None,
 ) -> SimulationResult:
-    """Walk through ``model`` at random, ``walks`` times, up to ``depth`` steps each time.
+    """Run ``walks`` random walks of up to ``depth`` steps each through ``model``.
 
-    Each step is chosen among all possible ones: every outcome of every event, as the explorers
-    count them. Steps in which a fault strikes, a message is lost or nothing changes are ``rarity``
-    times rarer than others, so 1 means uniformly. The simulation ends after the first batch of
-    walks with a violation; the trace is that of the shortest such walk, without the steps that it
-    does not need. ``on_progress`` receives the progress a few times per second.
+    Each step is drawn from all enabled transitions. Faults, message losses and stuttering steps
+    have ``1 / rarity`` times the weight of other steps, so 1 gives a uniform choice. The simulation
+    ends after the first batch of walks that finds a violation. The counterexample is the shortest
+    violating walk of that batch, after shrinking. ``on_progress`` is called a few times per second.
 
     Without a violation the verdict is PASSED, never HOLDS, so the result is always falsy. It is
     INCOMPLETE if ``max_seconds`` or Ctrl-C ends the walks early, or if none of them satisfies some
@@ -88,7 +93,7 @@ def simulate(
     Raises ValueError for numbers out of range, and ModelError as ``explore`` does.
     """
     reject_temporal(model, "random walks")
-    limits = Limits(walks=walks, depth=depth, seed=seed, rarity=rarity, seconds=max_seconds)
+    limits = WalkLimits(walks=walks, depth=depth, seed=seed, rarity=rarity, seconds=max_seconds)
     began = time.monotonic()
     prepare(lambda: on_progress(Progress("compiling")) if on_progress else None)
     compiled = time.monotonic() - began
@@ -105,7 +110,7 @@ class Simulator:
     def __init__(
         self,
         model: Model,
-        limits: Limits,
+        limits: WalkLimits,
         workers: int,
         on_progress: Callable[[Progress], None] | None,
     ) -> None:
@@ -118,7 +123,7 @@ class Simulator:
         self.began, self._reported = time.monotonic(), 0.0
         self.interrupted = False
         self.pool = ThreadPoolExecutor(workers)
-        self.ground, self.counts = Ground(model, limits.rarity), Counts(model, workers)
+        self.shared, self.coverage = WalkTables(model, limits.rarity), WalkCoverage(model, workers)
         self.ended = self.stuck = self.deepest = 0
         self.stopped: str | None = None
         self.violation: Violation | None = None
@@ -126,88 +131,90 @@ class Simulator:
 
     @property
     def seconds(self) -> float:
-        """The time since the start."""
+        """The elapsed time."""
         return time.monotonic() - self.began
 
     def run(self) -> None:
-        """Walk in batches, until there is a violation or a reason to stop."""
-        if ranks := self.ground.violated_at_start():
-            self.violation = self._violation(Found(0, by_step=False, rank=min(ranks), key=0))
-        walks, depth, begun, size = self.limits.walks, self.limits.depth, 0, FIRST_BATCH
+        """Run batches of walks until all are done, one finds a violation, or a limit is hit."""
+        if ranks := self.shared.violated_at_start():
+            self.violation = self._violation(
+                ViolatingWalk(0, by_step=False, rank=min(ranks), key=0)
+            )
+        walks, depth, begun, size = self.limits.walks, self.limits.depth, 0, INITIAL_BATCH
         while begun < walks and not (self.violation or self.stopped):
-            if self.ground.tables.memory > MOST_TABLES:
-                self.ground = self.ground.reset()
+            if self.shared.tables.memory > MAX_TABLE_BYTES:
+                self.shared = self.shared.reset()
             size = min(size, walks - begun, max(1, BATCH_STEPS // depth))
             keys = np.arange(begun, begun + size, dtype=np.uint64) * STRIDE + self._key
-            self._walk(Batch(self.ground, self.counts, keys, depth))
-            begun, size = begun + size, min(4 * size, LARGEST_BATCH)
+            self._walk(WalkBatch(self.shared, self.coverage, keys, depth))
+            begun, size = begun + size, min(4 * size, MAX_BATCH)
 
-    def _walk(self, batch: Batch) -> None:
+    def _walk(self, batch: WalkBatch) -> None:
         """Complete one batch, and turn its shortest violation into a trace."""
         try:
             while not (batch.is_over or self.stopped):
-                batch.round(self.pool, self.workers, lambda: self._reason_to_stop() is not None)
+                batch.superstep(self.pool, self.workers, lambda: self._reason_to_stop() is not None)
                 self.stopped = self._reason_to_stop()
                 self._report(batch)
         except TablesFullError as error:
             self.stopped = str(error)
         self.ended, self.stuck = self.ended + batch.ended, self.stuck + batch.stuck
         self.deepest = max(self.deepest, batch.deepest)
-        self.counts.collect(self.ground.tables.objects.actions)
-        if batch.found:
-            self.violation = self._violation(min(batch.found))
+        self.coverage.collect(self.shared.tables.objects.actions)
+        if batch.violations:
+            self.violation = self._violation(min(batch.violations))
 
     def _reason_to_stop(self) -> str | None:
         if self.interrupted:
             return INTERRUPTED
-        most = self.limits.seconds
-        return f"reached {most:g} seconds" if most and self.seconds > most else None
+        limit = self.limits.seconds
+        return f"reached {limit:g} seconds" if limit and self.seconds > limit else None
 
-    def _report(self, batch: Batch) -> None:
-        """Report progress now and then."""
+    def _report(self, batch: WalkBatch) -> None:
+        """Report progress if it is due."""
         seconds = self.seconds
-        if self.on_progress and seconds - self._reported > WATCH_SECONDS:
+        if self.on_progress and seconds - self._reported > POLL_SECONDS:
             self._reported = seconds
             self.on_progress(
                 Progress(
                     "walking",
                     walks=self.ended + batch.ended,
-                    steps=self.counts.steps,
+                    steps=self.coverage.steps,
                     depth=max(self.deepest, batch.deepest),
                     memory=psutil.Process().memory_info().rss,
                 )
             )
 
-    def _violation(self, found: Found) -> Violation:
-        """Turn a walk into a trace that is as short as possible."""
+    def _violation(self, walk: ViolatingWalk) -> Violation:
+        """Replay a violating walk through the handlers, and shrink its trace."""
         if self.on_progress:
             self.on_progress(Progress("tracing"))
-        model, global_states = self.model, global_states_of(self.ground, found.key, found.length)
+        model, global_states = self.model, global_states_of(self.shared, walk.key, walk.length)
         for local in global_states[-1].locals:  # the walk may have ended because observe= raises
             observation(model, local)
-        path = _direct(global_states[:-1] if found.by_step else global_states)
+        path = _without_cycles(global_states[:-1] if walk.by_step else global_states)
         goals = [_reaches(state) for state in path[1:]]
-        if found.by_step:
+        if walk.by_step:
             goals.append(_violates(model, global_states[-1]))
         trace = replay(model, goals)
-        prop = None if found.by_step else model.properties[found.rank]
-        if found.by_step and trace.steps[-1].target:
+        prop = None if walk.by_step else model.properties[walk.rank]
+        if walk.by_step and trace.steps[-1].target:
             before = trace.steps[-2].target if len(trace) > 1 else trace.initial
             assert before is not None
             prop = violated_by_step(model, before, trace.steps[-1])[0]
         return shortened(model, Violation.of(prop, trace))
 
-    def _why_incomplete(self) -> str | None:
+    def _incomplete_reason(self) -> str | None:
         if self.ended < self.limits.walks:
             return self.stopped
-        missed = [repr(name) for name, seen in self.ground.checker.examples.items() if not seen]
+        missed = [repr(name) for name, seen in self.shared.checker.examples.items() if not seen]
         return f"no walk reached {', '.join(missed)}" if missed else None
 
     def result(self, compiled: float) -> SimulationResult:
         """Return the result."""
-        limits, tables = self.limits, self.ground.tables
-        states, exact = self.counts.distinct()
-        stopped = self._why_incomplete()
+        limits, tables = self.limits, self.shared.tables
+        states, exact = self.coverage.distinct()
+        stopped = self._incomplete_reason()
         verdict = Verdict.INCOMPLETE if stopped else Verdict.PASSED
         return SimulationResult(
             model=self.model.name,
@@ -217,22 +224,22 @@ class Simulator:
             stopped=None if self.violation else stopped,
             states=max(states, 1),
             exact=exact,
-            transitions=self.counts.steps,
+            transitions=self.coverage.steps,
             depth=self.deepest,
             walks=self.ended,
             stuck=self.stuck,
             limit=limits.depth,
             seed=limits.seed,
             rarity=limits.rarity,
-            examples=dict(self.ground.checker.examples),
-            actions=dict(self.counts.actions),
-            pruned=self.counts.cuts,
+            examples=dict(self.shared.checker.examples),
+            actions=dict(self.coverage.actions),
+            pruned=self.coverage.pruned,
             workers=self.workers,
             seconds=self.seconds,
             compile_seconds=compiled,
             tables=tables.memory,
             handler_calls=tables.handlers.count,
-            local_states=len(self.ground.locals.known),
+            local_states=len(self.shared.locals.known),
             components=sum(tables.native.component_counts),
         )
 
@@ -245,15 +252,15 @@ def _reaches(goal: GlobalState) -> Goal:
 
 
 def _violates(model: Model, goal: GlobalState) -> Goal:
-    """Return the goal of raising, or of reaching ``goal`` while violating a step property."""
+    """Match a step that raises, or that reaches ``goal`` and violates an action property."""
     return lambda state, step: (
         step.outcome.error is not None
         or (step.target == goal and bool(violated_by_step(model, state, step)))
     )
 
 
-def _direct(global_states: list[GlobalState]) -> list[GlobalState]:
-    """Remove the detours that lead back to where they began."""
+def _without_cycles(global_states: list[GlobalState]) -> list[GlobalState]:
+    """Remove the cycles from a path."""
     path: dict[GlobalState, None] = {}  # in the order of the walk
     for state in global_states:
         while state in path:

@@ -1,4 +1,4 @@
-"""Checkpoints: a killed search goes on where it was."""
+"""Checkpoints: a killed search resumes where it stopped."""
 
 import errno
 import json
@@ -36,7 +36,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine import limits
 from paxiom.model_check.protocols.paxos.model import paxos
 
-limits.WATCH_SECONDS = 0  # save after every round
+limits.POLL_SECONDS = 0  # save after every superstep
 saves = []
 
 def kill(event, arguments):
@@ -51,7 +51,7 @@ explore(paxos(ballots=2, value_count=1), checkpoint=Path(sys.argv[1]), checkpoin
 
 KILLABLE = "paxos --ballots 3 --values 1 --no-reduction --no-symmetry --json"
 
-# Everything that may be listed in the order of a set: timers, receivers, messages.
+# Timers, receivers and messages all come in the iteration order of a set.
 SETS = """
 import sys
 from pathlib import Path
@@ -71,8 +71,8 @@ class Greeting(Protocol):
         return {frozenset({word, "all"}) for word in self.words} if state < 1 else ()
 
     def fire(self, state, timer):
-        broadcast_types = [Send(node, timer) for node in frozenset(self.nodes)]
-        return Step(1, (*broadcast_types, *(Send(self.nodes[0], word) for word in self.words)))
+        broadcast = [Send(node, timer) for node in frozenset(self.nodes)]
+        return Step(1, (*broadcast, *(Send(self.nodes[0], word) for word in self.words)))
 
     def receive(self, state, source, message):
         return Step(2)
@@ -93,7 +93,7 @@ def test_a_resumed_search_has_the_result_of_an_uninterrupted_one(
     symmetry: bool,  # noqa: FBT001
     reduce: bool,  # noqa: FBT001
 ) -> None:
-    """Same counts, same trace, whatever the level the first part stopped in."""
+    """The counts and the trace are the same, at whichever level the search was stopped."""
     model = paxos(protocol=IgnoresReportedVotes, nodes=nodes, ballots=2)
     search = partial(explore, model, symmetry=symmetry, reduce=reduce)
     uninterrupted = search()
@@ -107,8 +107,8 @@ def test_a_resumed_search_has_the_result_of_an_uninterrupted_one(
 
 
 @pytest.mark.thorough
-def test_a_resumed_search_knows_that_it_must_start_again(tmp_path: Path) -> None:
-    """It was saved after leaving out a message that turned out to matter."""
+def test_a_resumed_search_restarts_after_a_misspeculation(tmp_path: Path) -> None:
+    """The checkpoint is written after an eliminated message has turned out to be live."""
     model = raft(nodes=2)
     explore(model, max_states=50, checkpoint=tmp_path)
 
@@ -117,7 +117,7 @@ def test_a_resumed_search_knows_that_it_must_start_again(tmp_path: Path) -> None
 
 @pytest.mark.thorough
 def test_a_killed_search_can_be_resumed(tmp_path: Path) -> None:
-    """SIGKILL in the middle of a save leaves the checkpoint before it whole."""
+    """SIGKILL while a checkpoint is being written leaves the previous one intact."""
     ran = subprocess.run([sys.executable, "-c", KILLED, str(tmp_path)], check=False)  # noqa: S603
     model = paxos(ballots=2, value_count=1)
 
@@ -132,10 +132,10 @@ def test_a_search_survives_a_hundred_kills(tmp_path: Path) -> None:
     while kills < 100:
         saved = tmp_path / str(len(finished))
         how = "--resume" if (saved / MANIFEST).exists() else "--checkpoint"
-        words = ("check", *KILLABLE.split(), how, str(saved), "--checkpoint-seconds", "0.1")
+        args = ("check", *KILLABLE.split(), how, str(saved), "--checkpoint-seconds", "0.1")
         seed = {"PYTHONHASHSEED": str(kills)}
         with subprocess.Popen(  # noqa: S603 - our own command
-            [*COMMAND, *words], env=os.environ | seed, stdout=subprocess.PIPE
+            [*COMMAND, *args], env=os.environ | seed, stdout=subprocess.PIPE
         ) as process:
             try:
                 out, _ = process.communicate(timeout=moments.uniform(1, 5))
@@ -154,7 +154,7 @@ def test_a_search_survives_a_hundred_kills(tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 def test_a_search_can_be_interrupted_repeatedly(tmp_path: Path) -> None:
-    """Each part goes on where the last one stopped, saving to the same place."""
+    """Each search resumes the previous one, and writes to the same directory."""
     model = paxos(ballots=2)
     explore(model, max_states=100, reduce=False, checkpoint=tmp_path)
     for states in (1_000, 10_000, 40_000):
@@ -165,7 +165,7 @@ def test_a_search_can_be_interrupted_repeatedly(tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 def test_a_checkpoint_can_be_resumed_under_another_hash_seed(tmp_path: Path) -> None:
-    """The order of sets depends on it."""
+    """The hash seed determines the iteration order of sets."""
 
     def run(seed: str, *arguments: str) -> str:
         return subprocess.run(  # noqa: S603 - our own interpreter
@@ -184,7 +184,7 @@ def test_a_checkpoint_can_be_resumed_under_another_hash_seed(tmp_path: Path) -> 
 
 @pytest.mark.thorough
 def test_an_old_checkpoint_is_not_overwritten(tmp_path: Path) -> None:
-    """A new search in its directory is refused."""
+    """A new search in the same directory is rejected."""
     explore(paxos(ballots=2), max_states=100, checkpoint=tmp_path)
 
     with pytest.raises(ModelError, match="already holds a checkpoint"):
@@ -192,8 +192,8 @@ def test_an_old_checkpoint_is_not_overwritten(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-def test_resuming_another_model_is_refused(tmp_path: Path) -> None:
-    """Other bounds make another model."""
+def test_resuming_another_model_is_rejected(tmp_path: Path) -> None:
+    """Different bounds count as a different model."""
     explore(paxos(ballots=2), max_states=100, checkpoint=tmp_path)
 
     with pytest.raises(ModelError, match="for another model, other bounds"):
@@ -201,7 +201,7 @@ def test_resuming_another_model_is_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-def test_resuming_a_changed_protocol_is_refused(tmp_path: Path) -> None:
+def test_resuming_a_changed_protocol_is_rejected(tmp_path: Path) -> None:
     """The handlers are called again and must return the same results."""
     explore(paxos(ballots=2), max_states=50_000, reduce=False, checkpoint=tmp_path)
     right = IgnoresReportedVotes.__repr__
@@ -216,8 +216,8 @@ def test_resuming_a_changed_protocol_is_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-def test_a_damaged_checkpoint_is_refused(saved: Path) -> None:
-    """Whatever happens to a file, it is refused, and no count is ever wrong."""
+def test_a_damaged_checkpoint_is_rejected(saved: Path) -> None:
+    """A flipped bit, truncation or deletion of any file is detected."""
     manifest = saved / "manifest.json"
     patterns = ("states-*", "tables-*")
     largest = (max(saved.glob(each), key=lambda path: path.stat().st_size) for each in patterns)
@@ -266,8 +266,8 @@ def small(counts: tuple[int, ...]) -> bool:
 
 
 @always(Subject.NODES)
-def apart(counts: tuple[int, ...]) -> bool:
-    """Never are both nodes at 3."""
+def not_both_three(counts: tuple[int, ...]) -> bool:
+    """The nodes are never both at 3."""
     return counts != (3, 3)
 
 
@@ -295,7 +295,7 @@ def grid(*properties: Property, observe: Callable[[int], int] = int) -> Model:
 
 @pytest.fixture
 def saved(tmp_path: Path) -> Path:
-    """A search of the grid that holds so far, ten steps deep."""
+    """A checkpoint of the grid at depth 10, without a violation so far."""
     result = explore(grid(), max_states=60, checkpoint=tmp_path)
 
     assert result.verdict is Verdict.INCOMPLETE
@@ -305,15 +305,15 @@ def saved(tmp_path: Path) -> Path:
 @pytest.mark.parametrize(
     "model",
     [
-        grid(apart),
+        grid(not_both_three),
         grid(small, below),
-        grid(started, apart, small),
+        grid(started, not_both_three, small),
         grid(replace(small, predicate=lambda counts: sum(counts) != 7)),
         grid(replace(started, name="small")),
         grid(Property("small", "All are 0.", Kind.ALWAYS, Subject.NODE, lambda count: count < 1)),
     ],
 )
-def test_resuming_evaluates_state_properties_again(saved: Path, model: Model) -> None:
+def test_resuming_checks_the_invariants_again(saved: Path, model: Model) -> None:
     resumed, fresh = explore(model, resume=saved), explore(model)
 
     assert resumed.verdict is fresh.verdict
@@ -333,12 +333,12 @@ def test_resuming_evaluates_state_properties_again(saved: Path, model: Model) ->
         grid(observe=lambda count: count // 2),
     ],
 )
-def test_a_changed_step_property_is_refused(saved: Path, model: Model) -> None:
+def test_a_changed_action_property_is_rejected(saved: Path, model: Model) -> None:
     with pytest.raises(ModelError, match="has changed since the checkpoint"):
         explore(model, resume=saved)
 
 
-def test_a_checkpoint_of_another_version_or_symmetry_is_refused(
+def test_a_checkpoint_of_another_version_or_symmetry_is_rejected(
     saved: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with pytest.raises(ModelError, match="for another model, other bounds or another symmetry"):
@@ -346,6 +346,19 @@ def test_a_checkpoint_of_another_version_or_symmetry_is_refused(
     monkeypatch.setattr(checkpoint, "ENGINE", "another")
     with pytest.raises(ModelError, match="another version of paxiom"):
         explore(grid(), resume=saved)
+
+
+def test_a_checkpoint_of_another_version_is_left_untouched(
+    saved: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Even if its writer was killed before it could rename the new manifest."""
+    (saved / MANIFEST).rename(saved / checkpoint.NEW_MANIFEST)
+    before = {path: path.read_bytes() for path in saved.iterdir()}
+    monkeypatch.setattr(checkpoint, "ENGINE", "another")
+    with pytest.raises(ModelError, match="another version of paxiom"):
+        explore(grid(), resume=saved)
+
+    assert {path: path.read_bytes() for path in saved.iterdir()} == before
 
 
 def test_only_one_search_at_a_time_can_use_a_directory(saved: Path) -> None:

@@ -9,7 +9,7 @@ import pytest
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.engine.memory import rarely_collecting
+from paxiom.model_check.explore.engine.memory import infrequent_gc
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Delivery, Faults, Network
@@ -71,8 +71,8 @@ def test_two_phase_commit(managers: int) -> None:
 def test_the_number_of_states_of_paxos_is_a_power(ballots: int) -> None:
     """Every state is reached by running the ballots one after the other, so their counts multiply.
 
-    An acceptor ignores what is below its promise, and what it ignores stays in flight; so a state
-    is known from how far each ballot has got, and each combination can be had in ballot order.
+    An acceptor ignores messages below its promise, and those stay in flight. So a state is
+    determined by the progress of each ballot, and every combination is reachable in ballot order.
     """
     one = reference.explore(paxos(ballots=1)).states
 
@@ -90,7 +90,7 @@ def test_three_ballots_of_one_value() -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("symmetry", [True, False])
 def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # noqa: FBT001 - parametrised
-    """One or two threads: the same result to the last number, the same trace."""
+    """One or two threads: identical counts and an identical trace."""
     model = paxos(protocol=IgnoresReportedVotes, ballots=2)
     one, two = (
         explore(model, workers=workers, symmetry=symmetry, reduce=False) for workers in (1, 2)
@@ -102,7 +102,7 @@ def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # n
 
 @pytest.mark.thorough
 def test_a_limit_makes_the_search_incomplete() -> None:
-    """A search cut short claims nothing."""
+    """A search that stops at a limit does not report HOLDS."""
     result = explore(paxos(ballots=2), max_states=1_000, reduce=False)
 
     assert result.verdict is Verdict.INCOMPLETE
@@ -115,7 +115,7 @@ def test_a_limit_makes_the_search_incomplete() -> None:
     [({"max_seconds": 1e-9}, "1e-09 seconds"), ({"max_memory": 1}, "memory")],
 )
 def test_time_and_memory_are_limits_too(limit: dict[str, float], reason: str) -> None:
-    """Either is noticed between two rounds of the search."""
+    """Both are checked between supersteps."""
     result = explore(paxos(ballots=3, value_count=1), **limit, reduce=False)  # type: ignore[arg-type]
 
     assert result.verdict is Verdict.INCOMPLETE
@@ -125,39 +125,39 @@ def test_time_and_memory_are_limits_too(limit: dict[str, float], reason: str) ->
 
 @pytest.mark.thorough
 def test_a_violation_takes_precedence_over_a_limit_on_the_same_level() -> None:
-    """What was found was found, however the search ended."""
+    """A violation is reported even if the search also reached a limit."""
     model = paxos(protocol=IgnoresReportedVotes, nodes=2, ballots=2)
-    whole = explore(model, reduce=False)
-    cut = explore(model, max_states=whole.states, reduce=False)
+    unlimited = explore(model, reduce=False)
+    limited = explore(model, max_states=unlimited.states, reduce=False)
 
-    assert cut.verdict is Verdict.VIOLATED
-    assert len(cut.violation.trace) == len(whole.violation.trace)  # type: ignore[union-attr]
+    assert limited.verdict is Verdict.VIOLATED
+    assert len(limited.violation.trace) == len(unlimited.violation.trace)  # type: ignore[union-attr]
 
 
 def test_progress_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The watcher sees the search grow."""
-    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.WATCH_SECONDS", 0)
-    told: list[Progress] = []
-    explore(paxos(ballots=2, value_count=1), on_progress=told.append, reduce=False)
+    """The reported state counts never decrease."""
+    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
+    reports: list[Progress] = []
+    explore(paxos(ballots=2, value_count=1), on_progress=reports.append, reduce=False)
 
-    states = [each.states for each in told if each.phase == "exploring"]
+    states = [each.states for each in reports if each.phase == "exploring"]
     assert states == sorted(states)
     assert states[-1] > 0
 
 
 def test_overlapping_searches_leave_garbage_collection_as_it_was() -> None:
     """A search in one thread may end before or after another one that began later."""
-    usual, one, other = gc.get_threshold(), ExitStack(), ExitStack()
+    original, one, other = gc.get_threshold(), ExitStack(), ExitStack()
 
-    one.enter_context(rarely_collecting())
+    one.enter_context(infrequent_gc())
     during = gc.get_threshold()
-    other.enter_context(rarely_collecting())
-    assert gc.get_threshold() == during != usual
+    other.enter_context(infrequent_gc())
+    assert gc.get_threshold() == during != original
     one.close()
     assert gc.get_threshold() == during
     other.close()
 
-    assert gc.get_threshold() == usual
+    assert gc.get_threshold() == original
 
 
 @pytest.mark.thorough

@@ -13,14 +13,14 @@ from support.agreement import essence, exhausted
 from support.random.protocols import random_models
 from support.symmetric import canonical_orbit_count, reachable_states
 
-MOST_STATES = 2_000
+MAX_STATES = 2_000
 
 
 @pytest.mark.thorough
 @given(random_models())
 def test_engine_and_reference_agree(model: Model) -> None:
     """States, transitions, depth, actions, cuts, examples, verdict, property, length."""
-    oracle = reference.explore(model, max_states=MOST_STATES)
+    oracle = reference.explore(model, max_states=MAX_STATES)
     assume(exhausted(oracle))
 
     assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
@@ -31,9 +31,9 @@ def test_engine_and_reference_agree(model: Model) -> None:
 def test_symmetry_visits_one_state_of_each_orbit(model: Model) -> None:
     """The count is that of the orbits, found by brute force; the verdict does not change.
 
-    Representatives are found both ways: as in small groups, and as in large ones.
+    Both canonicalizations are tested: trying every permutation, and colour refinement.
     """
-    oracle = reference.explore(model, max_states=MOST_STATES)
+    oracle = reference.explore(model, max_states=MAX_STATES)
     assume(exhausted(oracle))
     result = explore(model, reduce=False)
     with patch.object(images, "SMALL_GROUP_THRESHOLD", 0):

@@ -3,7 +3,7 @@
 TLC's figures are distinct states of the TLA+ module Paxos (github.com/tlaplus/Examples,
 specifications/Paxos). That of one acceptor, one value and two ballots is published there, in
 manifest.json, with 82 states generated and a depth of 9: TLC counts the initial state as generated,
-and of the deepest run the states, not the steps. The others are from running TLC (tlaplus/tlaplus
+and its depth counts states rather than steps. The others are from running TLC (tlaplus/tlaplus
 cc6b616) on the module as of 32a32c7, down to Spec.
 """
 
@@ -46,7 +46,7 @@ LARGE: dict[Size, int] = {
 
 
 def deepest(size: Size) -> int:
-    """Count the steps of a longest run in which each does something new: all that can be done.
+    """Count the steps of a longest behaviour without stuttering.
 
     A 1a and a 2a of each ballot, and of each acceptor a 1b and a 2b.
     """
@@ -77,7 +77,7 @@ def test_both_explorers_find_the_states_that_tlc_finds(explore: Explore, size: S
 
 @both_explorers
 def test_steps_and_depth_are_the_published_ones(explore: Explore) -> None:
-    """Of more quorums, a step counts once for each by us, and not always by TLC."""
+    """With several quorums we count a step once per quorum, which TLC does not always do."""
     found = explore(model((1, 1, 2, 1)))
 
     assert found.transitions + 1 == 82

@@ -1,4 +1,4 @@
-"""MongoDB's reconfiguration, as its TLA+ specification has it, against TLC.
+"""MongoDB's reconfiguration, as in its TLA+ specification, against TLC.
 
 TLC's figures: the specification at 05178a7 under the tools at tlaplus/tlaplus cc6b616, built from
 source and run with one worker on 2026-12-23. A wrapper module lets all servers begin as members.
@@ -32,7 +32,7 @@ def test_three_servers_as_tlc_counts_them() -> None:
     ("terms", "versions", "counts"),
     [(3, 2, Counts(6_304, 50_197, 12)), (2, 3, Counts(5_977, 46_357, 12))],
 )
-def test_more_of_it_as_tlc_counts_it(terms: int, versions: int, counts: Counts) -> None:
+def test_larger_bounds_as_tlc_counts_them(terms: int, versions: int, counts: Counts) -> None:
     assert as_tlc_counts(explore(logless(3, terms, versions), reduce=False)) == counts
 
 

@@ -52,7 +52,7 @@ def test_peak_memory_stays_near_the_limit(shape: dict[str, object], verdict: str
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("search", ["paxos --reference", "raft-elections --nodes 4"])
-def test_searches_in_plain_python_have_the_limit_too(paxiom: Run, search: str) -> None:
+def test_the_reference_explorer_respects_the_memory_limit(paxiom: Run, search: str) -> None:
     ran = paxiom("check", *search.split(), "--max-memory", "10MB")
 
     assert ran.code == 3

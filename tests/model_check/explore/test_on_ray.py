@@ -1,4 +1,4 @@
-"""Searches on a cluster of Ray, with two simulated machines."""
+"""Searches on a Ray cluster, with two simulated machines."""
 
 import os
 from collections.abc import Iterator
@@ -16,15 +16,15 @@ from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
+from support.actors import comparable
 from support.command import refused, spawn
-from support.parts import comparable
 from support.tools import missing
 
 pytestmark = pytest.mark.thorough
 
 
 class Forgetful(Paxos):
-    """A proposer that ignores earlier votes; the machines get it with the model."""
+    """A proposer that ignores earlier votes; its code is sent to the machines with the model."""
 
     def value_to_propose(self, proposer: Proposer) -> Any:
         return proposer.value
@@ -32,8 +32,8 @@ class Forgetful(Paxos):
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Any]:
-    """Start two machines on this one."""
-    os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # else it leaves 127.0.0.1, and hangs
+    """Start two simulated machines on this host."""
+    os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # keeps Ray on 127.0.0.1; else it hangs
     os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
     try:
         import ray  # noqa: PLC0415 - an extra
@@ -71,27 +71,27 @@ def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
     def watch(progress: Progress) -> None:
         phases.append(progress.phase)
         if progress.states > 1_000 and not any("lost" in phase for phase in phases):
-            parts = [
+            actors = [
                 each for each in psutil.Process().children(recursive=True) if "Part" in each.name()
             ]
-            parts[-1].kill()
+            actors[-1].kill()
 
-    how = {"reduce": False, "checkpoint": tmp_path / "saved", "checkpoint_seconds": 0}
-    result = cluster.explore(model, on_progress=watch, **how)
+    options = {"reduce": False, "checkpoint": tmp_path / "saved", "checkpoint_seconds": 0}
+    result = cluster.explore(model, on_progress=watch, **options)
 
     assert any("lost" in phase for phase in phases)
     alone = comparable(explore(model, reduce=False))
     assert replace(comparable(result), handler_calls=alone.handler_calls) == alone
 
 
-def test_questions_about_whole_runs_are_refused(cluster: Any) -> None:
+def test_temporal_properties_are_rejected(cluster: Any) -> None:
     """They need all states on one machine."""
     with pytest.raises(UserError, match="leave out --ray"):
         cluster.explore(raft(liveness=True))
 
 
-def test_an_address_that_does_not_answer_is_refused() -> None:
-    """Without Ray's own patience of two minutes."""
+def test_an_unreachable_address_is_rejected() -> None:
+    """The error comes before Ray's own timeout of two minutes."""
     if not find_spec("ray"):
         missing("Ray is not installed")
     ran = spawn("check", "paxos", "--ray", "127.0.0.1:1", cwd=Path())

@@ -1,4 +1,4 @@
-"""A search in several parts has the result of one."""
+"""A partitioned search has the same result as a single process."""
 
 from errno import ENOSPC
 from pathlib import Path
@@ -26,7 +26,7 @@ class Forgetful(Paxos):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("model", "how"),
+    ("model", "options"),
     [
         (paxos(nodes=2, ballots=2), {}),
         (paxos(nodes=2, ballots=2), {"reduce": False, "symmetry": False, "deadlock": True}),
@@ -34,56 +34,58 @@ class Forgetful(Paxos):
         pytest.param(raft(), {}, marks=pytest.mark.slow),
         (paxos(ballots=2), {"reduce": False}),
     ],
-    ids=["reduced", "whole", "violated", "raft", "large"],
+    ids=["reduced", "unreduced", "violated", "raft", "large"],
 )
-@pytest.mark.parametrize("parts", [3, pytest.param(5, marks=pytest.mark.slow)])
-def test_all_parts_have_the_result_of_one(model: Model, how: dict[str, Any], parts: int) -> None:
+@pytest.mark.parametrize("count", [3, pytest.param(5, marks=pytest.mark.slow)])
+def test_every_partition_has_the_result_of_a_single_process(
+    model: Model, options: dict[str, Any], count: int
+) -> None:
     """Counts, traces and warnings."""
-    alone = comparable(explore(model, workers=1, **how))
-    for result in explore_in_parts(model, parts, **how):
-        assert result.machines == result.workers == parts
+    alone = comparable(explore(model, workers=1, **options))
+    for result in explore_in_parts(model, count, **options):
+        assert result.machines == result.workers == count
         assert comparable(result) == alone
 
 
 @pytest.mark.thorough
-def test_parts_go_on_from_a_checkpoint_that_all_have(
+def test_partitions_resume_from_their_latest_common_checkpoint(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """One part is killed after all have written a new manifest, and before it adopts its own."""
-    model, folders = paxos(nodes=2, ballots=2), [tmp_path / "0", tmp_path / "1"]
-    how: dict[str, Any] = {"reduce": False, "symmetry": False}
-    explore_in_parts(model, 2, checkpoint=folders, max_states=100, **how)
+    """One partition is killed after all have written a new manifest, but before its rename."""
+    model, directories = paxos(nodes=2, ballots=2), [tmp_path / "0", tmp_path / "1"]
+    options: dict[str, Any] = {"reduce": False, "symmetry": False}
+    explore_in_parts(model, 2, checkpoint=directories, max_states=100, **options)
     adopt = checkpoint.Checkpoint._adopt_new_manifest  # noqa: SLF001
 
     def die(saved: checkpoint.Checkpoint) -> None:
-        if saved.directory == folders[1]:
+        if saved.directory == directories[1]:
             raise KeyboardInterrupt
         adopt(saved)
 
     with monkeypatch.context() as dying:
         dying.setattr(checkpoint.Checkpoint, "_adopt_new_manifest", die)
         with pytest.raises(BrokenBarrierError):
-            explore_in_parts(model, 2, resume=folders, max_states=300, **how)
+            explore_in_parts(model, 2, resume=directories, max_states=300, **options)
 
-    alone = comparable(explore(model, workers=1, **how))
-    for result in explore_in_parts(model, 2, resume=folders, **how):
+    alone = comparable(explore(model, workers=1, **options))
+    for result in explore_in_parts(model, 2, resume=directories, **options):
         assert comparable(result).states == alone.states
         assert result.verdict is Verdict.HOLDS
 
 
 @pytest.mark.thorough
-def test_all_parts_stop_if_one_has_no_room(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its error ends the search of the others, at the same place."""
+def test_all_partitions_stop_if_one_disk_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The error stops the other partitions at the same exchange."""
     monkeypatch.setattr(store, "MANY", 16)
     calls = list[int]()
 
-    def refuse(*arguments: Any) -> Any:
+    def disk_full(*arguments: Any) -> Any:
         calls.append(0)
         if len(calls) == 40:
             raise OSError(ENOSPC, "No space left on device")
         return in_file(*arguments)
 
-    monkeypatch.setattr(store, "in_file", refuse)
+    monkeypatch.setattr(store, "in_file", disk_full)
     for result in explore_in_parts(
         paxos(ballots=2, value_count=1), 2, reduce=False, symmetry=False
     ):

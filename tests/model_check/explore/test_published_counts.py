@@ -79,7 +79,7 @@ def test_two_phase_commit_with_nine_resource_managers() -> None:
 def test_two_phase_commit_with_symmetric_resource_managers(
     resource_managers: int, orbits: int
 ) -> None:
-    """Orbits proper: Stateright's 665 for 5 are not, its representatives being no normal form."""
+    """These are exact orbit counts. Stateright reports 665 for 5: its form is not canonical."""
     assert orbits == orbits_by_hand(resource_managers)
 
     result = engine.explore(two_phase(resource_managers), symmetry=True, reduce=False)
@@ -111,8 +111,8 @@ def test_a_register_of_stateright(explore: Explore, model: Model, states: int) -
 
 
 @both_explorers
-def test_two_independent_copies_are_not_linearizable(explore: Explore) -> None:
-    """Stateright 0.31.0, examples/single-copy-register.rs: put, its answer, get, its answer.
+def test_two_independent_replicas_are_not_linearizable(explore: Explore) -> None:
+    """Stateright 0.31.0, examples/single-copy-register.rs: put, its response, get, its response.
 
     Its 54 states are those that were visited before both properties were discovered.
     """

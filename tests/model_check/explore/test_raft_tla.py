@@ -5,7 +5,7 @@ source and run with one worker on 2026-11-23. The wrapper module leaves the hist
 by a VIEW and by messages whose mlog is empty (not where a row says history=True), and puts the
 bounds into a CONSTRAINT. The figure of 3,576 is the one that the project was given; TLC confirms
 it. Of 3 servers with one message in flight TLC finds 341,387 states, 2,690,854 generated, depth
-48, which the engine also finds, in two minutes of processor time: too long for a test.
+48, which the engine also finds, in two minutes of CPU time: too long for a test.
 """
 
 import random
@@ -204,7 +204,7 @@ RARE = (Restart, Timeout, DuplicateMessage, DropMessage)
 
 @pytest.mark.thorough
 def test_every_step_is_one_of_the_reference() -> None:
-    """Far beyond what can be exhausted: all ways to go on, from states that chance leads to."""
+    """Compare all successors of randomly reached states, at bounds too large to exhaust."""
     seen = compared(replace(FAR, servers=3, history=True), walks=8)
 
     assert seen >= LANDMARKS

@@ -1,6 +1,6 @@
-"""The reduced search against the whole one, on random protocols in random environments.
+"""Partial-order reduction against the unreduced reference, on random protocols and environments.
 
-Chance seldom finds the smallest protocols that some mistakes would show in: these are scripted.
+Random generation rarely produces the corner cases of the reduction's rules, so these are scripted.
 """
 
 from collections.abc import Mapping
@@ -32,17 +32,17 @@ from support.agreement import exhausted
 from support.random.protocols import Event, Reaction, TableProtocol, random_models
 from support.reduction import coverage, telling
 
-MOST_STATES = 2_000
+MAX_STATES = 2_000
 
 
 class Spy:
-    """Properties that always hold, and remember all that they were asked about."""
+    """Properties that always hold, and record the arguments they are evaluated on."""
 
     def __init__(self) -> None:
         self.states, self.steps = set[Any](), set[Any]()
 
     def watch(self, model: Model) -> Model:
-        """Add a property of each kind that the model has something to show to."""
+        """Add a spy for each kind of property that applies to the model."""
         shown, recorded = (
             model.observe is not show_nothing,
             not isinstance(model.monitor, NoMonitor),
@@ -69,66 +69,66 @@ class Spy:
         return Property(name, name, kind, subject, remember)
 
 
-def assert_nothing_is_lost(model: Model) -> None:
+def assert_reduction_is_sound(model: Model) -> None:
     """Compare observations, changes, verdict, property, length, examples, coverage."""
     spies = Spy(), Spy()
-    whole = reference.explore(spies[0].watch(model), max_states=MOST_STATES)
-    if not exhausted(whole):
+    full = reference.explore(spies[0].watch(model), max_states=MAX_STATES)
+    if not exhausted(full):
         reject()
     reduced = explore(spies[1].watch(model), symmetry=False)
 
-    assert telling(reduced) == telling(whole)
-    if not whole.violation:
-        assert coverage(reduced) == coverage(whole)
+    assert telling(reduced) == telling(full)
+    if not full.violation:
+        assert coverage(reduced) == coverage(full)
         assert spies[1].states == spies[0].states
-        assert spies[1].steps >= spies[0].steps  # the engine also asks about some it does not take
+        assert spies[1].steps >= spies[0].steps  # the engine also checks some disabled steps
 
 
 @pytest.mark.thorough
 @given(random_models())
-def test_a_reduced_search_can_tell_all_that_a_whole_one_can(model: Model) -> None:
-    """Whatever the protocol and its environment."""
-    assert_nothing_is_lost(model)
+def test_the_reduction_preserves_everything_observable(model: Model) -> None:
+    assert_reduction_is_sound(model)
 
 
 @pytest.mark.thorough
 @given(random_models(symmetric=True))
-def test_so_can_one_with_symmetry(model: Model) -> None:
-    """One state stands for many, and for its orbit."""
-    whole = reference.explore(model, max_states=MOST_STATES)
-    assume(exhausted(whole))
+def test_the_reduction_is_sound_with_symmetry(model: Model) -> None:
+    full = reference.explore(model, max_states=MAX_STATES)
+    assume(exhausted(full))
     reduced = explore(model)
 
-    assert telling(reduced) == telling(whole)
-    if not whole.violation:
-        assert coverage(reduced) == coverage(whole)
+    assert telling(reduced) == telling(full)
+    if not full.violation:
+        assert coverage(reduced) == coverage(full)
 
 
 def on(network: Network, model: Model) -> Model:
-    """Replace the network of a random model, whose start must leave room for it."""
+    """Replace the network of a random model, if its initial messages fit."""
     assume(not model.faults.byzantine)
     model = replace(model, network=network)
     try:
         initial_state(model)
-    except ModelError:  # it begins with more
+    except ModelError:  # they exceed the capacity
         reject()
     return model
 
 
 @pytest.mark.thorough
 @given(random_models())
-def test_a_message_need_only_be_lost_to_make_room(model: Model) -> None:
+def test_losing_messages_only_by_overwriting_is_sound(model: Model) -> None:
     """On a lossy network that holds one message for each node."""
     network = replace(model.network, lossy=True, drops=None, capacity=1)
-    assert_nothing_is_lost(on(network, model))
+    assert_reduction_is_sound(on(network, model))
 
 
 @pytest.mark.thorough
 @given(random_models(), st.integers(1, 3))
-def test_a_message_may_wait_if_it_takes_up_room_for_ever(model: Model, capacity: int) -> None:
+def test_deferring_delivery_is_sound_if_messages_occupy_capacity_forever(
+    model: Model, capacity: int
+) -> None:
     """On a network that duplicates messages and loses none."""
     network = Network(delivery=Delivery.DUPLICATING, capacity=capacity)
-    assert_nothing_is_lost(on(network, model))
+    assert_reduction_is_sound(on(network, model))
 
 
 N1, N2 = node_ids(2)
@@ -137,7 +137,7 @@ DECIDE_X, DECIDE_Y = Decide("x"), Decide("y")
 
 @dataclass(frozen=True)
 class Script(Protocol[int, str]):
-    """n1 sends n2 some letters; then both do what the rules say, by phase and letter."""
+    """n1 sends n2 some letters; then both follow the rules, by phase and letter."""
 
     letters: str
     rules: Mapping[tuple[int, str], Step[int]]
@@ -148,12 +148,12 @@ class Script(Protocol[int, str]):
         return Step(0, tuple(Send(N2, letter) for letter in self.letters if node == N1))
 
     def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
-        """Ignore what there is no rule for."""
+        """Ignore a message that has no rule."""
         return self.rules.get((state, message))
 
 
-def playing(script: Script, properties: tuple[Property, ...], network: Network) -> Model:
-    """Return a model in which decisions are recorded, and little else can be seen."""
+def script_model(script: Script, properties: tuple[Property, ...], network: Network) -> Model:
+    """Return a model in which decisions are recorded, and little else is visible."""
     return Model(
         name="script",
         protocol=script,
@@ -193,7 +193,7 @@ def each_step_decides(before: ConsensusHistory, after: ConsensusHistory) -> bool
             Script("AB", {(0, "B"): Step(0, (DECIDE_X,))}),
             (),
             Delivery.FIFO,
-            id="an ignored message holds up the next",
+            id="an ignored message blocks the next",
         ),
         pytest.param(
             Script(
@@ -240,21 +240,21 @@ def each_step_decides(before: ConsensusHistory, after: ConsensusHistory) -> bool
             Script("A", {(0, "A"): Step(-1)}),
             (),
             Delivery.ONCE,
-            id="a step does nothing but show",
+            id="a step only changes the observation",
         ),
         pytest.param(
             Script("A", {(0, "A"): Step(1)}),
             (each_step_decides,),
             Delivery.ONCE,
-            id="a step that shows nothing is a violation",
+            id="an invisible step is a violation",
         ),
     ],
 )
-def test_so_it_can_where_one_mistake_would_show(
+def test_each_rule_of_the_reduction_is_applied(
     script: Script, properties: tuple[Property, ...], delivery: Delivery
 ) -> None:
-    """Each fails if one rule of the reduction is left out."""
-    assert_nothing_is_lost(playing(script, properties, Network(delivery=delivery)))
+    """Each case fails if one rule of the reduction is omitted."""
+    assert_reduction_is_sound(script_model(script, properties, Network(delivery=delivery)))
 
 
 @pytest.mark.parametrize(
@@ -277,14 +277,14 @@ def test_so_it_can_where_one_mistake_would_show(
         ),
     ],
 )
-def test_so_it_can_where_messages_stay_until_they_make_room(script: Script) -> None:
-    """On a duplicating network, a message that was received is still there."""
+def test_a_duplicated_message_stays_until_it_is_overwritten(script: Script) -> None:
+    """On a duplicating network, a message that was received is still in the inbox."""
     one_stays = Network(delivery=Delivery.DUPLICATING, lossy=True, capacity=1)
-    assert_nothing_is_lost(playing(script, (validity,), one_stays))
+    assert_reduction_is_sound(script_model(script, (validity,), one_stays))
 
 
-def test_so_it_can_where_a_message_to_oneself_takes_the_last_room() -> None:
-    """Two steps lead to the same phase, but after one of them the answer finds no room."""
+def test_a_step_that_fills_its_own_inbox_is_visible() -> None:
+    """Two steps lead to the same phase, but after one of them the response finds the inbox full."""
     script = Script(
         "AB",
         {
@@ -296,14 +296,14 @@ def test_so_it_can_where_a_message_to_oneself_takes_the_last_room() -> None:
         },
     )
     three = Network(delivery=Delivery.DUPLICATING, capacity=3)
-    assert_nothing_is_lost(playing(script, (validity,), three))
+    assert_reduction_is_sound(script_model(script, (validity,), three))
 
 
-def test_so_it_can_where_hundreds_of_messages_do_the_same() -> None:
-    """They are taken as one step, which has room for the kinds of 255."""
+def test_hundreds_of_equivalent_steps_are_all_covered() -> None:
+    """They are merged into one transition, whose record holds at most 255 actions."""
     letters = "".join(map(chr, range(0x4E00, 0x4E00 + 300)))
     script = Script(letters, {(0, letter): Step(1, (DECIDE_X,)) for letter in letters})
-    assert_nothing_is_lost(playing(script, (), Network(delivery=Delivery.DUPLICATING)))
+    assert_reduction_is_sound(script_model(script, (), Network(delivery=Delivery.DUPLICATING)))
 
 
 class Recovering(Script):
@@ -314,22 +314,24 @@ class Recovering(Script):
         return Step(9)
 
 
-def test_so_it_can_where_a_message_matters_only_after_a_crash() -> None:
+def test_a_message_that_has_an_effect_only_after_a_crash_is_live() -> None:
     """It is ignored before, and must be kept while the node is down."""
     script = Recovering("A", {(9, "A"): Step(9, (DECIDE_X,))})
-    model = playing(script, (validity,), Network(delivery=Delivery.ONCE))
-    assert_nothing_is_lost(replace(model, faults=Faults(crashes=1)))
+    model = script_model(script, (validity,), Network(delivery=Delivery.ONCE))
+    assert_reduction_is_sound(replace(model, faults=Faults(crashes=1)))
 
 
-def test_so_it_can_where_steps_of_two_kinds_do_the_same() -> None:
-    """They are taken as one, and both kinds count as covered."""
-    answer = Step(1, (Send(N1, "C"),))
-    script = Script("AB", {(0, "A"): answer, (0, "B"): answer})
-    assert_nothing_is_lost(playing(script, (), Network(delivery=Delivery.DUPLICATING, capacity=2)))
+def test_equivalent_steps_of_two_actions_cover_both() -> None:
+    """They are merged into one transition."""
+    response = Step(1, (Send(N1, "C"),))
+    script = Script("AB", {(0, "A"): response, (0, "B"): response})
+    assert_reduction_is_sound(
+        script_model(script, (), Network(delivery=Delivery.DUPLICATING, capacity=2))
+    )
 
 
 class Ticking(Script):
-    """A node shows how far it counts; only the other one's clock keeps it from going on."""
+    """One node counts visibly; only the skew bound on the other's clock holds it back."""
 
     def start(self, node: NodeId) -> Step[int]:
         """Begin to count, or do nothing at all."""
@@ -340,14 +342,14 @@ class Ticking(Script):
         return Step(max(state - 1, -2) if state < 9 else 9)
 
 
-def test_so_it_can_where_a_step_changes_nothing_but_a_clock() -> None:
-    """A step that only uses up a budget leads nowhere new; this one does."""
-    model = playing(Ticking("", {}), (), Network(delivery=Delivery.ONCE))
-    assert_nothing_is_lost(replace(model, observe=lambda count: count, skew=1))
+def test_a_step_that_only_advances_a_clock_is_taken() -> None:
+    """A step that only consumes a budget can be skipped, but a tick enables other steps."""
+    model = script_model(Ticking("", {}), (), Network(delivery=Delivery.ONCE))
+    assert_reduction_is_sound(replace(model, observe=lambda count: count, skew=1))
 
 
-def test_a_first_step_that_changes_nothing_is_taken() -> None:
-    """A node that handles a message cannot turn out to be Byzantine later; this costs nothing."""
+def test_a_stuttering_first_step_is_taken() -> None:
+    """A node that handles a message cannot become Byzantine later, but uses no budget."""
     idle = Reaction(idle=True)
     protocol = TableProtocol(
         nodes=node_ids(2),
@@ -358,4 +360,4 @@ def test_a_first_step_that_changes_nothing_is_taken() -> None:
     )
     network, faults = Network(delivery=Delivery.DUPLICATING), Faults(byzantine=1)
     model = Model(name="idle", protocol=protocol, properties=(), network=network, faults=faults)
-    assert_nothing_is_lost(model)
+    assert_reduction_is_sound(model)

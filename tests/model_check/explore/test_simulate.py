@@ -1,4 +1,4 @@
-"""Random walks: where they go, what they find, and that they never say that anything holds."""
+"""Random walks: their distribution, the violations they find, and that they never report HOLDS."""
 
 import itertools
 from collections import Counter
@@ -42,17 +42,17 @@ COVERED = [
 
 @dataclass(frozen=True)
 class Counting(Protocol[int, str]):
-    """Nodes that count up to ``end`` each, in steps of 1 or of 2, and then break or stop."""
+    """Nodes that count up to ``end`` each, in steps of 1 or of 2, and then raise or stop."""
 
     end: int
     nodes: tuple[NodeId, ...] = node_ids(1)
-    breaks: bool = False
+    raises: bool = False
 
     def start(self, node: NodeId) -> Step[int]:
         return Step(0)
 
     def timers(self, state: int) -> tuple[int, ...]:
-        return (1, 2) if state < self.end or self.breaks else ()
+        return (1, 2) if state < self.end or self.raises else ()
 
     def fire(self, state: int, timer: Hashable) -> Step[int]:
         if state >= self.end:
@@ -68,16 +68,16 @@ class Counting(Protocol[int, str]):
 
 
 def counting(protocol: Counting, **settings: Any) -> Model:
-    told: dict[str, Any] = {"properties": (), "observe": lambda state: state}
-    return Model(name="counting", protocol=protocol, **told | settings)
+    defaults: dict[str, Any] = {"properties": (), "observe": lambda state: state}
+    return Model(name="counting", protocol=protocol, **defaults | settings)
 
 
 def essence(result: SimulationResult) -> SimulationResult:
-    """All but what may vary."""
+    """Return the result without the fields that may vary."""
     return replace(result, seconds=0.0, compile_seconds=0.0, workers=0)
 
 
-# --- where walks go ----------------------------------------------------------------------------
+# --- distribution ------------------------------------------------------------------------------
 
 
 @pytest.mark.thorough(after=1)
@@ -86,7 +86,7 @@ def essence(result: SimulationResult) -> SimulationResult:
 )
 @pytest.mark.parametrize("network", NETWORKS, ids=str)
 def test_walks_take_steps_of_the_reference(network: Network, faults: Faults) -> None:
-    """From each state of a walk the next one is a successor, beginning with the initial state."""
+    """Each walk starts in the initial state, and each state is a successor of the previous."""
     model = paxos(nodes=2, ballots=2, network=network, faults=faults)
     paths = walked(model, walks=40, depth=30)
 
@@ -110,8 +110,8 @@ def test_walks_take_steps_of_the_reference(network: Network, faults: Faults) -> 
     ids=lambda model: f"{model.name}-{model.network.delivery.value}-{model.network.capacity}",
 )
 @pytest.mark.parametrize("depth", [1, 4])
-def test_all_possible_steps_are_equally_likely(model: Model, depth: int) -> None:
-    """Where walks are after a few steps, against the probabilities that plain Python gives."""
+def test_all_enabled_steps_are_equally_likely(model: Model, depth: int) -> None:
+    """The distribution of states after a few steps matches the exact probabilities."""
     assert_uniform(model, depth)
 
 
@@ -120,9 +120,11 @@ def test_faults_are_rarer_by_the_given_factor() -> None:
     model = counting(Counting(9), faults=CRASH)
     for rarity in (1, 20):
         crashes = simulate(model, walks=40_000, depth=1, rarity=rarity).actions["crash"]
-        chance = 1 / (2 * rarity + 1)
+        probability = 1 / (2 * rarity + 1)
 
-        assert abs(crashes - 40_000 * chance) < 5 * sqrt(40_000 * chance * (1 - chance))
+        assert abs(crashes - 40_000 * probability) < 5 * sqrt(
+            40_000 * probability * (1 - probability)
+        )
 
 
 @dataclass(frozen=True)
@@ -142,13 +144,13 @@ class Repeating(Counting):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(("delivery", "moves"), [(Delivery.DUPLICATING, 1), (Delivery.ONCE, 2)])
-def test_steps_that_change_nothing_are_rarer_too(delivery: Delivery, moves: int) -> None:
-    """To send a message again that may come again anyway is none that matters."""
+def test_stuttering_steps_are_rarer_by_the_same_factor(delivery: Delivery, moves: int) -> None:
+    """On a duplicating network, resending a message is a stuttering step."""
     model = counting(Repeating(9), network=Network(delivery=delivery))
     ends = Counter(len(set(path)) for path in walked(model, walks=40_000, depth=1, rarity=20))
-    chance = moves * 20 / (moves * 20 + 3 - moves)
+    probability = moves * 20 / (moves * 20 + 3 - moves)
 
-    assert abs(ends[2] - 40_000 * chance) < 5 * sqrt(40_000 * chance * (1 - chance))
+    assert abs(ends[2] - 40_000 * probability) < 5 * sqrt(40_000 * probability * (1 - probability))
 
 
 @pytest.mark.thorough
@@ -157,7 +159,7 @@ def test_steps_that_change_nothing_are_rarer_too(delivery: Delivery, moves: int)
 def test_many_walks_cover_everything_that_the_explorer_covers(
     network: Network, faults: Faults
 ) -> None:
-    """States, kinds of steps, witnesses and bounds; and still nothing is claimed."""
+    """They cover the same states, actions, examples and bounds, but the verdict is PASSED."""
     model = paxos(nodes=2, ballots=1, value_count=1, network=network, faults=faults)
     oracle = reference.explore(model)
     result = simulate(model, walks=40_000, depth=40)
@@ -176,7 +178,7 @@ def test_many_walks_cover_everything_that_the_explorer_covers(
 @pytest.mark.thorough
 @given(random_models(max_states=200))
 def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> None:
-    """On random protocols: no state, step, witness, bound or violation that does not exist."""
+    """On random protocols: no spurious state, action, example, bound or violation."""
     result = simulate(model, walks=300, depth=25, workers=1)
     oracle = reference.explore(model)
 
@@ -198,7 +200,7 @@ def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> N
         }
 
 
-# --- what they find ----------------------------------------------------------------------------
+# --- violations --------------------------------------------------------------------------------
 
 
 @pytest.mark.thorough
@@ -206,7 +208,7 @@ def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> N
     "bug", mutants.each((bug for bug in bugs.listed if bug.number != "P08"), slow={"P11"})
 )
 def test_a_mutant_of_paxos_is_found(bug: Bug) -> None:
-    """All but P08, which takes walks that hardly ever happen; the trace is a run that shows it."""
+    """Each has a valid counterexample, except P08, whose traces are too improbable."""
     model = bug.broken()
     result = simulate(model, walks=200_000, depth=100, seed=1)
 
@@ -218,7 +220,7 @@ def test_a_mutant_of_paxos_is_found(bug: Bug) -> None:
 
 
 def test_simulation_never_reports_that_a_protocol_holds() -> None:
-    """Not even when every state was seen."""
+    """The verdict is PASSED even if the walks visited every state."""
     model = two_phase(2)
     result = simulate(model, walks=20_000, depth=30)
 
@@ -229,8 +231,8 @@ def test_simulation_never_reports_that_a_protocol_holds() -> None:
 
 
 def test_a_handler_that_raises_is_reported() -> None:
-    """It counts to 3, one way or the other, and breaks at the step after."""
-    model = counting(Counting(3, breaks=True))
+    """The node counts to 3, by any path, and raises on the next step."""
+    model = counting(Counting(3, raises=True))
     result = simulate(model, walks=200, depth=50)
 
     assert result.violation is not None
@@ -242,29 +244,29 @@ def test_a_handler_that_raises_is_reported() -> None:
 
 @step(Subject.NODE)
 def never_by_two(before: int, after: int) -> bool:
-    """Nobody counts from an even number to the one after the next."""
+    """No node adds 2 to an even count."""
     return before % 2 == 1 or after != before + 2
 
 
 @always(Subject.NODES)
 def below_five(nodes: tuple[int, ...]) -> bool:
-    """Nobody counts to five."""
+    """No node counts to five."""
     return max(nodes) < 5
 
 
 @always(Subject.NODES)
-def nobody(nodes: tuple[int, ...]) -> bool:
-    """There is nobody."""
+def no_nodes(nodes: tuple[int, ...]) -> bool:
+    """There are no nodes."""
     return not nodes
 
 
 @pytest.mark.parametrize(
     ("prop", "length"),
-    [(never_by_two, 1), (below_five, 3), (nobody, 0)],
+    [(never_by_two, 1), (below_five, 3), (no_nodes, 0)],
     ids=["step", "state", "start"],
 )
 def test_the_shortest_violating_walk_is_shown(prop: Any, length: int) -> None:
-    """By a step, by a state, and by the initial state."""
+    """The violation is by a step, by a state, or by the initial state."""
     model = counting(Counting(9, node_ids(2)), properties=(prop,))
     result = simulate(model, walks=2_000, depth=30)
 
@@ -275,8 +277,8 @@ def test_the_shortest_violating_walk_is_shown(prop: Any, length: int) -> None:
 
 
 @pytest.mark.thorough
-def test_detours_are_removed() -> None:
-    """No state occurs twice in a trace, though messages that change nothing come all the time."""
+def test_cycles_are_removed_from_the_trace() -> None:
+    """No state occurs twice in a trace, although duplicates cause many stuttering steps."""
     network = Network(delivery=Delivery.DUPLICATING)
     model = paxos(protocol=IgnoresReportedVotes, nodes=3, ballots=2, network=network)
     result = simulate(model, walks=64, depth=500)
@@ -301,17 +303,17 @@ def test_no_walk_is_longer_than_its_limit() -> None:
 
 
 def test_completed_walks_are_counted() -> None:
-    """All do that count to the end; each bound that stopped one is named."""
+    """All walks end in a terminal state, and the bound that pruned their steps is named."""
     bounded = counting(Counting(9), bounds=(Bound("small", lambda state: state < 4),))
     stuck = simulate(counting(Counting(4)), walks=100, depth=50)
     cut = simulate(bounded, walks=100, depth=50)
 
     assert (stuck.walks, stuck.stuck, stuck.pruned) == (100, 100, {})
     assert (cut.walks, cut.stuck) == (100, 100)
-    assert 200 <= cut.pruned["small"] <= 300  # both steps from 3, and one from 2 if it came by
+    assert 200 <= cut.pruned["small"] <= 300  # both steps from 3, and one from 2 if it was visited
 
 
-# --- the same each time ------------------------------------------------------------------------
+# --- determinism -------------------------------------------------------------------------------
 
 
 @pytest.mark.thorough
@@ -332,25 +334,25 @@ def test_the_result_depends_on_the_seed_but_not_on_the_workers(ballots: int) -> 
 
 
 @pytest.mark.thorough
-def test_lists_of_possible_steps_may_overflow(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Steps beyond the list are found by weighing all again."""
+def test_the_list_of_enabled_steps_may_overflow(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A step beyond the end of the list is found by enumerating all steps again."""
     network = Network(delivery=Delivery.DUPLICATING, lossy=True)
     model = paxos(nodes=3, ballots=2, network=network, faults=CRASH)
     listed = essence(simulate(model, walks=300))
-    monkeypatch.setattr(walking, "OPTIONS", 2)
+    monkeypatch.setattr(walking, "MAX_OPTIONS", 2)
 
     assert essence(simulate(model, walks=300)) == listed
 
 
 @pytest.mark.thorough
 def test_inboxes_grow(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A walker then waits, asks in another order, and is as likely to go anywhere as before."""
-    monkeypatch.setattr(walking, "BOX", 1)
+    """Pausing a walker to grow its inbox does not change the distribution."""
+    monkeypatch.setattr(walking, "INITIAL_INBOX_SIZE", 1)
 
     assert_uniform(paxos(nodes=2, ballots=2, network=Network(lossy=True)), 5)
 
 
-# --- large ones --------------------------------------------------------------------------------
+# --- large models ------------------------------------------------------------------------------
 
 
 @pytest.mark.thorough
@@ -358,14 +360,14 @@ def test_clearing_the_tables_changes_no_count(monkeypatch: pytest.MonkeyPatch) -
     """States are distinguished by their contents, in whatever order those were seen."""
     model = paxos(nodes=2, ballots=1, value_count=1, network=Network(lossy=True), faults=CRASH)
     kept = simulate(model, walks=20_000, depth=40)
-    monkeypatch.setattr(simulator, "MOST_TABLES", 0)
-    forgotten = simulate(model, walks=20_000, depth=40)
+    monkeypatch.setattr(simulator, "MAX_TABLE_BYTES", 0)
+    cleared = simulate(model, walks=20_000, depth=40)
 
-    assert forgotten.handler_calls > 2 * kept.handler_calls
-    assert forgotten.states == kept.states == reference.explore(model).states
-    assert forgotten.local_states == kept.local_states
-    assert forgotten.examples == kept.examples
-    assert forgotten.actions.keys() == kept.actions.keys()
+    assert cleared.handler_calls > 2 * kept.handler_calls
+    assert cleared.states == kept.states == reference.explore(model).states
+    assert cleared.local_states == kept.local_states
+    assert cleared.examples == kept.examples
+    assert cleared.actions.keys() == kept.actions.keys()
 
 
 @pytest.mark.thorough
@@ -373,8 +375,8 @@ def test_the_number_of_many_states_is_estimated(monkeypatch: pytest.MonkeyPatch)
     """A sample of 512 to 1,024 states is off by some 4 percent; four times that is allowed here."""
     model = paxos(nodes=3, ballots=2, faults=CRASH)
     exact = simulate(model, walks=5_000)
-    monkeypatch.setattr(walking, "SAMPLE", 2_048)
-    monkeypatch.setattr(walking, "EXACT", 1_024)
+    monkeypatch.setattr(walking, "SAMPLE_SIZE", 2_048)
+    monkeypatch.setattr(walking, "MAX_EXACT", 1_024)
     one, two = (simulate(model, walks=5_000, workers=workers) for workers in (1, 2))
 
     assert exact.exact
@@ -395,15 +397,15 @@ def test_a_time_limit_ends_a_simulation() -> None:
 @pytest.mark.parametrize(
     "numbers", [{"walks": 0}, {"depth": 0}, {"seed": -1}, {"seed": 2**64}, {"rarity": 0}], ids=str
 )
-def test_numbers_out_of_range_are_refused(numbers: dict[str, int]) -> None:
-    """By name."""
+def test_numbers_out_of_range_are_rejected(numbers: dict[str, int]) -> None:
+    """The error names the parameter."""
     with pytest.raises(ValueError, match=next(iter(numbers))):
         simulate(two_phase(2), **numbers)  # type: ignore[arg-type]
 
 
 @pytest.mark.thorough
 def test_paxos_passes_where_its_mutants_fail() -> None:
-    """Same bounds as P05 and P06, many more walks than they take."""
+    """Same bounds as P05 and P06, and many more walks than they need."""
     result = simulate(paxos(ballots=2, faults=CRASH), walks=60_000)
 
     assert result.verdict is Verdict.PASSED

@@ -109,7 +109,7 @@ DECIDING = replace(
 @pytest.mark.thorough
 def test_ctrl_c_during_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
     """Safety results are kept; temporal properties get no verdict."""
-    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.WATCH_SECONDS", 0)
+    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
     monkeypatch.setattr(space, "AT_ONCE", 1)
 
     def watch(progress: Progress) -> None:
@@ -141,7 +141,7 @@ def test_liveness_is_checked_after_a_search_that_spills_to_disk(
     expected = explore(model)
     monkeypatch.setattr(store, "MANY", 16)
     monkeypatch.setattr(space, "AT_ONCE", 10)
-    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.WATCH_SECONDS", 0)
+    monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
 
     assert expected.liveness is not None
     assert explore(model).liveness == expected.liveness
