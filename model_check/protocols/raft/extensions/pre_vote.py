@@ -121,7 +121,7 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
         ),
         bounds=(*model.bounds, only_campaign(first)),
         symmetry=(),
-        after_gst=replace(later, network=replace(calm.network, partitioned=broken)),
+        after_gst=replace(later, network=replace(later.network, partitioned=broken)),
     )
 
 
