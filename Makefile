@@ -26,8 +26,8 @@ pip = $(1) -m pip install -qq --constraint .ci/constraints.txt $(2)
 install = $(pip) || { echo 'once more:'; $(pip); }
 
 .DELETE_ON_ERROR:
-.PHONY: help dev check check-deep test test-thorough test-slow lint types layers wheel tools constraints \
-        bench kill-table claims mutants clean
+.PHONY: help dev check check-deep test test-thorough test-slow lint types layers docs wheel tools constraints \
+        diagrams bench kill-table claims mutants clean
 
 help:  ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' Makefile
@@ -72,6 +72,12 @@ types: $(INSTALLED)  ## mypy --strict, on the packages and on the tests
 
 layers: $(INSTALLED)  ## which package may import which
 	$(BIN)/lint-imports --no-logo
+
+docs: $(INSTALLED)  ## the site, in build/docs; warnings are errors
+	$(BIN)/sphinx-build --quiet --fail-on-warning --fresh-env docs build/docs
+
+diagrams: $(INSTALLED)  ## update docs/images; the screenshot needs Chromium
+	$(BIN)/python docs/diagrams.py
 
 WHEEL_PYTHON ?= $(BIN)/python
 # Packaging, an example, and the tests that detect false verdicts.

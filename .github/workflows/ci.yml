@@ -19,6 +19,19 @@ jobs:
             3.11
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq graphviz
       - run: .ci/run
+  docs:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.11"
+      - run: make docs
+      - uses: actions/upload-artifact@v4
+        with:
+          name: site
+          path: build/docs
   quick:
     runs-on: ubuntu-latest
     timeout-minutes: 15

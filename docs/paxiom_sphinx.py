@@ -1,0 +1,115 @@
+"""A Sphinx extension for the generated reference pages, and for links into the repository.
+
+Pages link to source files by relative path, which works in a checkout and on a Git host. The site
+gets a highlighted copy of each such file.
+"""
+
+import ast
+import re
+from collections.abc import Iterator
+from contextlib import redirect_stdout
+from html import escape
+from importlib import import_module
+from inspect import isclass
+from io import StringIO
+from pathlib import Path
+
+from docutils.nodes import Node
+from pygments import highlight
+from pygments.formatters import HtmlFormatter
+from pygments.lexers import get_lexer_by_name
+from sphinx.application import Sphinx
+from sphinx.util import logging
+from sphinx.util.docutils import SphinxDirective
+
+from paxiom.model_check.cli.app import run
+from paxiom.model_check.protocols import MODELS
+
+DOCS = Path(__file__).resolve().parent
+ROOT = DOCS.parent
+LINK = re.compile(r"\]\((\.\./[^)#]*)[^)]*\)")
+LANGUAGES = {".py": "python", ".md": "markdown", ".toml": "toml"}
+
+
+class BuiltInModels(SphinxDirective):
+    """One section for each built-in model, with the output of ``paxiom models NAME``."""
+
+    def run(self) -> list[Node]:
+        """Return the sections."""
+        sections = []
+        for name in sorted(MODELS):
+            with redirect_stdout(StringIO()) as output:
+                if run(["models", name]):
+                    raise self.error(f"paxiom models {name} failed")
+            function = f"paxiom.protocols.{name.replace('-', '_')}"
+            sections.append(f"## {name}\n\n`{function}()`\n\n```text\n{output.getvalue()}```\n")
+        return self.parse_text_to_nodes("\n".join(sections), allow_section_headings=True)
+
+
+class PublicNames(SphinxDirective):
+    """The names that a public module exports, under the comments of its stub as headings."""
+
+    required_arguments = 1
+
+    def run(self) -> list[Node]:
+        """Return the sections."""
+        module = import_module(self.arguments[0])
+        stub = Path(module.__file__).with_suffix(".pyi").read_text()
+        lines, text = stub.splitlines(), []
+        for statement in ast.parse(stub).body:
+            if (above := lines[statement.lineno - 2]).startswith("# "):
+                text.append(f"### {above.removeprefix('# ')}")
+            for alias in statement.names:
+                name = f"{module.__name__}.{alias.asname}"
+                directive = f"autofunction:: {name}"
+                if isclass(getattr(module, alias.asname)):
+                    directive = f"autoclass:: {name}\n   :members:"
+                text.append(f"```{{eval-rst}}\n.. {directive}\n```")
+        return self.parse_text_to_nodes("\n".join(text), allow_section_headings=True)
+
+
+def source_path(page: Path, link: str) -> Path | None:
+    """Return the target of a link relative to the repository, or None if it is part of the site."""
+    target = (page.parent / link).resolve()
+    return None if target.is_relative_to(DOCS) else target.relative_to(ROOT)
+
+
+def redirect_links(_app: Sphinx, docname: str, source: list[str]) -> None:
+    """Point links that leave docs/ to the pages of :func:`source_pages`."""
+
+    def redirect(link: re.Match[str]) -> str:
+        path = source_path(DOCS / docname, link[1])
+        if path is None:
+            return link[0]
+        if not (ROOT / path).exists():
+            logging.getLogger(__name__).warning("no such file: %s", path, location=docname)
+        return f"]({'../' * docname.count('/')}source/{path.as_posix()}.html){{.external}}"
+
+    source[0] = LINK.sub(redirect, source[0])
+
+
+def source_pages(_app: Sphinx) -> Iterator[tuple[str, dict[str, str], str]]:
+    """Yield a page for each linked file or directory."""
+    links = ((page, link) for page in DOCS.rglob("*.md") for link in LINK.findall(page.read_text()))
+    for path in sorted(filter(None, {source_path(page, link) for page, link in links})):
+        target, name = ROOT / path, path.as_posix()
+        if target.is_file():
+            text = target.read_text()
+        else:
+            text = "\n".join(sorted(file.name for file in target.glob("[!_]*")))
+        code = highlight(
+            text, get_lexer_by_name(LANGUAGES.get(path.suffix, "text")), HtmlFormatter()
+        )
+        yield (
+            f"source/{name}",
+            {"title": name, "body": f"<h1>{escape(name)}</h1>{code}"},
+            "page.html",
+        )
+
+
+def setup(app: Sphinx) -> None:
+    """Register the extension."""
+    app.add_directive("built-in-models", BuiltInModels)
+    app.add_directive("public-names", PublicNames)
+    app.connect("source-read", redirect_links)
+    app.connect("html-collect-pages", source_pages)
