@@ -20,7 +20,7 @@ extensions = [
     "paxiom_sphinx",
 ]
 
-myst_enable_extensions = ["attrs_inline", "deflist"]
+myst_enable_extensions = ["attrs_block", "attrs_inline", "deflist"]
 myst_heading_anchors = 3
 smartquotes = False  # would turn --option into a dash
 
