@@ -1,4 +1,4 @@
-"""docs/how-to/ci.md: its workflows are workflows, and its commands do what it says."""
+"""docs/how-to/ci.md: its workflows are valid, and its commands work as described."""
 
 import os
 import re
@@ -26,7 +26,7 @@ def blocks(language: str) -> list[str]:
 
 
 def workflows() -> tuple[dict[Any, Any], dict[Any, Any]]:
-    """Read what the page has for GitHub, and for GitLab."""
+    """Return the GitHub and the GitLab workflow."""
     github, gitlab = map(yaml.safe_load, blocks("yaml"))
     return github, gitlab
 
@@ -129,13 +129,13 @@ def test_the_command_outside_the_workflows_runs(paxiom: Run) -> None:
 
 
 def test_the_example_of_a_difference_is_real(paxiom: Run, tmp_path: Path) -> None:
-    """The same model with a timer less; the page leaves lines out."""
+    """The same model with one timer fewer; the page omits some lines."""
     place = tmp_path / "my_protocol.py"
     place.write_text(COUNTER)
-    words = ("check", "my_protocol.py:model", "--reference", "--baseline", "counts.json")
-    paxiom(*words, "--update-baseline")
+    args = ("check", "my_protocol.py:model", "--reference", "--baseline", "counts.json")
+    paxiom(*args, "--update-baseline")
     place.write_text(COUNTER.replace("if count < 3", "if count < 2"))
-    output = paxiom(*words).err.splitlines()
+    output = paxiom(*args).err.splitlines()
     shown = re.search(r"^ {4}counts\.json: .*?(?=\n\n)", PAGE, re.MULTILINE | re.DOTALL)
 
     assert shown is not None

@@ -1,4 +1,4 @@
-"""CONTRIBUTING.md: the protocol that it adds works, with nothing but what it shows."""
+"""CONTRIBUTING.md: its example protocol works with only the files shown."""
 
 import re
 from importlib import import_module
@@ -17,7 +17,7 @@ PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
 @pytest.mark.thorough
-def test_a_protocol_is_added_as_it_shows(
+def test_the_example_protocol_can_be_added(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     blocks = PYTHON.findall((SOURCE / "CONTRIBUTING.md").read_text())

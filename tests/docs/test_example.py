@@ -1,4 +1,4 @@
-"""The example that the README shows: a new protocol."""
+"""examples/two_phase_commit.py: a complete model in one file."""
 
 from runpy import run_path
 

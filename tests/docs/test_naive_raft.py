@@ -1,4 +1,4 @@
-"""docs/tutorial/naive-raft.md agrees with the example, and with the claims, whose tests run its commands."""
+"""docs/tutorial/naive-raft.md agrees with the example, and with the claims that run it."""
 
 import re
 

@@ -1,7 +1,10 @@
-"""README.md and docs/: what they show is what comes, and what they name is there."""
+"""README.md and docs/: the code runs, the commands print what is shown, and the links resolve."""
 
 import re
 import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -10,95 +13,163 @@ from support.checkout import SOURCE
 from support.command import Run
 from support.shown import require_shown
 
-PAGES = (SOURCE / "README.md", *sorted((SOURCE / "docs").rglob("*.md")))
-LINES = r" {4}(?!\$).*\n"  # of what comes
-SHOWN = re.compile(rf"^ {{4}}\$ \.venv/bin/paxiom (.*)\n((?:{LINES}|\n(?={LINES}))*)", re.MULTILINE)
+# Each command of these pages may need the files that earlier ones wrote.
+WALKTHROUGHS = (
+    "README.md",
+    "docs/tutorial/first-model.md",
+    "docs/tutorial/counterexample.md",
+    "docs/tutorial/first-proof.md",
+    "docs/how-to/refinement.md",
+)
+TESTED_ELSEWHERE = ("docs/tutorial/cluster.md", "docs/how-to/members.md")
+PAGES = {
+    page.relative_to(SOURCE).as_posix(): page.read_text()
+    for page in (SOURCE / "README.md", *sorted((SOURCE / "docs").rglob("*.md")))
+}
+
+OUTPUT_LINE = r" {4}(?!\$).*\n"
+SHOWN = re.compile(
+    rf"^ {{4}}\$ paxiom (.*)\n((?:{OUTPUT_LINE}|\n(?={OUTPUT_LINE}))*)", re.MULTILINE
+)
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+FILE_NAME = re.compile(r"# (\w+\.py)(, continued)?\n")
 COUNTED = re.compile(r"^\| .* \| ([\d,]+) \| `(examples/.*)` \|$", re.MULTILINE)
 CHECKED = re.compile(r"^\| .* \| `paxiom (check .*)` \|$", re.MULTILINE)
+CORE_LINES = re.compile(r"^\| \[.*\]\((impl/.*)\) \| (\d+) \|", re.MULTILINE)
 LINK = re.compile(r"\]\((?!https?:)([^)#]+)[^)]*\)")
-
+# The solver may choose any of several symmetric counterexamples to induction.
+SOLVER_CHOICE = re.compile(r"^.*\b(node|candidate)\d\b.*$", re.MULTILINE)
 
 EXAMPLES = [
-    pytest.param(words, told, id=words)
-    for page in PAGES
-    for words, told in SHOWN.findall(page.read_text())
+    pytest.param(command, output, id=command)
+    for page, text in PAGES.items()
+    if page not in WALKTHROUGHS + TESTED_ELSEWHERE
+    for command, output in SHOWN.findall(text)
 ]
 
 
 def python(page: str) -> list[str]:
-    return PYTHON.findall((SOURCE / page).read_text())
+    return PYTHON.findall(PAGES[page])
 
 
 @pytest.fixture
-def beside_the_examples(tmp_path: Path) -> None:
-    """Set the directory up as a reader who has come so far."""
+def readers_files(tmp_path: Path) -> Iterator[None]:
+    """Write the files that the pages ask the reader to create."""
     shutil.copytree(SOURCE / "examples", tmp_path / "examples")
-    (tmp_path / "broken.py").write_text(python("README.md")[0])
-    (tmp_path / "hasty.py").write_text(python("docs/how-to/byzantine.md")[1])
     shutil.copy(SOURCE / "examples" / "two_phase_commit.py", tmp_path / "my_protocol.py")
+    (tmp_path / "hasty.py").write_text(python("docs/how-to/byzantine.md")[1])
+    for page in (*WALKTHROUGHS, "docs/tutorial/pytest.md"):
+        for block in python(page):
+            name = FILE_NAME.match(block)
+            assert name, f"{page} has a block without a file name"
+            with (tmp_path / name[1]).open("a") as file:
+                file.write(block)
+    yield
+    for path in tmp_path.glob("*.py"):
+        sys.modules.pop(path.stem, None)
 
 
 @pytest.mark.thorough(after=1)
-@pytest.mark.usefixtures("beside_the_examples")
-@pytest.mark.parametrize(("words", "told"), EXAMPLES)
-def test_what_is_shown_is_what_comes(paxiom: Run, words: str, told: str) -> None:
-    require_shown(told, paxiom(*words.split()).out)
+@pytest.mark.usefixtures("readers_files")
+@pytest.mark.parametrize("page", WALKTHROUGHS)
+def test_a_walkthrough_works_as_written(paxiom: Run, page: str) -> None:
+    commands = SHOWN.findall(PAGES[page])
+
+    assert commands
+    for command, output in commands:
+        require_shown(SOLVER_CHOICE.sub("...", output), paxiom(*command.split()).out)
 
 
 @pytest.mark.thorough
-@pytest.mark.usefixtures("beside_the_examples")
+@pytest.mark.usefixtures("readers_files")
+def test_the_pytest_examples_have_the_stated_outcomes(tmp_path: Path) -> None:
+    """The four tests of the tutorial pass, and the README's fails with its counterexample."""
+    command = [sys.executable, "-m", "pytest", "-q", "test_election.py", "test_vote.py"]
+
+    ran = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)  # noqa: S603 - our own pages
+
+    assert "1 failed, 4 passed in" in ran.stdout
+    assert "FAILED test_vote.py" in ran.stdout
+    assert "violates one leader" in ran.stdout
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("readers_files")
+def test_persisting_after_sending_is_caught(paxiom: Run) -> None:
+    fixed = Path("durable.py")
+    fixed.write_text(
+        fixed.read_text().replace("Persist(candidate), *messages", "*messages, Persist(candidate)")
+    )
+
+    assert paxiom("check", "durable.py").out.startswith("VIOLATED")
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.usefixtures("readers_files")
+@pytest.mark.parametrize(("command", "output"), EXAMPLES)
+def test_a_command_prints_what_is_shown(paxiom: Run, command: str, output: str) -> None:
+    require_shown(output, paxiom(*command.split()).out)
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("readers_files")
 @pytest.mark.parametrize(
-    ("states", "words"),
+    ("states", "args"),
     [
-        pytest.param(states, words, id=words)
-        for states, words in COUNTED.findall((SOURCE / "README.md").read_text())
+        pytest.param(states, args, id=args)
+        for states, args in COUNTED.findall(PAGES["docs/how-to/from-tla.md"])
     ],
 )
-def test_the_states_of_tlc_are_counted(paxiom: Run, states: str, words: str) -> None:
+def test_state_counts_match_tlc(paxiom: Run, states: str, args: str) -> None:
     """Sources: the manifest.json of each specification, and the comments of TwoPhase.tla."""
-    ran = paxiom("check", *words.split())
+    ran = paxiom("check", *args.split())
 
     assert ran.code == 0
-    assert f" {states}, " in ran.out
+    assert f" {states} distinct states" in ran.out
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "words", CHECKED.findall((SOURCE / "docs/how-to/byzantine.md").read_text())
-)
-def test_byzantine_protocols_hold(paxiom: Run, words: str) -> None:
-    assert paxiom(*words.split()).code == 0
+@pytest.mark.parametrize("command", CHECKED.findall(PAGES["docs/how-to/byzantine.md"]))
+def test_byzantine_protocols_hold(paxiom: Run, command: str) -> None:
+    assert paxiom(*command.split()).code == 0
 
 
 @pytest.mark.parametrize(
     ("page", "example"),
     [("how-to/byzantine", "reliable_broadcast"), ("tutorial/liveness", "corridor")],
 )
-def test_what_is_quoted_of_an_example_is_there(page: str, example: str) -> None:
+def test_quoted_code_is_in_the_example(page: str, example: str) -> None:
     assert python(f"docs/{page}.md")[0] in (SOURCE / "examples" / f"{example}.py").read_text()
 
 
-def test_there_are_examples() -> None:
-    assert [len(SHOWN.findall(page.read_text())) for page in PAGES[:1]] == [6]
-    assert sum(page.read_text().count("$ .venv") for page in PAGES) == len(EXAMPLES)
+def test_the_patterns_miss_no_example() -> None:
+    assert len(COUNTED.findall(PAGES["docs/how-to/from-tla.md"])) == 5
+    assert len(CORE_LINES.findall(PAGES["README.md"])) == 9
+    for text in PAGES.values():
+        assert "$ .venv" not in text
+        assert text.count("    $ paxiom") == len(SHOWN.findall(text))
+
+
+@pytest.mark.parametrize(("path", "lines"), CORE_LINES.findall(PAGES["README.md"]))
+def test_a_protocol_has_about_the_stated_size(path: str, lines: str) -> None:
+    assert len((SOURCE / path).read_text().splitlines()) == pytest.approx(int(lines), abs=50)
 
 
 @pytest.mark.thorough(after=1)
-@pytest.mark.usefixtures("beside_the_examples")
-@pytest.mark.parametrize("block", python("docs/reference/protocols.md"))
-def test_python_that_is_shown_runs(
-    paxiom: Run, block: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    assert paxiom("--version").code == 0  # goes to the directory of the reader
+@pytest.mark.usefixtures("readers_files")
+@pytest.mark.parametrize(
+    "block", python("docs/reference/protocols.md") + python("docs/how-to/random-testing.md")
+)
+def test_a_python_block_runs(paxiom: Run, block: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert paxiom("--version").code == 0  # changes to the reader's directory
     monkeypatch.syspath_prepend(Path.cwd())
     exec(compile(block, "a page", "exec"), {"__name__": "a_page"})  # noqa: S102 - our own pages
 
 
 @pytest.mark.parametrize(
-    "page", sorted([*SOURCE.glob("*.md"), *SOURCE.glob("docs/*/*.md")]), ids=lambda page: page.name
+    "page", sorted([*SOURCE.glob("*.md"), *SOURCE.glob("docs/**/*.md")]), ids=lambda page: page.name
 )
-def test_what_is_linked_is_there(page: Path) -> None:
+def test_links_resolve(page: Path) -> None:
     links = LINK.findall(page.read_text())
 
     assert [link for link in links if not (page.parent / link).exists()] == []

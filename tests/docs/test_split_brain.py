@@ -1,4 +1,4 @@
-"""docs/explanation/split-brain.md: what its tables say of each strategy is what a search finds."""
+"""docs/explanation/split-brain.md: its tables agree with the checker."""
 
 import re
 
@@ -15,17 +15,17 @@ BUGS = re.findall(r"`paxiom bugs (\w+)`, (\d+) steps? \|$", PAGE, re.MULTILINE)
 
 
 @pytest.mark.parametrize(("options", "primaries", "writes"), STRATEGIES)
-def test_a_strategy_prevents_what_the_table_says(
+def test_a_strategy_has_the_listed_verdicts(
     paxiom: Run, options: str, primaries: str, writes: str
 ) -> None:
-    for question, steps in (("--primaries", primaries), ("--no-primaries", writes)):
-        ran = paxiom("check", MODEL, *options.split(), question)
+    for option, steps in (("--primaries", primaries), ("--no-primaries", writes)):
+        ran = paxiom("check", MODEL, *options.split(), option)
 
         assert ran.code == (steps != "never")
         assert steps == "never" or f", after {steps} step" in ran.out.splitlines()[0]
 
 
-def test_runs_without_a_strategy_are_as_long_as_the_table_says() -> None:
+def test_counterexamples_have_the_listed_lengths() -> None:
     assert [(number, zoo.bug(number).length) for number, _ in BUGS] == [
         (number, int(steps)) for number, steps in BUGS
     ]
