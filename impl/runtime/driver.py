@@ -49,7 +49,7 @@ class ClientCommand:
 
 
 @dataclass(frozen=True, slots=True)
-class Fire:
+class TimerFired:
     """A timer has expired."""
 
     timer: Hashable
@@ -60,7 +60,7 @@ class Tick:
     """The clock has ticked."""
 
 
-Event = Receive | ClientCommand | Fire | Tick
+Event = Receive | ClientCommand | TimerFired | Tick
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,12 +210,12 @@ class Driver(Generic[State]):
             case ClientCommand(command):
                 step = self.protocol.request(self.state, command) if self.has_space else None
                 return step or Step(self.state, (Ignored(command),))
-            case Fire(timer) if timer == SNAPSHOT:
+            case TimerFired(timer) if timer == SNAPSHOT:
                 return self.protocol.fire(self.state, timer)
-            case Fire(timer) if self.is_due(timer):
+            case TimerFired(timer) if self.is_due(timer):
                 del self.deadlines[timer]
                 return self.protocol.fire(self.state, timer)
-            case Fire():
+            case TimerFired():
                 return None
             case Tick():
                 return self.protocol.tick(self.state)
@@ -240,7 +240,7 @@ class Driver(Generic[State]):
         """Write the next record, unless another write is under way."""
         if self.records and self.begun == self.synced:
             if self.journal.is_full and SNAPSHOT in self.protocol.timers(self.state):
-                self.do(Fire(SNAPSHOT))
+                self.do(TimerFired(SNAPSHOT))
             self.begun += 1
             self.journal.write(self.records.pop(0), self.written)
 
@@ -356,7 +356,7 @@ class Driver(Generic[State]):
         self.alarm = math.inf
         due = [timer for timer in self.deadlines if self.is_due(timer)]
         for timer in due:
-            self.add(Fire(timer))
+            self.add(TimerFired(timer))
         if not due:
             self.set_timers()
 

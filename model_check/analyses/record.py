@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from msgspec import Struct, convert, field
 
 from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
-from paxiom.model_check.explore.simulation import SimulationResult
+from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.traces.files import RESULT_FORMAT
 from paxiom.model_check.traces.format import VERSION, ModelSummary, TraceDocument, own_version
@@ -29,7 +29,7 @@ class PropertyRecord(Struct, frozen=True):
 
 
 class Walks(Struct, frozen=True, kw_only=True):
-    """The statistics that only a simulation has; see :class:`SimulationResult`."""
+    """The statistics that only a simulation has; see :class:`RandomWalkResult`."""
 
     walks: int
     limit: int
@@ -86,7 +86,7 @@ def record_of(model: Model, result: Result) -> ResultRecord:
     counts = {name: getattr(result, name) for name in SearchCounts.__struct_fields__}
     walks = (
         convert(result, Walks, from_attributes=True)
-        if isinstance(result, SimulationResult)
+        if isinstance(result, RandomWalkResult)
         else None
     )
     return ResultRecord(
@@ -133,7 +133,7 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     found = []
     for name, description, kind in properties:
         verdict = "holds" if complete else "holds so far"
-        if isinstance(result, SimulationResult):
+        if isinstance(result, RandomWalkResult):
             verdict = "passed" if result.verdict is Verdict.PASSED else "passed so far"
         if kind is Kind.REACHABLE:
             verdict = "never reached" if complete else "not reached yet"

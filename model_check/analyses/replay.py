@@ -78,15 +78,15 @@ def _check_lasso(model: Model, recorded: TraceDocument, again: Rerun, prop: Prop
             f"{prop.name!r} depends on all successors of a state, so it cannot be replayed: "
             "use paxiom check"
         )
-    loop = recorded.cycle
-    first = None if loop is None else sum(number < loop.first for number in again.taken)
+    cycle = recorded.cycle
+    first = None if cycle is None else sum(number < cycle.first for number in again.taken)
     trace = replace(again.trace, cycle_start=first)
     part = gst_suffix(model, trace)
-    if loop is None:
+    if cycle is None:
         return replace(again, is_pending=verdict_on(*part, prop) is Verdict.INCONCLUSIVE)
     if not closes(*part):
         last = len(recorded.steps)
-        steps = f"steps {loop.first} to {last} do" if loop.first < last else f"step {last} does"
+        steps = f"steps {cycle.first} to {last} do" if cycle.first < last else f"step {last} does"
         how = f"{steps} not lead back to the start of the cycle"
         return replace(again, changed=f"{how}: the trace is no longer a lasso")
     if starved := next((each for each in fairness_constraints(*part) if each.is_pending), None):

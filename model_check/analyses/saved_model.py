@@ -20,7 +20,7 @@ from paxiom.model_check.model.options import (
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.targets import models as load
-from paxiom.model_check.targets import search as run
+from paxiom.model_check.targets import search
 from paxiom.model_check.targets.specs import PREFIX
 from paxiom.model_check.traces.format import Origin, TraceDocument
 from paxiom.spec.abstract import SPECS
@@ -62,7 +62,7 @@ def model_of(origin: Origin | None, args: Sequence[str] = ()) -> Iterator[Model]
     if bug := _bug_to_repeat(origin, args):
         yield bug.broken()
     else:
-        with run.load_model(*_target_and_options(origin, args)) as model:
+        with search.load_model(*_target_and_options(origin, args)) as model:
             yield model
 
 
@@ -82,10 +82,12 @@ def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
     bug = _bug_to_repeat(origin, args)
     if bug is None:
         target, args = _target_and_options(origin, args)
-        found = run.find(target)
+        found = search.find(target)
         given = parse_options(found.name, found.options(), args)
         values = {option: given.get(option, option.default) for option in found.options()}
-        return Family(values, lambda values: run.make(found, option_words(option_values(values))))
+        return Family(
+            values, lambda values: search.make(found, option_words(option_values(values)))
+        )
     values = dict(_values(bug))
 
     def make(values: Values) -> Model:

@@ -81,7 +81,7 @@ def seen(node: NodeId, event: driver.Event | None) -> Event:
             return Deliver(Envelope(source, node, message))
         case driver.ClientCommand(command):
             return ClientRequest(command)
-        case driver.Fire(timer):
+        case driver.TimerFired(timer):
             return Fire(timer)
         case driver.Tick():
             return Fire(ClockTimer.TICK)

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from paxiom.model_check.explore import reference as reference_explorer
-from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model, UserError
 
@@ -26,7 +26,7 @@ def check(
     checkpoint_seconds: float = 60.0,
     resume: Path | str | None = None,
     ray: str | None = None,
-    on_progress: Callable[[Progress], None] | None = None,
+    on_progress: Callable[[SearchProgress], None] | None = None,
 ) -> Result:
     """Check the properties of ``model`` in every reachable state, by breadth-first search.
 
@@ -79,7 +79,7 @@ def check(
         if ray is not None:
             raise UserError(f"{model.name} needs the reference explorer, which does not run on Ray")
         if on_progress:
-            on_progress(Progress("reference"))
+            on_progress(SearchProgress("reference"))
         return reference_explorer.explore(model, **options)
     options |= {
         "symmetry": symmetry,

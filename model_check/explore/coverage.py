@@ -64,13 +64,13 @@ def covered(
 
 def too_many_byzantine(model: Model) -> Iterator[str]:
     """Warn if more nodes may be Byzantine than the protocol tolerates."""
-    faulty, tolerated = (
+    byzantine, tolerated = (
         model.faults.byzantine,
         model.adversary.tolerates if model.faults.byzantine else None,
     )
-    if tolerated is not None and faulty > tolerated:
+    if tolerated is not None and byzantine > tolerated:
         nodes = len(model.nodes)
-        yield f"{faulty} Byzantine of {nodes} nodes: {nodes} tolerate {tolerated or 'none'}"
+        yield f"{byzantine} Byzantine of {nodes} nodes: {nodes} tolerate {tolerated or 'none'}"
 
 
 class _Coverage:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class Progress:
+class SearchProgress:
     """A progress report. A search counts states; a simulation counts walks and steps."""
 
     phase: str  # starting, reference, compiling, exploring, judging, walking or tracing
@@ -17,5 +17,5 @@ class Progress:
     memory: int = 0  # bytes resident
 
 
-Watch = Callable[[Progress], None]
+Watch = Callable[[SearchProgress], None]
 Counting = Callable[[str, str], Callable[[int], None]]  # (spec, what is counted) -> counter

@@ -6,7 +6,7 @@ from paxiom.model_check.explore.result import Result
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
-class SimulationResult(Result):
+class RandomWalkResult(Result):
     """The result of a simulation.
 
     The verdict is PASSED, INCOMPLETE or VIOLATED, never HOLDS, and a counterexample need not be a

@@ -99,7 +99,7 @@ class Symmetry:
         """All interchangeable labels, set by set."""
         return tuple(label for labels in self.sets for label in labels)
 
-    def refuse(self, what: str, rename: Renaming, *, expected: object, got: object) -> NoReturn:
+    def reject(self, what: str, rename: Renaming, *, expected: object, got: object) -> NoReturn:
         """Raise ModelError because ``rename`` changes ``what``."""
         raise ModelError(
             f"model {self.model.name!r}: {rename} changes {what}. "
@@ -113,7 +113,7 @@ class Symmetry:
         wanted, found = Counter(expected), Counter(got)
         if wanted != found:
             missing, surplus = wanted - found, found - wanted
-            self.refuse(what, rename, expected=[*missing.elements()], got=[*surplus.elements()])
+            self.reject(what, rename, expected=[*missing.elements()], got=[*surplus.elements()])
 
     def check_initial_state(self) -> None:
         """Reject an initial state, budgets or client commands that a renaming changes.
@@ -127,7 +127,7 @@ class Symmetry:
             for part in ("locals", "flight", "history", "budgets"):
                 expected, got = getattr(state, part), getattr(there, part)
                 if expected != got:
-                    self.refuse(
+                    self.reject(
                         f"the {part} of the initial state", rename, expected=expected, got=got
                     )
             self.require("the clients' commands", rename, commands, map(rename, commands))
@@ -156,7 +156,7 @@ class Symmetry:
             )
             if expected != got:
                 what = f"the bound on {outcome.local.state!r}"
-                self.refuse(what, rename, expected=expected, got=got)
+                self.reject(what, rename, expected=expected, got=got)
         self.require(
             f"{_handler(model, event)} at {node} in {local!r}",
             rename,

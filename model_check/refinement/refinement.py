@@ -163,7 +163,7 @@ class Refinement:
             Kind.STEP,
             Subject.HISTORY,
             lambda before, after: self.explained(before, after) is not None,
-            explain=lambda before, after: Explanation(self.complaint(before, after)),
+            explain=lambda before, after: Explanation(self.explain_violation(before, after)),
         )
         return (
             refining,
@@ -229,7 +229,7 @@ class Refinement:
 
     # Steps that the spec does not allow.
 
-    def complaint(self, before: Facts, after: Facts) -> str:
+    def explain_violation(self, before: Facts, after: Facts) -> str:
         """Explain why the spec does not allow a step, naming the guards that fail."""
         here, there = self.state(before), self.state(after)
         reached = self._reached(here, there).items()

@@ -103,8 +103,8 @@ def same_step(model: Model, here: GlobalState, wanted: Transition) -> Transition
             return step.event.envelope.source, step.event.envelope.message, step.outcome.local
         return step.event, step.outcome.local
 
-    possible = steps_at(model, here, model.nodes.index(wanted.node))
-    return next((each for each in possible if identity(each) == identity(wanted)), None)
+    enabled = steps_at(model, here, model.nodes.index(wanted.node))
+    return next((each for each in enabled if identity(each) == identity(wanted)), None)
 
 
 def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tuple[Transition, ...]:

@@ -22,7 +22,7 @@ from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.display import ResultDisplay
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline
-from paxiom.model_check.view.reports.suites import Outcome, ReportError, suite_of
+from paxiom.model_check.view.reports.suites import CaseOutcome, ReportError, suite_of
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.view.text.result import verdict_lines
 from paxiom.model_check.view.text.trace import trace_lines
@@ -146,7 +146,7 @@ class ModelCheck:
         if self.baseline is None:
             return ""
         case = baseline.compare(self.baseline, self.name, record, update=self.update)
-        if case.outcome is Outcome.PASSED:
+        if case.outcome is CaseOutcome.PASSED:
             return ""
         return f"{self.name} differs from the baseline {_relative(self.baseline)}:\n{case.detail}"
 

@@ -134,7 +134,7 @@ class InFlightRecord(Struct, frozen=True, kw_only=True):
     copies: Annotated[int, Meta(ge=1, le=9_999)]
 
 
-class QuorumRecord(Struct, frozen=True, kw_only=True):
+class FoundQuorumRecord(Struct, frozen=True, kw_only=True):
     """A quorum that a handler found; ``field`` is the quorum system's name in the protocol."""
 
     field: str
@@ -176,7 +176,7 @@ class StepRecord(EventRecord, frozen=True, kw_only=True):
     flight: list[InFlightRecord]
     history: Json
     shows: Json
-    quorums: list[QuorumRecord]
+    quorums: list[FoundQuorumRecord]
     violates: list[str]
     examples: list[str]
     untrusted: bool = False

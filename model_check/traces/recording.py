@@ -51,6 +51,7 @@ from paxiom.model_check.traces.format import (
     CycleRecord,
     EvidenceRecord,
     FairnessRecord,
+    FoundQuorumRecord,
     InFlightRecord,
     InitialRecord,
     LocalRecord,
@@ -59,7 +60,6 @@ from paxiom.model_check.traces.format import (
     NodeRecord,
     Origin,
     PropertySummary,
-    QuorumRecord,
     RequestsSummary,
     StepRecord,
     TraceDocument,
@@ -379,7 +379,7 @@ class _RecordingQuorums:
         return False
 
 
-def _quorums(model: Model, local: LocalState, step: Transition) -> list[QuorumRecord]:
+def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuorumRecord]:
     """Call the handler once more, and record the quorums that it finds."""
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
     protocol = copy.copy(model.protocol)
@@ -390,7 +390,9 @@ def _quorums(model: Model, local: LocalState, step: Transition) -> list[QuorumRe
     for _ in outcomes(watched, step.node, local, step.event):
         break
     return [
-        QuorumRecord(field=name, members=[str(node) for node in model.nodes if node in members])
+        FoundQuorumRecord(
+            field=name, members=[str(node) for node in model.nodes if node in members]
+        )
         for name, members in found
     ]
 

@@ -77,18 +77,20 @@ def _story(document: TraceDocument) -> Story:
 
 def ending(document: TraceDocument) -> str | None:
     """Describe how the behaviour continues after its last step, if that is known."""
-    last, loop = len(document.steps), document.cycle
+    last, cycle = len(document.steps), document.cycle
     if document.bound:
         return f"step {last} leaves the bound {document.bound!r}"
-    if loop is None:
+    if cycle is None:
         return None
-    if loop.first > last:
+    if cycle.first > last:
         return f"stuttering after step {last}" if last else "stuttering in the initial state"
-    link = "and" if last == loop.first + 1 else "to"
+    link = "and" if last == cycle.first + 1 else "to"
     which = (
-        f"steps {loop.first} {link} {last} repeat" if loop.first < last else f"step {last} repeats"
+        f"steps {cycle.first} {link} {last} repeat"
+        if cycle.first < last
+        else f"step {last} repeats"
     )
-    return f"{which} forever (lasso){', each time in higher rounds' if loop.raises else ''}"
+    return f"{which} forever (lasso){', each time in higher rounds' if cycle.raises else ''}"
 
 
 def _seeds(document: TraceDocument) -> Iterator[int]:

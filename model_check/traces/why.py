@@ -12,7 +12,7 @@ from itertools import pairwise
 from paxiom.model_check.model.json_values import Json, kind_of, short
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.traces.causes import past
-from paxiom.model_check.traces.format import QuorumRecord, StepRecord, TraceDocument
+from paxiom.model_check.traces.format import FoundQuorumRecord, StepRecord, TraceDocument
 from paxiom.model_check.traces.messages import Message
 
 
@@ -92,7 +92,7 @@ def _missed(document: TraceDocument, count: _FoundQuorum, steps: set[int]) -> It
                 )
 
 
-def _quorum(found: QuorumRecord) -> str:
+def _quorum(found: FoundQuorumRecord) -> str:
     return "a quorum" if found.field == "quorum" else f"a quorum ({found.field})"
 
 

@@ -47,7 +47,7 @@ class FlightRecorder(Server):
                 what = "receive", str(source), message
             case driver.ClientCommand(command):
                 what = "request", command
-            case driver.Fire(timer):
+            case driver.TimerFired(timer):
                 what = "fire", repr(timer)
             case driver.Tick():
                 what = ("tick",)
@@ -97,7 +97,7 @@ def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[flo
                 event, step = driver.Tick(), protocol.tick(state)
             case _:  # a timer
                 timers = protocol.timers(state)
-                event = driver.Fire(next(timer for timer in timers if repr(timer) == what[1]))
+                event = driver.TimerFired(next(timer for timer in timers if repr(timer) == what[1]))
                 step = protocol.fire(state, event.timer)
         if step:
             state = step.state

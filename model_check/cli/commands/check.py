@@ -28,7 +28,7 @@ from paxiom.model_check.model.source import changed_part, place_of_rules
 from paxiom.model_check.targets.search import CI, OUTPUT, CheckOptions, find, make
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline as baselines
-from paxiom.model_check.view.reports.suites import Case, Outcome, ReportError, suite_of
+from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportError, suite_of
 from paxiom.model_check.view.text.layout import hang
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.model_check.view.text.result import result_lines
@@ -97,7 +97,7 @@ def check(
     saved = (each for each in (how.checkpoint, how.resume) if each and (each / MANIFEST).exists())
     if result.verdict is Verdict.INCOMPLETE and (place := next(saved, None)):
         notify(f"the search is saved: resume it with --resume {place}")
-    return VIOLATED if code == SUCCESS and suite.having(Outcome.FAILED) else code
+    return VIOLATED if code == SUCCESS and suite.having(CaseOutcome.FAILED) else code
 
 
 def _workspace() -> Path:

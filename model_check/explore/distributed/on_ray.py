@@ -29,7 +29,7 @@ from paxiom.model_check.explore.engine import explore as explore_partition
 from paxiom.model_check.explore.engine.checkpoint import ENGINE
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.explorer import interruptible
-from paxiom.model_check.explore.progress import Progress, Watch
+from paxiom.model_check.explore.progress import SearchProgress, Watch
 from paxiom.model_check.explore.result import MANIFEST, Result
 from paxiom.model_check.model.model import Model, ModelError, UserError
 
@@ -85,7 +85,7 @@ class Partition:
     def __init__(self, rank: int, count: int, exchange: Any) -> None:
         self.communicator, self.latest = (
             RayCommunicator(rank, count, exchange),
-            Progress("starting"),
+            SearchProgress("starting"),
         )
 
     def explore(self, model: bytes, options: dict[str, Any]) -> Result:
@@ -93,7 +93,7 @@ class Partition:
         if len(set(self.communicator.all_gather(ENGINE))) > 1:
             raise UserError("the machines have different versions of paxiom")
 
-        def on_progress(progress: Progress) -> None:
+        def on_progress(progress: SearchProgress) -> None:
             self.latest = progress
 
         return explore_partition(
@@ -103,7 +103,7 @@ class Partition:
             **options,
         )
 
-    def progress(self) -> Progress:
+    def progress(self) -> SearchProgress:
         """Return the latest progress."""
         return self.latest
 
@@ -203,7 +203,7 @@ def explore(
                 return partitions.explore(content, per_rank, on_progress)
             except RayActorError:
                 if on_progress:
-                    on_progress(Progress("a machine was lost: rolling back"))
+                    on_progress(SearchProgress("a machine was lost: rolling back"))
             except RayTaskError as error:
                 raise error.cause from None
             finally:

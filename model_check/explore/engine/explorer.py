@@ -26,7 +26,7 @@ from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.images import is_small
 from paxiom.model_check.explore.engine.tracing import states_at_gst, trace_of
 from paxiom.model_check.explore.gst import continued
-from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
@@ -45,7 +45,7 @@ def explore(
     max_states: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
-    on_progress: Callable[[Progress], None] | None = None,
+    on_progress: Callable[[SearchProgress], None] | None = None,
     checkpoint: Path | None = None,
     checkpoint_seconds: float = 60.0,
     resume: Path | None = None,
@@ -81,7 +81,8 @@ def explore(
         needed = {LARGE_GROUPS: not is_small(group), TEMPORAL: model.temporal_properties}
         features = [feature for feature, is_needed in needed.items() if is_needed]
         prepare(
-            lambda: on_progress(Progress("compiling")) if on_progress else None, features=features
+            lambda: on_progress(SearchProgress("compiling")) if on_progress else None,
+            features=features,
         )
         compiled = time.monotonic() - began
         reason = _unreduced_reason(model, deadlock=deadlock) if reduce else ""

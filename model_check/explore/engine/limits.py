@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import psutil
 
 from paxiom.model_check.explore.engine.search import Search
-from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import INTERRUPTED
 
 POLL_SECONDS = 0.15
@@ -29,7 +29,7 @@ class Watchdog:
         self,
         search: Search,
         limits: SearchLimits,
-        on_progress: Callable[[Progress], None] | None,
+        on_progress: Callable[[SearchProgress], None] | None,
     ) -> None:
         """Start the clock."""
         self.search, self.limits, self.on_progress = search, limits, on_progress
@@ -77,10 +77,10 @@ class Watchdog:
         self.search.store.release()
         return int(self._process.memory_info().rss)
 
-    def progress(self, phase: str, resident: int = 0) -> Progress:
+    def progress(self, phase: str, resident: int = 0) -> SearchProgress:
         """Return the current progress."""
         search = self.search
-        return Progress(
+        return SearchProgress(
             phase=phase,
             states=search.store.count,
             depth=search.deepest,

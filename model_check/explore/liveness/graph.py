@@ -43,7 +43,7 @@ class Graph:
             if to != state or (state, kind) in self.raising
         )
 
-    def possible(self, state: int) -> set[Kind]:
+    def enabled(self, state: int) -> set[Kind]:
         """Return the fair actions that are enabled in ``state``."""
         return {kind for _, kind in self.changes(state) if kind in self.fairness}
 
@@ -144,17 +144,17 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
     waiting = [set(region) - graph.beyond]
     while waiting:
         for scc in sccs(graph, waiting.pop()):
-            possible = {state: graph.possible(state) for state in scc}
+            enabled = {state: graph.enabled(state) for state in scc}
             taken = {kind for s in scc for to, kind in graph.changes(s) if to in scc}
-            if set.intersection(*possible.values()) - taken:
+            if set.intersection(*enabled.values()) - taken:
                 continue
             starved = {
                 kind
-                for kind in set.union(*possible.values()) - taken
+                for kind in set.union(*enabled.values()) - taken
                 if graph.fairness[kind] is Fairness.STRONG
             }
             if starved:
-                waiting.append({s for s in scc if not possible[s] & starved})
+                waiting.append({s for s in scc if not enabled[s] & starved})
             else:
                 yield scc
 
@@ -324,7 +324,7 @@ def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int
             lambda kind, to, starved=starved: (  # type: ignore[misc]
                 kind in starved
                 or any(
-                    graph.fairness[each] is Fairness.WEAK and each not in graph.possible(to)
+                    graph.fairness[each] is Fairness.WEAK and each not in graph.enabled(to)
                     for each in starved
                 )
             )
@@ -333,9 +333,9 @@ def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int
 
 def _starved(graph: Graph, states: Sequence[int], taken: AbstractSet[Kind]) -> set[Kind]:
     """Return the actions that fairness requires of a cycle through ``states`` but it omits."""
-    possible = [graph.possible(state) for state in states]
+    enabled = [graph.enabled(state) for state in states]
     return {
         kind
-        for kind in set.union(*possible) - taken
-        if graph.fairness[kind] is Fairness.STRONG or all(kind in each for each in possible)
+        for kind in set.union(*enabled) - taken
+        if graph.fairness[kind] is Fairness.STRONG or all(kind in each for each in enabled)
     }

@@ -18,10 +18,10 @@ from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.engine.tables.native import TablesFullError
-from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.rerun import shortened
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
-from paxiom.model_check.explore.simulation import SimulationResult
+from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.explore.walks.walkers import (
     ViolatingWalk,
     WalkBatch,
@@ -77,8 +77,8 @@ def simulate(
     rarity: int = 20,
     workers: int | None = None,
     max_seconds: float | None = None,
-    on_progress: Callable[[Progress], None] | None = None,
-) -> SimulationResult:
+    on_progress: Callable[[SearchProgress], None] | None = None,
+) -> RandomWalkResult:
     """Run ``walks`` random walks of up to ``depth`` steps each through ``model``.
 
     Each step is drawn from all enabled transitions. Faults, message losses and stuttering steps
@@ -95,7 +95,7 @@ def simulate(
     reject_temporal(model, "random walks")
     limits = WalkLimits(walks=walks, depth=depth, seed=seed, rarity=rarity, seconds=max_seconds)
     began = time.monotonic()
-    prepare(lambda: on_progress(Progress("compiling")) if on_progress else None)
+    prepare(lambda: on_progress(SearchProgress("compiling")) if on_progress else None)
     compiled = time.monotonic() - began
     with requiring_purity(model):
         simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)
@@ -112,7 +112,7 @@ class Simulator:
         model: Model,
         limits: WalkLimits,
         workers: int,
-        on_progress: Callable[[Progress], None] | None,
+        on_progress: Callable[[SearchProgress], None] | None,
     ) -> None:
         self.model, self.limits, self.workers, self.on_progress = (
             model,
@@ -176,7 +176,7 @@ class Simulator:
         if self.on_progress and seconds - self._reported > POLL_SECONDS:
             self._reported = seconds
             self.on_progress(
-                Progress(
+                SearchProgress(
                     "walking",
                     walks=self.ended + batch.ended,
                     steps=self.coverage.steps,
@@ -188,7 +188,7 @@ class Simulator:
     def _violation(self, walk: ViolatingWalk) -> Violation:
         """Replay a violating walk through the handlers, and shrink its trace."""
         if self.on_progress:
-            self.on_progress(Progress("tracing"))
+            self.on_progress(SearchProgress("tracing"))
         model, global_states = self.model, global_states_of(self.shared, walk.key, walk.length)
         for local in global_states[-1].locals:  # the walk may have ended because observe= raises
             observation(model, local)
@@ -210,13 +210,13 @@ class Simulator:
         missed = [repr(name) for name, seen in self.shared.checker.examples.items() if not seen]
         return f"no walk reached {', '.join(missed)}" if missed else None
 
-    def result(self, compiled: float) -> SimulationResult:
+    def result(self, compiled: float) -> RandomWalkResult:
         """Return the result."""
         limits, tables = self.limits, self.shared.tables
         states, exact = self.coverage.distinct()
         stopped = self._incomplete_reason()
         verdict = Verdict.INCOMPLETE if stopped else Verdict.PASSED
-        return SimulationResult(
+        return RandomWalkResult(
             model=self.model.name,
             explorer="simulation",
             verdict=Verdict.VIOLATED if self.violation else verdict,

@@ -16,7 +16,7 @@ import msgspec
 
 from paxiom.model_check.analyses.record import ResultRecord
 from paxiom.model_check.model.json_values import Json, plain, read_json
-from paxiom.model_check.view.reports.suites import Case, Outcome, ReportError
+from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportError
 
 VERSION = 2
 FOUND = ("states", "transitions", "depth", "local_states", "actions", "pruned")
@@ -61,7 +61,7 @@ def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Cas
         diff.append(f"If this is intended: {UPDATE}")
     return Case(
         name="baseline",
-        outcome=Outcome.FAILED if diff and not update else Outcome.PASSED,
+        outcome=CaseOutcome.FAILED if diff and not update else CaseOutcome.PASSED,
         verdict=("updated" if update else "changed") if diff else "unchanged",
         description=f"The counts are those in {path}.",
         detail="\n".join(diff),

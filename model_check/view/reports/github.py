@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from html import escape
 
 from paxiom.model_check.model.json_values import plain, plain_lines
-from paxiom.model_check.view.reports.suites import Case, Outcome, Suite
+from paxiom.model_check.view.reports.suites import Case, CaseOutcome, Suite
 
 MESSAGE_MAX = 4096
 SUMMARY_MAX = 2**20
@@ -24,7 +24,7 @@ MARKDOWN = str.maketrans({mark: f"\\{mark}" for mark in string.punctuation})
 def annotations(suites: Iterable[Suite]) -> Iterator[str]:
     """Write failures and unknowns as errors, then warnings, or a notice with the counts."""
     for suite in suites:
-        failed, unknown = suite.having(Outcome.FAILED), suite.having(Outcome.UNKNOWN)
+        failed, unknown = suite.having(CaseOutcome.FAILED), suite.having(CaseOutcome.UNKNOWN)
         for case in failed:
             yield _command("error", suite, f"{case.name}: {case.verdict}", _message(case))
         if unknown:

@@ -8,10 +8,14 @@ from collections.abc import Sequence
 from xml.etree import ElementTree as ET
 
 from paxiom.model_check.model.json_values import plain_lines
-from paxiom.model_check.view.reports.suites import Case, Outcome, Suite
+from paxiom.model_check.view.reports.suites import Case, CaseOutcome, Suite
 
-TAGS = {Outcome.FAILED: "failure", Outcome.UNKNOWN: "error", Outcome.SKIPPED: "skipped"}
-COUNTED = {"failures": Outcome.FAILED, "errors": Outcome.UNKNOWN, "skipped": Outcome.SKIPPED}
+TAGS = {CaseOutcome.FAILED: "failure", CaseOutcome.UNKNOWN: "error", CaseOutcome.SKIPPED: "skipped"}
+COUNTED = {
+    "failures": CaseOutcome.FAILED,
+    "errors": CaseOutcome.UNKNOWN,
+    "skipped": CaseOutcome.SKIPPED,
+}
 
 
 def junit(suites: Sequence[Suite]) -> bytes:

@@ -30,7 +30,7 @@ class ReportError(UserError):
     """A report cannot be written, or a baseline cannot be read."""
 
 
-class Outcome(Enum):
+class CaseOutcome(Enum):
     """How a case ended."""
 
     PASSED = "passed"
@@ -44,7 +44,7 @@ class Case:
     """A test case: one property, proof obligation or link."""
 
     name: str
-    outcome: Outcome
+    outcome: CaseOutcome
     verdict: str  # as the checker or prover words it
     description: str = ""
     detail: str = ""  # a counterexample, line by line
@@ -64,7 +64,7 @@ class Suite:
     seconds: float = 0.0
     place: Place | None = None
 
-    def having(self, outcome: Outcome) -> tuple[Case, ...]:
+    def having(self, outcome: CaseOutcome) -> tuple[Case, ...]:
         """Return the cases with an outcome."""
         return tuple(case for case in self.cases if case.outcome is outcome)
 
@@ -72,7 +72,7 @@ class Suite:
         """Add a case that fails if there is any warning."""
         case = Case(
             name="no warnings",
-            outcome=Outcome.FAILED if self.warnings else Outcome.PASSED,
+            outcome=CaseOutcome.FAILED if self.warnings else CaseOutcome.PASSED,
             verdict=count(len(self.warnings), "warning"),
             description="There are no warnings (--strict).",
             detail="\n".join(self.warnings),
@@ -81,16 +81,16 @@ class Suite:
 
 
 PROPERTIES = {
-    "holds": Outcome.PASSED,
-    "reached": Outcome.PASSED,
-    "violated": Outcome.FAILED,
-    "never reached": Outcome.FAILED,
+    "holds": CaseOutcome.PASSED,
+    "reached": CaseOutcome.PASSED,
+    "violated": CaseOutcome.FAILED,
+    "never reached": CaseOutcome.FAILED,
 }
 
 
 def suite_of(name: str, result: ResultRecord, place: Place | None = None) -> Suite:
     """Convert a search result to a suite."""
-    rest = Outcome.UNKNOWN if result.verdict is Searched.INCOMPLETE else Outcome.SKIPPED
+    rest = CaseOutcome.UNKNOWN if result.verdict is Searched.INCOMPLETE else CaseOutcome.SKIPPED
     trace = as_text(trace_lines(result.trace, WIDTH_PIPED)) if result.trace else ""
     stopped = f"; stopped: {result.stopped}" if result.stopped else ""
     return Suite(
@@ -132,13 +132,13 @@ def _facts(result: ResultRecord, place: Place | None) -> dict[str, str]:
 # --- proofs and chains -------------------------------------------------------------------------
 
 PROOFS = {
-    ProofVerdict.PROVED: Outcome.PASSED,
-    ProofVerdict.UNKNOWN: Outcome.UNKNOWN,
-    ProofVerdict.INTERRUPTED: Outcome.UNKNOWN,
+    ProofVerdict.PROVED: CaseOutcome.PASSED,
+    ProofVerdict.UNKNOWN: CaseOutcome.UNKNOWN,
+    ProofVerdict.INTERRUPTED: CaseOutcome.UNKNOWN,
 }  # everything else failed
-YES_OR_NO = {True: Outcome.PASSED, False: Outcome.FAILED, None: Outcome.UNKNOWN}
-LINKS = {ChainVerdict.HOLDS: Outcome.PASSED, ChainVerdict.FAILED: Outcome.FAILED}
-THE_REST = Case(name="the rest", outcome=Outcome.UNKNOWN, verdict="interrupted")
+YES_OR_NO = {True: CaseOutcome.PASSED, False: CaseOutcome.FAILED, None: CaseOutcome.UNKNOWN}
+LINKS = {ChainVerdict.HOLDS: CaseOutcome.PASSED, ChainVerdict.FAILED: CaseOutcome.FAILED}
+THE_REST = Case(name="the rest", outcome=CaseOutcome.UNKNOWN, verdict="interrupted")
 
 
 def suite_of_spec(spec: SpecProofs) -> Suite:
@@ -159,7 +159,7 @@ def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
         verdict = proof.verdict if agreed or proof.cross_check is None else proof.cross_check
         yield Case(
             name=proof.name,
-            outcome=PROOFS.get(verdict, Outcome.FAILED),
+            outcome=PROOFS.get(verdict, CaseOutcome.FAILED),
             verdict=proof.verdict if agreed else f"proved, but cvc5 reports {proof.cross_check}",
             detail=as_text(failure_lines(proof, WIDTH_PIPED)).strip("\n"),
             seconds=proof.seconds,
@@ -186,7 +186,7 @@ def suite_of_quorums(quorums: QuorumProofs) -> Suite:
     cases = [
         Case(
             name=each.name,
-            outcome=PROOFS.get(each.verdict, Outcome.FAILED),
+            outcome=PROOFS.get(each.verdict, CaseOutcome.FAILED),
             verdict=each.outcome if each.verdict is ProofVerdict.PROVED else each.verdict,
             description=each.description,
             detail=""
@@ -216,7 +216,7 @@ def suite_of_chain(chain: ChainRecord) -> Suite:
         cases=tuple(
             Case(
                 name=link.title,
-                outcome=LINKS.get(link.verdict, Outcome.UNKNOWN),
+                outcome=LINKS.get(link.verdict, CaseOutcome.UNKNOWN),
                 verdict=link.verdict,
                 description=link.claim,
                 detail=""

@@ -10,7 +10,7 @@ from rich.live import Live
 from rich.spinner import Spinner
 from rich.text import Text
 
-from paxiom.model_check.explore.progress import Counting, Progress, Watch
+from paxiom.model_check.explore.progress import Counting, SearchProgress, Watch
 from paxiom.model_check.view.text.layout import count, duration, rate, size
 
 PLAIN_SECONDS = 10.0  # between two lines when standard error is not a terminal
@@ -31,10 +31,10 @@ class ProgressLine:
     def __init__(self, clock: Callable[[], float]) -> None:
         self.clock = clock
         self.began = clock()
-        self.last = Progress("starting")
+        self.last = SearchProgress("starting")
         self.recent = deque([(self.began, 0)], RATE_SNAPSHOTS)  # times, and states or steps
 
-    def update(self, progress: Progress) -> None:
+    def update(self, progress: SearchProgress) -> None:
         """Record a snapshot."""
         now, self.last = self.clock(), progress
         total = progress.steps or progress.states
@@ -91,7 +91,7 @@ def _plain(console: Console, line: ProgressLine) -> Watch:
     printed = line.began
     announced = False
 
-    def watch(snapshot: Progress) -> None:
+    def watch(snapshot: SearchProgress) -> None:
         nonlocal printed, announced
         line.update(snapshot)
         now = line.clock()

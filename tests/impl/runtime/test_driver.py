@@ -12,7 +12,14 @@ from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Reply, Send, Step
 from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.runtime.driver import ClientCommand, Driver, Fire, Ignored, LeaderChanged, Receive
+from paxiom.impl.runtime.driver import (
+    ClientCommand,
+    Driver,
+    Ignored,
+    LeaderChanged,
+    Receive,
+    TimerFired,
+)
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.encoding.differences import Difference
 from paxiom.impl.runtime.timing import Timing
@@ -164,7 +171,7 @@ def test_a_timer_restarted_in_the_same_turn_does_not_fire(
     """As after a pause, in which both the heartbeat and the deadline have passed."""
     world.time = 10
     driver.add(Receive(N2, ()))
-    driver.add(Fire("wait"))
+    driver.add(TimerFired("wait"))
     world.advance(0)
     assert Reply("wait") not in world.tell()
 

@@ -12,7 +12,7 @@ import pytest
 
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
@@ -68,7 +68,7 @@ def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
     """One of the two processes is killed in the middle of the search."""
     model, phases = paxos(ballots=2), list[str]()
 
-    def watch(progress: Progress) -> None:
+    def watch(progress: SearchProgress) -> None:
         phases.append(progress.phase)
         if progress.states > 1_000 and not any("lost" in phase for phase in phases):
             actors = [

@@ -87,5 +87,5 @@ def test_a_monitor_that_records_rounds_is_rejected() -> None:
 
 
 def test_unbounded_rounds_need_a_finite_network() -> None:
-    with pytest.raises(ModelError, match=r"need Network\(\)"):
+    with pytest.raises(ModelError, match=r"requires the default Network\(\)"):
         replace(raft_elections(), network=Network(delivery=Delivery.FIFO))

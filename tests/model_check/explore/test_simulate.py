@@ -14,7 +14,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.explore.simulation import SimulationResult
+from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.explore.walks import simulate as simulator
 from paxiom.model_check.explore.walks import walkers as walking
 from paxiom.model_check.explore.walks.simulate import simulate
@@ -72,7 +72,7 @@ def counting(protocol: Counting, **settings: Any) -> Model:
     return Model(name="counting", protocol=protocol, **defaults | settings)
 
 
-def essence(result: SimulationResult) -> SimulationResult:
+def essence(result: RandomWalkResult) -> RandomWalkResult:
     """Return the result without the fields that may vary."""
     return replace(result, seconds=0.0, compile_seconds=0.0, workers=0)
 

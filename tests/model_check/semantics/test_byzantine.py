@@ -35,7 +35,7 @@ Seen = tuple[
 ]  # the Byzantine node, the states of the others, history
 
 
-# --- a Byzantine node that sends one message at a time ---------------------------------------------------
+# --- a Byzantine node that sends one message at a time -------------------------------------------
 
 
 def sent_one_by_one(model: Model, byzantine_node: NodeId) -> set[Seen]:

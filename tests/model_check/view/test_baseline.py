@@ -13,7 +13,7 @@ from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.view.reports.baseline import compare
-from paxiom.model_check.view.reports.suites import Outcome
+from paxiom.model_check.view.reports.suites import CaseOutcome
 from support.command import Run, refused
 from support.counter import COUNTER
 from support.junit_schema import read
@@ -272,10 +272,10 @@ def test_hostile_names_are_escaped(tmp_path: Path) -> None:
 
     path = tmp_path / "counts.json"
     first = named("a\x1b[2J", {"receive \x1b]0;": 1})
-    assert compare(path, "\x1b[m", first, update=True).outcome is Outcome.PASSED
+    assert compare(path, "\x1b[m", first, update=True).outcome is CaseOutcome.PASSED
     case = compare(path, "\x1b[m", named("b\x07", {}), update=False)
 
-    assert case.outcome is Outcome.FAILED
+    assert case.outcome is CaseOutcome.FAILED
     assert "\x1b" not in case.detail
     assert '- "receive \\u001b]0;": 1' in case.detail
 

@@ -13,7 +13,7 @@ from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.model.source import Place
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.view.reports.github import MESSAGE_MAX, annotations, summary
-from paxiom.model_check.view.reports.suites import Case, Outcome, Suite, suite_of
+from paxiom.model_check.view.reports.suites import Case, CaseOutcome, Suite, suite_of
 from support.command import Run, refused
 
 pytestmark = pytest.mark.thorough
@@ -160,7 +160,7 @@ def test_a_coverage_gap_is_a_warning() -> None:
 
 
 def suite(*, name: str = "s", detail: str = "", place: Place | None = None) -> Suite:
-    case = Case(name=name, outcome=Outcome.FAILED, verdict="violated", detail=detail)
+    case = Case(name=name, outcome=CaseOutcome.FAILED, verdict="violated", detail=detail)
     return Suite(
         name=name, verdict="V", summary=name, cases=(case,), facts={name: name}, place=place
     )

@@ -15,7 +15,7 @@ from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.view.reports.junit import junit
 from paxiom.model_check.view.reports.suites import (
-    Outcome,
+    CaseOutcome,
     suite_of,
     suite_of_quorums,
     suite_of_spec,
@@ -103,7 +103,7 @@ def test_an_unreached_property_is_a_failure() -> None:
     model = replace(paxos(nodes=2), requests=None)
     suite = suite_of("mute", record_of(model, explore(model)))
 
-    assert [case.name for case in suite.having(Outcome.FAILED)] == ["some decision"]
+    assert [case.name for case in suite.having(CaseOutcome.FAILED)] == ["some decision"]
     assert suite.verdict == "UNREACHED"
 
 
@@ -148,16 +148,16 @@ def test_an_obligation_is_a_case(paxiom: Run) -> None:
 @pytest.mark.parametrize(
     ("verdict", "cross_check", "outcome"),
     [
-        (ProofVerdict.PROVED, ProofVerdict.PROVED, Outcome.PASSED),
-        (ProofVerdict.PROVED, None, Outcome.PASSED),
-        (ProofVerdict.PROVED, ProofVerdict.UNKNOWN, Outcome.UNKNOWN),
-        (ProofVerdict.PROVED, ProofVerdict.REFUTED, Outcome.FAILED),
-        (ProofVerdict.UNKNOWN, None, Outcome.UNKNOWN),
-        (ProofVerdict.REFUTED, None, Outcome.FAILED),
+        (ProofVerdict.PROVED, ProofVerdict.PROVED, CaseOutcome.PASSED),
+        (ProofVerdict.PROVED, None, CaseOutcome.PASSED),
+        (ProofVerdict.PROVED, ProofVerdict.UNKNOWN, CaseOutcome.UNKNOWN),
+        (ProofVerdict.PROVED, ProofVerdict.REFUTED, CaseOutcome.FAILED),
+        (ProofVerdict.UNKNOWN, None, CaseOutcome.UNKNOWN),
+        (ProofVerdict.REFUTED, None, CaseOutcome.FAILED),
     ],
 )
 def test_a_proof_passes_only_if_every_solver_agrees(
-    verdict: ProofVerdict, cross_check: ProofVerdict | None, outcome: Outcome
+    verdict: ProofVerdict, cross_check: ProofVerdict | None, outcome: CaseOutcome
 ) -> None:
     proof: Json = {
         "name": "p",
@@ -171,7 +171,7 @@ def test_a_proof_passes_only_if_every_solver_agrees(
     spec |= {"seeds": 0, "cross_check": False, "complete": False, "proofs": [proof]}
     suite = suite_of_spec(convert(spec, SpecProofs))
 
-    assert [case.outcome for case in suite.cases] == [outcome, Outcome.UNKNOWN]
+    assert [case.outcome for case in suite.cases] == [outcome, CaseOutcome.UNKNOWN]
     assert suite.cases[1].verdict == "interrupted"
 
 
@@ -192,13 +192,15 @@ def test_a_theorem_about_quorums_is_a_case(
 @pytest.mark.parametrize(
     ("verdict", "outcome"),
     [
-        ("proved", Outcome.PASSED),
-        ("unknown", Outcome.UNKNOWN),
-        ("refuted", Outcome.FAILED),
-        ("not tight", Outcome.FAILED),
+        ("proved", CaseOutcome.PASSED),
+        ("unknown", CaseOutcome.UNKNOWN),
+        ("refuted", CaseOutcome.FAILED),
+        ("not tight", CaseOutcome.FAILED),
     ],
 )
-def test_a_theorem_passes_only_if_it_is_proved_and_tight(verdict: str, outcome: Outcome) -> None:
+def test_a_theorem_passes_only_if_it_is_proved_and_tight(
+    verdict: str, outcome: CaseOutcome
+) -> None:
     theorem: Json = {"name": "t", "description": "T.", "statement": "2 > 1", "outcome": "proved"}
     theorem |= {"counterexample": "n = 1", "verdict": verdict, "seconds": 0.1, "cross_check": None}
     theorem |= {"source": "this test", "looser": []}
@@ -208,4 +210,4 @@ def test_a_theorem_passes_only_if_it_is_proved_and_tight(verdict: str, outcome: 
     (case,) = suite.cases
 
     assert case.outcome is outcome
-    assert ("n = 1" in case.detail) == (outcome is not Outcome.PASSED)
+    assert ("n = 1" in case.detail) == (outcome is not CaseOutcome.PASSED)

@@ -8,7 +8,7 @@ import pytest
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Faults, Model, Network
 from paxiom.model_check.protocols.paxos.model import paxos
@@ -252,10 +252,10 @@ def test_compiling_is_announced_and_then_a_line_comes_every_ten_seconds(
 ) -> None:
     clock = Clock()
     with progress(quiet=False, clock=clock) as watch:
-        watch(Progress("compiling"))
+        watch(SearchProgress("compiling"))
         for second in range(1, 26):
             clock.now = float(second)
-            watch(Progress("exploring", 1000 * second, 3, 50, memory=2_000_000))
+            watch(SearchProgress("exploring", 1000 * second, 3, 50, memory=2_000_000))
     output = capsys.readouterr()
 
     lines = output.err.splitlines()
@@ -272,8 +272,8 @@ def test_compiling_is_announced_and_then_a_line_comes_every_ten_seconds(
 def test_quiet_suppresses_progress(capsys: pytest.CaptureFixture[str]) -> None:
     clock = Clock()
     with progress(quiet=True, clock=clock) as watch:
-        watch(Progress("compiling"))
+        watch(SearchProgress("compiling"))
         clock.now = 60.0
-        watch(Progress("exploring"))
+        watch(SearchProgress("exploring"))
 
     assert capsys.readouterr() == ("", "")

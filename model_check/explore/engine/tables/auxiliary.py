@@ -100,7 +100,7 @@ class AuxiliarySlots:
             if expected != got:
                 assert objects.symmetry
                 past, events = objects.locals[here[0]][1], objects.operations[here[1]]
-                objects.symmetry.refuse(
+                objects.symmetry.reject(
                     f"{type(monitor).__name__}.record({past!r}, {events!r})",
                     objects.generators[generator],
                     expected=objects.locals[expected][1],

@@ -46,7 +46,7 @@ class Evaluations:
             if expected != got:
                 assert objects.symmetry
                 observed = ", ".join(repr(self._value(each)) for each in here)
-                objects.symmetry.refuse(
+                objects.symmetry.reject(
                     f"the property {self._properties[rank].name!r} of {observed}",
                     objects.generators[generator],
                     expected=expected,

@@ -155,7 +155,7 @@ class Interner:
         if images[before] != after:
             local = self.locals[here][1]
             assert isinstance(local, LocalState)
-            self.symmetry.refuse(
+            self.symmetry.reject(
                 f"observe({local.state!r})",
                 self.generators[generator],
                 expected=self.generators[generator](self.observations[before]),

@@ -13,7 +13,7 @@ from paxiom.model_check.explore.engine import explore, store
 from paxiom.model_check.explore.engine import state_graph as space
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Graph, GraphResult
-from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.model import paxos
@@ -112,7 +112,7 @@ def test_ctrl_c_during_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
     monkeypatch.setattr(space, "AT_ONCE", 1)
 
-    def watch(progress: Progress) -> None:
+    def watch(progress: SearchProgress) -> None:
         if progress.phase == "judging":
             signal.raise_signal(signal.SIGINT)
 
