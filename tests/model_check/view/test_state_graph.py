@@ -93,7 +93,7 @@ def test_violations_are_at_the_depth_recorded_in_the_zoo(number: str) -> None:
 
 
 def test_a_handler_that_raises_leads_to_a_node_of_its_own() -> None:
-    """From the first state at both nodes, and from the two in which one of them has fired its first timer."""
+    """From the initial state at both nodes, and from the two where one timer has fired."""
     graph = state_graph(RUDE)
     raised = [number for number, told in graph.nodes(data=True) if told["violates"] == RAISED]
 
@@ -145,7 +145,7 @@ def test_dot_is_read_back_by_networkx(name: str) -> None:
 
 @pytest.mark.parametrize("name", MODELS)
 def test_dot_is_read_by_graphviz(name: str) -> None:
-    """Graphviz also recovers each label exactly, including backslashes and quotes."""
+    """Graphviz recovers each label exactly."""
     graph = state_graph(MODELS[name])
     drawn = json.loads(tool("dot", "-Tdot_json", stdin=to_dot(graph)))
     labels = {each["name"]: each["label"] for each in drawn["objects"]}

@@ -75,7 +75,7 @@ def test_the_browser_goes_back_while_the_page_is_drawn(tab: "Page") -> None:
     now(tab, 1)
     take(tab, "n2 receives RequestVote")
     now(tab, 2)
-    # Between this event and "hashchange", a click draws the page, as a response from the server may.
+    # Between this event and "hashchange", a click draws the page, as a response may.
     draw = "addEventListener('popstate', () => document.querySelector('[data-step=\"2\"]').click())"
     tab.evaluate(draw)
 
