@@ -174,7 +174,7 @@ def warnings(model: Model, result: Result) -> list[str]:
         found.append("there is no property to check: only exceptions in handlers were checked")
     kinds = {part for action in result.actions for part in action.split(", ")}
     found += [
-        f"{fault.plural} are allowed, but none ever happened"
+        f"{fault.plural.replace('_', ' ')} are allowed, but none ever happened"
         for fault in model.faults.limits
         if fault.label not in kinds
     ]

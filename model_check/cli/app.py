@@ -12,7 +12,7 @@ from paxiom.model_check.cli.output import notify
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.options import UnknownOptionError, suggestion
 from paxiom.model_check.traces.format import own_version
-from paxiom.model_check.view.reports.github import refusal
+from paxiom.model_check.view.reports.github import usage_error
 
 COMMANDS = {  # by heading
     "Check": {
@@ -63,6 +63,7 @@ HELP = ("-h", "--help")
 OPTIONS = (*HELP, "--version")
 RAY = "--ray"
 PORTABLE = {"check-history", *HELP}  # what follows ``cluster`` and works on every platform
+OWN_OPTIONS = Group("Options", sort_key=-1)  # listed before the groups that commands share
 
 app = App(
     name="paxiom",
@@ -70,7 +71,7 @@ app = App(
     help_epilogue="Exit codes, unless a command lists its own: 0 success, 1 a property is "
     "violated, 2 invalid command or model, 3 the search is incomplete, 130 interrupted, "
     "70 a bug in paxiom.",
-    group_parameters="Options",
+    group_parameters=OWN_OPTIONS,
     help_flags=HELP,
     version=lambda: f"paxiom {own_version()}",
     default_parameter=Parameter(
@@ -91,7 +92,7 @@ def _register(parent: App, package: str, summaries: Mapping[str, str], group: Gr
         }
         module = name.replace("-", "_")
         if name in SUBCOMMANDS:
-            parent.command(App(**listing, help_epilogue="", group_parameters="Options"))
+            parent.command(App(**listing, help_epilogue="", group_parameters=OWN_OPTIONS))
             _register(parent[name], f"{package}.{module}", SUBCOMMANDS[name], "Commands")
         else:
             parent.command(f"{package}.{module}:{module}", **listing)
@@ -115,7 +116,7 @@ def run(args: Sequence[str]) -> int:
         message = _describe(error, args)
         notify(f"error: {message}")
         if "--github" in args:
-            sys.stderr.write(f"{refusal(message)}\n")
+            sys.stderr.write(f"{usage_error(message)}\n")
         return USAGE
     except KeyboardInterrupt:
         notify("interrupted")

@@ -44,9 +44,9 @@ class Replication:
                 f"{title} has no method key(operation), so its operations may need all of the "
                 "data: it cannot be sharded"
             )
-        without = find_mutant(self.mutant, self.protocol) if self.mutant else None
+        mutant = find_mutant(self.mutant, self.protocol) if self.mutant else None
         witnesses = self.find_witnesses(nodes)
-        return cluster(service, title, nodes, self.protocol, without, self.groups, witnesses)
+        return cluster(service, title, nodes, self.protocol, mutant, self.groups, witnesses)
 
     def find_witnesses(self, nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
         """Return the witnesses; raise UserError if the protocol or the nodes do not allow them."""

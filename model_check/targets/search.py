@@ -27,8 +27,8 @@ POWERS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
 
 # The headings under which --help lists the options, in order.
 SEARCH, LIMITS, REDUCTIONS, CHECKPOINTS, OUTPUT, CI = (
-    Parameter(group=Group.create_ordered(name))
-    for name in ("Search", "Limits", "Reductions", "Checkpoints", "Output", "CI")
+    Parameter(group=Group(name, sort_key=rank))
+    for rank, name in enumerate(("Search", "Limits", "Reductions", "Checkpoints", "Output", "CI"))
 )
 
 
@@ -43,9 +43,9 @@ def quantity(text: str) -> int:
     raise ValueError(f"expected a positive number such as 1000000, 10M or 4GB, not {text!r}")
 
 
-def within(least: int, most: int) -> Parameter:
-    """Accept integers from ``least`` to ``most``."""
-    return Parameter(validator=Number(gte=least, lte=most))
+def within(minimum: int, maximum: int) -> Parameter:
+    """Accept integers from ``minimum`` to ``maximum``."""
+    return Parameter(validator=Number(gte=minimum, lte=maximum))
 
 
 Quantity = Annotated[int, Parameter(converter=lambda _, tokens: quantity(tokens[0].value))]

@@ -1,6 +1,6 @@
 """``paxiom.check`` and ``paxiom.simulate``: explorers whose results can be printed.
 
-The explorers lie below the renderers, so a result is given its :class:`ResultDisplay` here.
+The explorers must not import the renderers, so a result gets its :class:`ResultDisplay` here.
 """
 
 from collections.abc import Callable

@@ -70,14 +70,19 @@ def _explain_deviation(
         save_trace(output, None, str)
         show(lambda width: [Text(), *result_lines(record, width)])
         return exit_code(result.verdict.value, result.stopped) or VIOLATED
-    second = compare_replay(original, trace)
+    comparison = compare_replay(original, trace)
     late = no_return(model, result.violation)
     traces = (
         Shown(title=model.name, document=trace),
-        Shown(title="with the rule", document=second.document, taken=second.taken),
+        Shown(title="with the rule", document=comparison.document, taken=comparison.taken),
     )
     save_trace(
-        output, trace, lambda _: page(page_data(traces, parts_at=second.departs_at, late=late))
+        output, trace, lambda _: page(page_data(traces, parts_at=comparison.departs_at, late=late))
     )
-    show(lambda w: [Text(), *report.run_lines(trace, second, late, w, view_of(output.detail))])
+    show(
+        lambda w: [
+            Text(),
+            *report.counterexample_lines(trace, comparison, late, w, view_of(output.detail)),
+        ]
+    )
     return SUCCESS

@@ -126,8 +126,8 @@ class Handler(BaseHTTPRequestHandler):
         if self.headers.get("Host") not in hosts or self.headers.get("Origin") not in origins:
             self._reject(HTTPStatus.FORBIDDEN)
             return False
-        folder, _, name = self.path.rpartition("/")
-        has_token = secrets.compare_digest(folder.encode(), f"/{self.server.token}".encode())
+        prefix, _, name = self.path.rpartition("/")
+        has_token = secrets.compare_digest(prefix.encode(), f"/{self.server.token}".encode())
         if not has_token or name not in names:
             self._reject(HTTPStatus.NOT_FOUND)
             return False

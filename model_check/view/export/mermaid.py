@@ -21,24 +21,26 @@ ARROWS = {"delivered": "->>", "discarded": "--)", "lost": "--x", "in flight": "-
 
 def to_mermaid(document: TraceDocument) -> bytes:
     """Write a trace as a sequence diagram; omit irrelevant steps if it is too long."""
-    run = story(document)
+    analysis = story(document)
     for all_steps in (True, False):
-        text = "\n".join(["sequenceDiagram", *_lines(document, run, all_steps=all_steps)]) + "\n"
+        text = (
+            "\n".join(["sequenceDiagram", *_lines(document, analysis, all_steps=all_steps)]) + "\n"
+        )
         if len(text) <= MAX_TEXT:
             return text.encode()
     raise UserError(
-        f"a trace of {count(len(run.moments), 'step')} is more than mermaid draws "
+        f"a trace of {count(len(analysis.moments), 'step')} is more than mermaid draws "
         f"({MAX_TEXT:,} characters), even without the irrelevant ones; html has no limit"
     )
 
 
-def _lines(document: TraceDocument, run: Story, *, all_steps: bool) -> Iterator[str]:
-    names = {node: f"p{number}" for number, node in enumerate(_participants(run), start=1)}
+def _lines(document: TraceDocument, analysis: Story, *, all_steps: bool) -> Iterator[str]:
+    names = {node: f"p{number}" for number, node in enumerate(_participants(analysis), start=1)}
     for node, name in names.items():
         yield f"    participant {name} as {_text(node)}"
-    ended = {end.step: (message, end) for message in run.messages for end in message.ends}
+    ended = {end.step: (message, end) for message in analysis.messages for end in message.ends}
     skipped = 0
-    for step, moment in zip(document.steps, run.moments, strict=True):
+    for step, moment in zip(document.steps, analysis.moments, strict=True):
         if not (all_steps or moment.matters):
             skipped += 1
             continue
@@ -46,17 +48,17 @@ def _lines(document: TraceDocument, run: Story, *, all_steps: bool) -> Iterator[
         skipped = 0
         yield from _step(step, names, ended.get(moment.number))
     yield from _skipped(names.values(), skipped)
-    for message in run.messages:
+    for message in analysis.messages:
         if all_steps and not message.ends:
             yield _arrow(message, "in flight", names, f"still in flight: {short(message.body)}")
     if prop := document.property:
         yield _note(names.values(), f"{prop.name} is violated: {prop.description}")
 
 
-def _participants(run: Story) -> tuple[str, ...]:
-    acting = (moment.node for moment in run.moments)
-    sending = (each for message in run.messages for each in (message.source, message.to))
-    return tuple(dict.fromkeys([*run.nodes, *acting, *sending]))
+def _participants(analysis: Story) -> tuple[str, ...]:
+    acting = (moment.node for moment in analysis.moments)
+    sending = (each for message in analysis.messages for each in (message.source, message.to))
+    return tuple(dict.fromkeys([*analysis.nodes, *acting, *sending]))
 
 
 def _step(

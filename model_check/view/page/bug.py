@@ -9,12 +9,15 @@ from paxiom.model_check.view.page.page import Shown, page, page_data
 
 
 def page_of_bug(
-    bug: Bug, second: ReplayComparison, trace: TraceDocument, late: PointOfNoReturn | None = None
+    bug: Bug,
+    comparison: ReplayComparison,
+    trace: TraceDocument,
+    late: PointOfNoReturn | None = None,
 ) -> str:
-    """Return the page of a mutant; ``second`` is the replay with the rule in place."""
+    """Return the page of a mutant; ``comparison`` is the replay with the rule in place."""
     traces = (
         Shown(title=bug.number, document=trace),
-        Shown(title=f"with {bug.rule}", document=second.document, taken=second.taken),
+        Shown(title=f"with {bug.rule}", document=comparison.document, taken=comparison.taken),
     )
     rule = f"{bug.rule}: {' '.join(text_of_rule(bug.original, bug.rule).split())}"
-    return page(page_data(traces, parts_at=second.departs_at, parts_why=rule, late=late))
+    return page(page_data(traces, parts_at=comparison.departs_at, parts_why=rule, late=late))

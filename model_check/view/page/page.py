@@ -155,7 +155,7 @@ def _hash(text: str) -> str:
 
 @cache
 def text_of(name: str) -> str:
-    """Return the content of a file in this folder."""
+    """Return the content of a file in this package."""
     return files(__package__).joinpath(name).read_text(encoding="utf-8")
 
 

@@ -52,7 +52,7 @@ def _command(kind: str, suite: Suite, title: str, message: str) -> str:
     return _line(kind, parts, message)
 
 
-def refusal(message: str) -> str:
+def usage_error(message: str) -> str:
     """Return the annotation for a usage error that prevented any check."""
     return _line("error", {"title": "paxiom: nothing was checked"}, message)
 

@@ -123,13 +123,13 @@ def found_lines(found: BugSearch, width: int, view: View = DEFAULT) -> list[Text
     states = distinct_states(result.states, result.symmetry)
     cost = f"after visiting {states} in {duration(result.seconds)}"
     assert found.record.trace is not None, "a bug that was found has a violation"
-    run = run_lines(found.record.trace, found.second, found.late, width, view)
-    return [*row("found", cost, width, LABEL), Text(), *run]
+    lines = counterexample_lines(found.record.trace, found.second, found.late, width, view)
+    return [*row("found", cost, width, LABEL), Text(), *lines]
 
 
-def run_lines(
+def counterexample_lines(
     trace: TraceDocument,
-    second: ReplayComparison,
+    comparison: ReplayComparison,
     late: PointOfNoReturn | None,
     width: int,
     view: View,
@@ -137,7 +137,7 @@ def run_lines(
     """Show a trace, where it diverges with the rule in place, and its point of no return."""
     yield from trace_lines(trace, width, replace(view, rule=False))
     yield Text()
-    yield from departure_lines("With the rule in place", trace, second, width)
+    yield from departure_lines("With the rule in place", trace, comparison, width)
     if late:
         yield from hang("", no_return_text(late, len(trace.steps)), width)
 

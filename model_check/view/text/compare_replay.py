@@ -14,18 +14,18 @@ DIFFERENCES_MAX = 3  # listed per step
 
 
 def departure_lines(
-    where: str, recorded: TraceDocument, second: ReplayComparison, width: int
+    where: str, recorded: TraceDocument, comparison: ReplayComparison, width: int
 ) -> Iterator[Text]:
     """Describe the first difference; ``where`` is a phrase that introduces the replay."""
     line = Text(f"{where}, ", "bold")
-    if second.changed:
-        line.append(f"the steps are the same, but {second.changed}.")
-    elif second.departs_at is None:
+    if comparison.changed:
+        line.append(f"the steps are the same, but {comparison.changed}.")
+    elif comparison.departs_at is None:
         line.append("the trace is the same.")
-    elif second.departs_at == 0:
+    elif comparison.departs_at == 0:
         line.append("the initial state differs.")
     else:
-        line += _difference(recorded.steps[second.departs_at - 1], second.instead)
+        line += _difference(recorded.steps[comparison.departs_at - 1], comparison.instead)
     yield from hang("", line, width)
 
 

@@ -64,7 +64,7 @@ def result_lines(result: ResultRecord, width: int, view: View = DEFAULT) -> list
 
 def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
     """Render the verdict and the warnings."""
-    sentences = []
+    descriptions = []
     match result.verdict:
         case Verdict.VIOLATED:
             assert result.trace is not None
@@ -73,17 +73,17 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             where = f", after {count(steps, 'step')}" if steps else ", in the initial state"
             how = ending(result.trace)
             reason = f"{prop.name}{f': {how}' if how else where}"
-            sentences = [prop.description]
+            descriptions = [prop.description]
         case Verdict.UNREACHED:
             missing = [each for each in result.properties if each.verdict == "never reached"]
             names = ", ".join(each.name for each in missing)
             reason = f"{names}, in no state within these bounds"
-            sentences = [each.description for each in missing]
+            descriptions = [each.description for each in missing]
         case Verdict.INCONCLUSIVE:
-            owed = [each for each in result.properties if each.verdict == "inconclusive"]
-            names = ", ".join(each.name for each in owed)
+            pending = [each for each in result.properties if each.verdict == "inconclusive"]
+            names = ", ".join(each.name for each in pending)
             reason = f"{names}: still pending when a behaviour leaves the bounds"
-            sentences = [each.description for each in owed]
+            descriptions = [each.description for each in pending]
         case Verdict.INCOMPLETE:
             stopped = result.stopped or "stopped"
             claim = "nothing is claimed about the states not visited"
@@ -98,7 +98,7 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             reason = _claim(result)
     head = Text.assemble((result.verdict.value, STYLES[result.verdict]), "  ")
     yield from hang(head, plain(f"{result.model.name}: {reason}"), width)
-    for description in sentences:
+    for description in descriptions:
         yield from hang("  ", Text(plain(description), "italic"), width)
     for warning in result.warnings:
         yield from hang(Text("warning: ", "yellow"), plain(warning), width)
@@ -168,13 +168,13 @@ def _network(network: NetworkSummary) -> str:
 
 
 def _faults(faults: dict[str, int]) -> str:
-    allowed = {each: limit for each in FAULTS if (limit := faults.get(each.plural, 0))}
-    byzantine = allowed.pop(BYZANTINE, 0)
+    allpending = {each: limit for each in FAULTS if (limit := faults.get(each.plural, 0))}
+    byzantine = allpending.pop(BYZANTINE, 0)
     parts = [f"up to {count(byzantine, 'Byzantine node')}"] if byzantine else []
-    if allowed:
+    if allpending:
         limits = (
             count(limit, each.label, each.plural.replace("_", " "))
-            for each, limit in allowed.items()
+            for each, limit in allpending.items()
         )
         parts.append(f"up to {', '.join(limits)}, between steps or between two effects of a step")
     return "; ".join(parts) or "none"
@@ -218,8 +218,8 @@ def _search(result: ResultRecord) -> Iterator[Row]:
         yield "transitions", f"{result.transitions:,}"
         if result.reduced:
             yield "reduction", "partial-order"
-        if calm := result.states_after_gst:
-            yield "after GST", count(calm, "state")
+        if after_gst := result.states_after_gst:
+            yield "after GST", count(after_gst, "state")
         if reason := result.unreduced_reason:
             yield "not reduced", reason
         if ends := result.deadlocks:

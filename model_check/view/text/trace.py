@@ -64,16 +64,16 @@ def trace_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> li
 def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]:
     yield from _title(document, width)
     yield Text()
-    run = story(document)
+    analysis = story(document)
     lanes = Lanes(document, width, view.glyphs)
-    if view.detail is Detail.DETAILS or not lanes.fits or not run.moments:
+    if view.detail is Detail.DETAILS or not lanes.fits or not analysis.moments:
         yield from _initial_state(document, width)
-        yield from _steps(document, _notes(document, run), width)
+        yield from _steps(document, _notes(document, analysis), width)
     else:
-        yield from _lane_lines(document, run, lanes, view)
+        yield from _lane_lines(document, analysis, lanes, view)
     if document.property:
         yield Text()
-        yield from _explanation(document, document.property, run, width, view)
+        yield from _explanation(document, document.property, analysis, width, view)
     if (
         document.cycle
         and document.property
@@ -124,7 +124,7 @@ def _margin(document: TraceDocument) -> str:
     return " " * (len(str(len(document.steps))) + 2)
 
 
-def _notes(document: TraceDocument, run: Story) -> dict[int, Text]:
+def _notes(document: TraceDocument, analysis: Story) -> dict[int, Text]:
     """Return the notes between steps, keyed by the number of the step that follows."""
     notes: dict[int, str] = {}
     if document.verdict == "EXAMPLE":  # only example traces name the goals they reach
@@ -134,11 +134,11 @@ def _notes(document: TraceDocument, run: Story) -> dict[int, Text]:
         at = document.gst + 1
         before = f"{notes[at]}; " if at in notes else ""
         notes[at] = f"{before}GST: the network is synchronous from here on"
-    if run.ending:
+    if analysis.ending:
         end = len(document.steps) + 1
         at = document.cycle.first if document.cycle else end
         before = f"{notes[at]}; " if at in notes else ""
-        notes[at] = f"{before}{run.ending}{':' if at < end else ''}"
+        notes[at] = f"{before}{analysis.ending}{':' if at < end else ''}"
     return {number: Text(plain(note), "bold") for number, note in notes.items()}
 
 
@@ -163,11 +163,13 @@ def _steps(document: TraceDocument, notes: dict[int, Text], width: int) -> Itera
 # --- lanes -------------------------------------------------------------------------------------
 
 
-def _lane_lines(document: TraceDocument, run: Story, lanes: Lanes, view: View) -> Iterator[Text]:
+def _lane_lines(
+    document: TraceDocument, analysis: Story, lanes: Lanes, view: View
+) -> Iterator[Text]:
     """Draw the relevant steps beside their lanes."""
     yield from _flight(document, _margin(document), lanes.width)
     yield from lanes.heading()
-    pairs, notes = zip(document.steps, run.moments, strict=True), _notes(document, run)
+    pairs, notes = zip(document.steps, analysis.moments, strict=True), _notes(document, analysis)
     for matters, group in groupby(
         pairs, key=lambda each: each[1].matters or view.detail is Detail.ALL
     ):
@@ -175,7 +177,7 @@ def _lane_lines(document: TraceDocument, run: Story, lanes: Lanes, view: View) -
             for step, moment in group:
                 if note := notes.get(step.number):
                     yield from lanes.note(note)
-                yield from lanes.step(step, _step_lines(step, moment, run, lanes.text_width))
+                yield from lanes.step(step, _step_lines(step, moment, analysis, lanes.text_width))
         else:
             numbers = [moment.number for _, moment in group]
             yield from lanes.note(_omitted(numbers))
@@ -189,9 +191,11 @@ def _omitted(numbers: list[int]) -> Text:
     return Text(f"{which} not relevant (--detail all)", DIM)
 
 
-def _step_lines(step: StepRecord, moment: CausalStep, run: Story, width: int) -> Iterator[Text]:
+def _step_lines(
+    step: StepRecord, moment: CausalStep, analysis: Story, width: int
+) -> Iterator[Text]:
     """Describe a step, its changes, and its messages that are not delivered exactly once."""
-    sent = run.messages[moment.received - 1].sent[0] if moment.received else 0
+    sent = analysis.messages[moment.received - 1].sent[0] if moment.received else 0
     earlier = sent not in (0, moment.number - 1) and not step.untrusted
     yield headline(step, sent if earlier else None)
     yield from packed(map(_change, step.changes), width)
@@ -199,15 +203,15 @@ def _step_lines(step: StepRecord, moment: CausalStep, run: Story, width: int) ->
         effects = list(group)
         if kind[0] not in ("send", "Persist"):
             yield from _effect(effects)
-    yield from _undelivered(moment, run)
+    yield from _undelivered(moment, analysis)
     yield from _outcome(step)
     for name in step.violates:
         yield Text.assemble(("violates ", BAD), (plain(name), BAD))
 
 
-def _undelivered(moment: CausalStep, run: Story) -> Iterator[Text]:
+def _undelivered(moment: CausalStep, analysis: Story) -> Iterator[Text]:
     """Describe messages that do not arrive, or arrive more than once."""
-    messages = [run.messages[number - 1] for number in moment.sent]
+    messages = [analysis.messages[number - 1] for number in moment.sent]
     odd = [each for each in messages if each.sent[0] == moment.number and each.fate != "delivered"]
     for (body, fate), group in groupby(odd, key=lambda each: (short(each.body), each.fate)):
         receivers = ", ".join(short(each.to) for each in group)
@@ -363,13 +367,13 @@ def _abbreviated(value: Json) -> str:
 
 
 def _explanation(
-    document: TraceDocument, prop: ViolatedProperty, run: Story, width: int, view: View
+    document: TraceDocument, prop: ViolatedProperty, analysis: Story, width: int, view: View
 ) -> Iterator[Text]:
     """Explain the violation, falling back on the values that the property read."""
     yield from hang("", _violation_heading(document, prop), width)
-    for description in run.why:
+    for description in analysis.why:
         yield from hang("  ", plain(description), width)
-    if view.detail is Detail.DETAILS or not run.why:
+    if view.detail is Detail.DETAILS or not analysis.why:
         yield from _evidence(document, width)
 
 

@@ -41,10 +41,10 @@ def generals(
     relays = traitors if rounds is None else rounds
     found = betrayal(number, traitors, relays, letters=signed)
     algorithm = f"{'SM' if signed else 'OM'}({relays})"
-    question = f"{count(number, 'general')}, {count(traitors, 'traitor')}, {algorithm}"
+    title = f"{count(number, 'general')}, {count(traitors, 'traitor')}, {algorithm}"
 
     def lines(width: int) -> Iterator[Text]:
-        yield from generals_lines(question, found, width)
+        yield from generals_lines(title, found, width)
         if (number, traitors, signed) == (3, 1, False):
             yield from indistinguishable_lines(width)
 

@@ -31,12 +31,12 @@ def replay(file: TraceFile, /, *model: ModelArgs, output: TraceOptions = TraceOp
     with model_of(document.origin, model) as made:
         free = unbounded(as_recorded(made, document), len(document.steps))
         again = replayed(free, document)
-        second = compared(free, document, again)
+        comparison = compared(free, document, again)
 
     def difference(width: int) -> list[Text]:
-        if second.departs_at is None:
+        if comparison.departs_at is None:
             return []
-        return [*departure_lines("On the current model", document, second, width), Text()]
+        return [*departure_lines("On the current model", document, comparison, width), Text()]
 
     if again.mismatch:
         notify(as_text(difference(WIDTH_PIPED)))
