@@ -106,7 +106,7 @@ def multi_paxos_snapshots(
         network=network,
         faults=faults,
     )
-    server = extended(plain, SnapshotPaxos, snapshot_every=snapshot_every).protocol
+    server = extended(plain, SnapshotPaxos, snapshot_every=snapshot_every).log_protocol
     return replace(
         plain,
         name="multi-paxos-snapshots",

@@ -9,7 +9,7 @@ TEST = '''"""A saved counterexample: this test fails until the bug is fixed."""
 
 from pathlib import Path
 
-from paxiom.model_check.testing.saved_run import check_saved_run
+from paxiom.testing import check_saved_run
 
 
 def test_{name}() -> None:

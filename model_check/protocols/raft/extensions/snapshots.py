@@ -188,7 +188,7 @@ def raft_snapshots(
         trailing_entries=trailing_entries,
         cut=halves,
         join=joined,
-    ).protocol
+    ).log_protocol
     shared: dict[str, Any] = {
         "name": "raft-snapshots",
         "protocol": with_rules(EntryRecorder(log=server, service=Queue()), protocol),
