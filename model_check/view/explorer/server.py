@@ -34,7 +34,7 @@ HEADERS = {
 }
 
 
-REQUESTS = ("run", "choices", "find")
+REQUESTS = ("trace", "choices", "find")
 
 
 class RequestError(UserError):
@@ -70,7 +70,7 @@ class Server(ThreadingHTTPServer):
     def respond(self, name: str, request: dict[str, Json]) -> Json:
         """Handle an API request; ``name`` is one of REQUESTS."""
         path = _path(request)
-        if name == "run":
+        if name == "trace":
             return self.session.shown(path)
         if name == "choices":
             return self.session.choices(path)

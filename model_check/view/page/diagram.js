@@ -3,7 +3,7 @@
 // Horizontal positions are percentages of the width of all lanes, which the style sheet decides.
 
 import { h, s } from "./dom.js";
-import { leads, textOf } from "./run.js";
+import { leads, textOf } from "./trace.js";
 import { kindOf, plain, short } from "./values.js";
 
 export const ROW = 30; // pixels, as in the style sheet
@@ -16,11 +16,11 @@ const yOf = (row) => (row + 0.5) * ROW;
  * The rows shared by all traces. Consecutive hidden steps collapse into one row.
  * @returns {Array<{from: number, to: number, hidden: boolean}>}
  */
-export function rowsOf(runs, onlyMatters) {
+export function rowsOf(traces, onlyMatters) {
   const rows = [];
-  const last = Math.max(...runs.map((run) => run.last));
+  const last = Math.max(...traces.map((trace) => trace.last));
   for (let number = 0; number <= last; number++) {
-    const hidden = onlyMatters && number < last && runs[0].moments[number]?.matters === false;
+    const hidden = onlyMatters && number < last && traces[0].moments[number]?.matters === false;
     if (hidden && rows.at(-1).hidden) rows.at(-1).to = number;
     else rows.push({ from: number, to: number, hidden });
   }
@@ -51,10 +51,12 @@ export function arrowsOf({ messages }) {
 }
 
 /** Draw a trace; `notes` maps steps to labels, and `side` is the trace's index. */
-export function diagram(run, rows, { title, notes, side }) {
-  const xOf = new Map(run.nodes.map((node, at) => [node, ((at + 0.5) / run.nodes.length) * 100]));
+export function diagram(trace, rows, { title, notes, side }) {
+  const xOf = new Map(
+    trace.nodes.map((node, at) => [node, ((at + 0.5) / trace.nodes.length) * 100]),
+  );
   const places = placesOf(rows);
-  const arrows = arrowsOf(run)
+  const arrows = arrowsOf(trace)
     .filter(({ source, target }) => xOf.has(source) && xOf.has(target))
     .filter(({ how, from, to }) => how === "flight" || places[from] !== places[to]);
   const element = h(
@@ -72,24 +74,26 @@ export function diagram(run, rows, { title, notes, side }) {
       h(
         "div",
         { class: "lane-names" },
-        run.nodes.map((node) => h("b", { title: plain(node) }, plain(node))),
+        trace.nodes.map((node) => h("b", { title: plain(node) }, plain(node))),
       ),
       title && h("span", { class: "title" }, plain(title)),
     ),
     h(
       "div",
       { class: "sheet" },
-      rows.map((row) => rowOf(run, row, { note: notes.get(row.to), side })),
+      rows.map((row) => rowOf(trace, row, { note: notes.get(row.to), side })),
       s(
         "svg",
         { class: "picture", "aria-hidden": "true" },
-        run.nodes.map((node) => lane(run, node, rows, `${xOf.get(node)}%`)),
-        arrows.map((arrow) => arrowLine(arrow, xOf, places, isByzantine(run, arrow))),
-        rows.map(({ to, hidden }, at) => !hidden && to > 0 && mark(run.moments[to], xOf, yOf(at))),
+        trace.nodes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`)),
+        arrows.map((arrow) => arrowLine(arrow, xOf, places, isByzantine(trace, arrow))),
+        rows.map(
+          ({ to, hidden }, at) => !hidden && to > 0 && mark(trace.moments[to], xOf, yOf(at)),
+        ),
       ),
     ),
   );
-  element.style.setProperty("--nodes", run.nodes.length);
+  element.style.setProperty("--nodes", trace.nodes.length);
   return element;
 }
 
@@ -107,8 +111,8 @@ export function select(diagram, step) {
 
 // --- rows ----------------------------------------------------------------------------------------
 
-function rowOf(run, { from, to, hidden }, { note, side }) {
-  const moment = hidden ? null : run.moments[to];
+function rowOf(trace, { from, to, hidden }, { note, side }) {
+  const moment = hidden ? null : trace.moments[to];
   const option = { role: "option", "aria-selected": "false", "data-step": to, "data-side": side };
   const id = `step-${side + 1}-${to}`;
   if (!moment) {
@@ -123,7 +127,7 @@ function rowOf(run, { from, to, hidden }, { note, side }) {
   }
   const classes = ["row", moment.event?.$, moment.violates.length && "violates"];
   if (!moment.matters) classes.push("aside");
-  if (run.repeats && to >= run.repeats) classes.push("repeated");
+  if (trace.repeats && to >= trace.repeats) classes.push("repeated");
   return h(
     "div",
     { ...option, id, class: classes.filter(Boolean).join(" "), title: textOf(moment) },
@@ -153,10 +157,10 @@ export const chips = ({ effects, violates, examples }) => [
 
 // --- the picture ---------------------------------------------------------------------------------
 
-function lane(run, node, rows, x) {
+function lane(trace, node, rows, x) {
   const segments = [];
   rows.forEach(({ to }, at) => {
-    const local = run.at(to).locals.get(node);
+    const local = trace.at(to).locals.get(node);
     const how = leads(local) ? "leads" : local.status;
     if (segments.at(-1)?.how !== how) segments.push({ how, from: at });
     segments.at(-1).to = at + 1;
@@ -166,7 +170,7 @@ function lane(run, node, rows, x) {
   );
 }
 
-const isByzantine = (run, { how, to }) => how !== "flight" && run.moments[to].untrusted;
+const isByzantine = (trace, { how, to }) => how !== "flight" && trace.moments[to].untrusted;
 
 function arrowLine({ how, from, to, source, target, body }, xOf, places, byzantine) {
   const [x1, y1] = [xOf.get(source), yOf(places[from])];

@@ -53,9 +53,9 @@ class Explorer extends Viewer {
   async show(path) {
     this.wanted = path;
     await this.trying(async () => {
-      const run = await request("run", { path });
+      const trace = await request("trace", { path });
       if (this.wanted !== path) return;
-      this.load(run);
+      this.load(trace);
       this.path = path;
       this.go(path.length);
     });
@@ -182,7 +182,7 @@ class Explorer extends Viewer {
 
   /** Download the current trace. */
   save() {
-    const text = JSON.stringify(this.runs[0].document, null, 1);
+    const text = JSON.stringify(this.traces[0].document, null, 1);
     const href = URL.createObjectURL(new Blob([text], { type: "application/json" }));
     h("a", { href, download: "trace.json" }).click();
   }

@@ -71,9 +71,9 @@ function map() {
       r: steps.length ? 4 : 12,
     }),
   );
-  const run = [0];
-  while (run.length === 1 || run.at(-1) !== 0) run.push(after(run.at(-1)));
-  const loop = run.slice(1).map((to, at) => line(run[at], to, "way run open"));
+  const cycle = [0];
+  while (cycle.length === 1 || cycle.at(-1) !== 0) cycle.push(after(cycle.at(-1)));
+  const lasso = cycle.slice(1).map((to, at) => line(cycle[at], to, "way run open"));
   const headings = Object.entries(REGIONS).map(([can, [left, right]]) =>
     s("text", { x: ((left + right) / 2) * WIDTH, y: EDGE }, LABELS[can]),
   );
@@ -85,7 +85,7 @@ function map() {
     { class: "map", viewBox: `0 0 ${WIDTH} ${height}`, role: "img", "aria-label": "all states" },
     headings,
     lines,
-    loop,
+    lasso,
     dots,
     ends,
     s("g", { id: "now" }),
@@ -145,7 +145,9 @@ function render() {
       h(
         "div",
         { class: "section cards" },
-        nodes.map((node, at) => h("section", { class: "card" }, h("h3", {}, node), descriptions[at])),
+        nodes.map((node, at) =>
+          h("section", { class: "card" }, h("h3", {}, node), descriptions[at]),
+        ),
       ),
     steps.length > 0 &&
       h("div", { class: "section" }, h("b", {}, "What can arrive next"), steps.map(choice)),

@@ -3,35 +3,36 @@
 import { headlineOf } from "./diagram.js";
 import { h, linked, section, stepLink } from "./dom.js";
 import { cards, differences, drawnChange, valueOf } from "./state.js";
-import { disjoint, leads } from "./run.js";
+import { disjoint, leads } from "./trace.js";
 import { plain, short } from "./values.js";
 
 const PAIRS_MAX = 6;
 const STEPS_MAX = 3; // named for each property
 
-/** The sections for the state of `run` after `step`; `other` is the trace to compare with. */
-export function panelOf(run, step, { other, extra }) {
-  const quorums = run.quorums(step);
-  const { flight, history } = run.at(step);
+/** The sections for the state of `trace` after `step`; `other` is the trace to compare with. */
+export function panelOf(trace, step, { other, extra }) {
+  const quorums = trace.quorums(step);
+  const { flight, history } = trace.at(step);
   const copies = flight.reduce((sum, each) => sum + each.copies, 0);
   return [
-    stepHead(run, step),
+    stepHead(trace, step),
     extra,
-    other && section("apart", `Compared with: ${plain(other.title)}`, comparison(run, other, step)),
-    run.nodes.some((node) => logOf(shownBy(run, node, step))) &&
-      section("log", "Logs", logTable(run, step)),
-    quorums.length > 0 && section("quorum", "Quorums found so far", quorumTable(run, quorums)),
-    section("nodes", "Nodes", cards(run, step)),
-    run.document.properties.length > 0 &&
-      section("props", "Properties", propertyTable(run.properties(step))),
-    run.document.cycle && section("fair", "Fairness constraints", fairnessTable(run)),
+    other &&
+      section("apart", `Compared with: ${plain(other.title)}`, comparison(trace, other, step)),
+    trace.nodes.some((node) => logOf(shownBy(trace, node, step))) &&
+      section("log", "Logs", logTable(trace, step)),
+    quorums.length > 0 && section("quorum", "Quorums found so far", quorumTable(trace, quorums)),
+    section("nodes", "Nodes", cards(trace, step)),
+    trace.document.properties.length > 0 &&
+      section("props", "Properties", propertyTable(trace.properties(step))),
+    trace.document.cycle && section("fair", "Fairness constraints", fairnessTable(trace)),
     section("flight", `In flight: ${copies}`, flightList(flight)),
     history !== null && section("history", "History variable", valueOf(history)),
   ];
 }
 
-function stepHead(run, step) {
-  const moment = run.moments[step];
+function stepHead(trace, step) {
+  const moment = trace.moments[step];
   const number = h("span", { class: "number" }, step);
   if (!moment)
     return h("header", { class: "step" }, h("h2", {}, number, "not enabled in this trace"));
@@ -79,9 +80,9 @@ function effectsOf({ effects }) {
 }
 
 /** How the nodes differ from those of another trace after the same step. */
-function comparison(run, other, step) {
-  const [here, there] = [run, other].map((each) => each.at(step).locals);
-  const found = run.nodes
+function comparison(trace, other, step) {
+  const [here, there] = [trace, other].map((each) => each.at(step).locals);
+  const found = trace.nodes
     .filter((node) => there.has(node))
     .map((node) => [node, differences(here.get(node).state, there.get(node).state)])
     .filter(([, changes]) => changes.length);
@@ -98,9 +99,9 @@ function comparison(run, other, step) {
 // --- logs ----------------------------------------------------------------------------------------
 
 /** A node's observation, or its last one if the node is down. */
-function shownBy(run, node, step) {
+function shownBy(trace, node, step) {
   const isShown = (moment) => moment.locals.get(node).shows !== null;
-  return run.until(step).findLast(isShown)?.locals.get(node).shows ?? null;
+  return trace.until(step).findLast(isShown)?.locals.get(node).shows ?? null;
 }
 
 /** The log in an observation, recognized by entries with terms, or null. */
@@ -109,8 +110,8 @@ function logOf(shown) {
   return Array.isArray(log) && log.every((each) => each?.term !== undefined) ? log : null;
 }
 
-function logTable(run, step) {
-  const rows = run.nodes.map((node) => [node, shownBy(run, node, step)]);
+function logTable(trace, step) {
+  const rows = trace.nodes.map((node) => [node, shownBy(trace, node, step)]);
   const width = Math.max(1, ...rows.map(([, shown]) => logOf(shown)?.length ?? 0));
   const places = Array.from({ length: width }, (_, at) => at + 1);
   return [
@@ -118,7 +119,7 @@ function logTable(run, step) {
       "logs",
       ["log", "term", ...places],
       rows.map(([node, shown]) => {
-        const local = run.at(step).locals.get(node);
+        const local = trace.at(step).locals.get(node);
         const state = local.status === "up" ? (leads(local) ? " ♛" : "") : " (down)";
         const cells = places.map((at) => logCell(logOf(shown)?.[at - 1], at, shown));
         return [`${plain(node)}${state}`, h("td", {}, short(shown?.term ?? "")), cells];
@@ -153,19 +154,19 @@ function logCell(entry, at, shown) {
 
 // --- quorums, properties, messages ---------------------------------------------------------------
 
-function quorumTable(run, quorums) {
+function quorumTable(trace, quorums) {
   const apart = disjoint(quorums);
   const named = ({ step, field, members }) =>
     `${plain(field)} {${members.map(plain).join(", ")}} of step ${step}`;
   return [
     table(
       "quorums",
-      ["quorum", "found by", "at step", ...run.nodes.map(plain)],
+      ["quorum", "found by", "at step", ...trace.nodes.map(plain)],
       quorums.map((quorum) => [
         `${plain(quorum.field)}${apart.some((pair) => pair.includes(quorum)) ? " ✗" : ""}`,
         h("td", {}, plain(quorum.node)),
         h("td", {}, stepLink(quorum.step)),
-        run.nodes.map((node) => h("td", {}, quorum.members.includes(node) ? "●" : "·")),
+        trace.nodes.map((node) => h("td", {}, quorum.members.includes(node) ? "●" : "·")),
       ]),
     ),
     apart
@@ -201,7 +202,10 @@ function fairnessTable({ constraints }) {
   return table(
     "constraints",
     [],
-    constraints.map(([headline, reason]) => [headlineOf({ headline }), h("td", {}, linked(reason))]),
+    constraints.map(([headline, reason]) => [
+      headlineOf({ headline }),
+      h("td", {}, linked(reason)),
+    ]),
   );
 }
 

@@ -1,7 +1,7 @@
 // The state of nodes: what is on disk, what a crash would lose, and what has changed.
 
 import { h } from "./dom.js";
-import { leads } from "./run.js";
+import { leads } from "./trace.js";
 import { fieldsOf, isEmpty, isObject, plain, same, shapeOf, short } from "./values.js";
 
 const LONG = 64; // characters; longer values are expanded field by field
@@ -83,10 +83,10 @@ export function notOnDisk({ node, state, disk }) {
 const NOT_UP = { down: "down", stopped: "crashed permanently", byzantine: "Byzantine" };
 
 /** A card for each node after `step`. */
-export function cards(run, step) {
-  const { locals } = run.at(step);
-  const own = run.moments[step]?.node;
-  const before = run.at(Math.max(step - 1, 0)).locals;
+export function cards(trace, step) {
+  const { locals } = trace.at(step);
+  const own = trace.moments[step]?.node;
+  const before = trace.at(Math.max(step - 1, 0)).locals;
   const cardOf = (node) => {
     const [local, previous] = [locals.get(node), before.get(node)];
     return h(
@@ -94,10 +94,10 @@ export function cards(run, step) {
       { class: node === own ? "card own" : "card" },
       h("h3", {}, plain(node), leads(local) && " ♛ leads"),
       local.status !== "up" && h("p", { class: "bad" }, NOT_UP[local.status]),
-      run.persists ? stores({ ...local, node }, previous) : stateOf(local, previous),
+      trace.persists ? stores({ ...local, node }, previous) : stateOf(local, previous),
     );
   };
-  return h("div", { class: "cards" }, run.nodes.map(cardOf));
+  return h("div", { class: "cards" }, trace.nodes.map(cardOf));
 }
 
 const stateOf = ({ state, status }, before) =>

@@ -3,7 +3,7 @@
 import { diagram, placesOf, rowsOf, select, ROW } from "./diagram.js";
 import { $, h, linked, put } from "./dom.js";
 import { panelOf } from "./panel.js";
-import { Run } from "./run.js";
+import { Trace } from "./trace.js";
 import { isObject, plain, short } from "./values.js";
 
 const KEYS = {
@@ -16,7 +16,7 @@ const KEYS = {
   Home: (viewer) => viewer.go(0),
   End: (viewer) => viewer.go(Infinity),
   m: (viewer) => viewer.filter(!viewer.onlyMatters),
-  c: (viewer) => viewer.go(viewer.step, viewer.runs.length - 1 - viewer.side),
+  c: (viewer) => viewer.go(viewer.step, viewer.traces.length - 1 - viewer.side),
   "?": () => $("help").togglePopover(),
 };
 
@@ -48,28 +48,28 @@ export class Viewer {
   /** Replace the page data. */
   load(data) {
     this.data = data;
-    this.runs = data.traces.map((each) => new Run(each));
-    const { document: trace } = this.runs[0];
-    document.title = titleOf(trace);
+    this.traces = data.traces.map((each) => new Trace(each));
+    const { document: recorded } = this.traces[0];
+    document.title = titleOf(recorded);
     $("title").textContent = document.title;
-    $("matters").parentElement.hidden = !trace.property || Boolean(this.runs[0].ending);
-    put($("why"), whatIsWrong(trace), reasons(data));
+    $("matters").parentElement.hidden = !recorded.property || Boolean(this.traces[0].ending);
+    put($("why"), summary(recorded), reasons(data));
     this.#layOut();
   }
 
   /** Draw the diagrams: they depend on the filter, not on the step. */
   #layOut() {
-    this.rows = rowsOf(this.runs, this.onlyMatters);
+    this.rows = rowsOf(this.traces, this.onlyMatters);
     this.places = placesOf(this.rows);
     const { no_return: last, parts_at: parts } = this.data;
-    const diagrams = this.runs.map((run, side) => {
+    const diagrams = this.traces.map((trace, side) => {
       const notes = new Map();
       if (last !== null && !side) notes.set(last, "⚑ point of no return");
       if (parts !== null) notes.set(parts, "≠ the traces differ");
-      if (run.repeats) notes.set(run.last, `↻ back to step ${run.repeats}`);
-      else if (run.ending)
-        notes.set(run.last, run.document.bound ? "leaves the bounds" : "stutters forever");
-      return diagram(run, this.rows, { title: this.runs[1] && run.title, notes, side });
+      if (trace.repeats) notes.set(trace.last, `↻ back to step ${trace.repeats}`);
+      else if (trace.ending)
+        notes.set(trace.last, trace.document.bound ? "leaves the bounds" : "stutters forever");
+      return diagram(trace, this.rows, { title: this.traces[1] && trace.title, notes, side });
     });
     put($("stage"), diagrams);
   }
@@ -86,7 +86,7 @@ export class Viewer {
   move(direction) {
     let at = this.places[this.step] + direction;
     while (this.rows[at]?.hidden) at += direction;
-    const { last, repeats } = this.runs[this.side];
+    const { last, repeats } = this.traces[this.side];
     if (direction > 0 && this.step === last && repeats) this.go(repeats);
     else if (this.rows[at]) this.go(this.rows[at].to);
   }
@@ -101,7 +101,7 @@ export class Viewer {
 
   /** Draw what depends on the step. */
   render() {
-    const { runs, step, side } = this;
+    const { traces, step, side } = this;
     const stage = $("stage");
     const rows = [...stage.children].map((each, at) => {
       each.classList.toggle("active", at === side);
@@ -112,7 +112,7 @@ export class Viewer {
     if (!isInSight) stage.scrollTop = top - stage.clientHeight / 2;
     const panel = $("panel");
     const focused = panel.contains(document.activeElement) ? document.activeElement : null;
-    put(panel, panelOf(runs[side], step, { other: runs[1 - side], extra: this.extra() }));
+    put(panel, panelOf(traces[side], step, { other: traces[1 - side], extra: this.extra() }));
     if (focused) ((focused.id && $(focused.id)) || panel).focus({ preventScroll: true });
     $("position").value = `${step} of ${this.places.length - 1}`;
     $("matters").checked = this.onlyMatters;
@@ -128,7 +128,7 @@ export class Viewer {
   /** The current view as a URL fragment. */
   address() {
     const parts = new URLSearchParams({ step: this.step });
-    if (this.side) parts.set("run", 2);
+    if (this.side) parts.set("trace", 2);
     if (this.onlyMatters) parts.set("only", "matters");
     return parts;
   }
@@ -139,7 +139,7 @@ export class Viewer {
     const onlyMatters = parts.get("only") === "matters";
     if (onlyMatters !== this.onlyMatters) this.filter(onlyMatters);
     const step = parts.get("step") ?? "";
-    const side = parts.get("run") === "2" ? this.runs.length - 1 : 0;
+    const side = parts.get("trace") === "2" ? this.traces.length - 1 : 0;
     this.go(/^\d+$/.test(step) ? Number(step) : Infinity, side);
   }
 
@@ -160,7 +160,7 @@ function titleOf({ property, steps, model, shortest, verdict }) {
   return `${kind} to ${plain(property.name)}: ${what}`;
 }
 
-function whatIsWrong({ property, origin, model }) {
+function summary({ property, origin, model }) {
   const bug = origin?.bug;
   const text = (value) => plain(String(value).replace(/\s+/g, " "));
   const settings = Object.entries(model).map(([name, value]) => [
@@ -191,7 +191,7 @@ function reasons({ traces, no_return_note: note, parts_at: parts, parts_why: why
   const { gst } = traces[0].document;
   const found = ending ? [`Ending: ${ending}.`, ...explained] : [...explained];
   if (typeof gst === "number")
-    found.unshift(calm ? `GST occurs after step ${calm}.` : "GST occurs in the initial state.");
+    found.unshift(gst ? `GST occurs after step ${gst}.` : "GST occurs in the initial state.");
   if (note) found.push(`⚑ ${note}`);
   if (traces[1] && parts === null) found.push("≠ The two traces are the same.");
   if (parts !== null)

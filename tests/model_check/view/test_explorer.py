@@ -197,7 +197,7 @@ def test_other_addresses_are_not_found(server: Server, name: str, method: str) -
 def test_requests_from_other_pages_are_rejected(server: Server, headers: dict[str, str]) -> None:
     """DNS rebinding gives another Host, a request from another page another Origin."""
     for method in ("GET", "POST"):
-        name = f"/{server.token}/" + ("run" if method == "POST" else "")
+        name = f"/{server.token}/" + ("trace" if method == "POST" else "")
         status, _, content = request(server, name, {"path": []}, method=method, headers=headers)
         assert (status, content) == (403, b"Forbidden")
 
@@ -237,7 +237,7 @@ def test_traces_choices_and_searches_are_served(server: Server) -> None:
         assert status == 200
         return json.loads(content)
 
-    assert answer("run", {"path": [0]}) == json.loads(json.dumps(server.session.shown([0])))
+    assert answer("trace", {"path": [0]}) == json.loads(json.dumps(server.session.shown([0])))
     assert answer("choices", {"path": [0]}) == server.session.choices([0])
     found = answer("find", {"goal": "some leader", "path": []})
     assert found["outcome"] == "found"

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { arrowsOf, placesOf, rowsOf } from "./diagram.js";
-import { ofBug, runs } from "./fixtures.js";
+import { ofBug, traces } from "./fixtures.js";
 
 test("rows show or fold each step once, in order, and the last is shown", () => {
-  for (const run of runs) {
+  for (const trace of traces) {
     for (const onlyMatters of [false, true]) {
-      const rows = rowsOf([run], onlyMatters);
+      const rows = rowsOf([trace], onlyMatters);
       assert.equal(rows[0].from, 0);
-      assert.deepEqual(rows.at(-1), { from: run.last, to: run.last, hidden: false });
+      assert.deepEqual(rows.at(-1), { from: trace.last, to: trace.last, hidden: false });
       rows.slice(1).forEach(({ from }, at) => assert.equal(from, rows[at].to + 1));
       assert.ok(!rows.some((row, at) => row.hidden && rows[at + 1].hidden), "two folds are one");
       placesOf(rows).forEach((place, number) =>
@@ -20,20 +20,20 @@ test("rows show or fold each step once, in order, and the last is shown", () => 
 });
 
 test("only relevant steps are shown, on request", () => {
-  const run = ofBug("R01");
-  const shown = rowsOf([run], true).filter(({ hidden }) => !hidden);
+  const trace = ofBug("R01");
+  const shown = rowsOf([trace], true).filter(({ hidden }) => !hidden);
   assert.deepEqual(
     shown.map(({ to }) => to),
-    run.moments.filter(({ matters }) => matters).map(({ number }) => number),
+    trace.moments.filter(({ matters }) => matters).map(({ number }) => number),
   );
-  assert.ok(shown.length < run.last);
+  assert.ok(shown.length < trace.last);
 });
 
 test("every end of every message has its arrow, from a send before it", () => {
-  for (const run of runs) {
-    const arrows = arrowsOf(run);
+  for (const trace of traces) {
+    const arrows = arrowsOf(trace);
     const arrived = arrows.filter(({ how }) => how !== "flight");
-    const ends = run.messages.flatMap((message) => message.ends.map(({ step }) => step));
+    const ends = trace.messages.flatMap((message) => message.ends.map(({ step }) => step));
     assert.deepEqual(
       arrived.map(({ to }) => to),
       ends,
@@ -44,8 +44,8 @@ test("every end of every message has its arrow, from a send before it", () => {
 
 test("a message that never arrives is drawn once, and a second arrival is marked", () => {
   const hows = new Set();
-  for (const run of runs) {
-    for (const message of run.messages) {
+  for (const trace of traces) {
+    for (const message of trace.messages) {
       const drawn = arrowsOf({ messages: [message] }).map(({ how }) => how);
       drawn.forEach((how) => hows.add(how));
       const arrivals = message.ends.filter(({ how }) => how === "delivered").length;

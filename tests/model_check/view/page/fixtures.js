@@ -2,10 +2,10 @@
 
 import { readFileSync } from "node:fs";
 
-import { Run } from "./run.js";
+import { Trace } from "./trace.js";
 
-export const { traces, shorts } = JSON.parse(
+export const { traces: records, shorts } = JSON.parse(
   readFileSync(new URL("fixtures.json", import.meta.url)),
 );
-export const runs = traces.map((trace) => new Run(trace));
-export const ofBug = (number) => runs.find(({ title }) => title === number);
+export const traces = records.map((record) => new Trace(record));
+export const ofBug = (number) => traces.find(({ title }) => title === number);

@@ -109,7 +109,7 @@ def test_two_traces_are_shown_side_by_side(reader: Reader) -> None:
     assert "in the same state" in tab.locator(".section.apart").inner_text()
     press(tab, "c")
     assert "active" in str(tab.locator("#steps-2").get_attribute("class"))
-    assert "run=2" in tab.url
+    assert "trace=2" in tab.url
 
 
 def beside_its_rule(number: str, folder: Path) -> str:

@@ -89,7 +89,7 @@ def test_a_stale_response_is_ignored(tab: "Page") -> None:
         tab.locator(".choice:not(:disabled):not(.taken)").first.click()
         now(tab, step)
     held: list[Route] = []
-    tab.route("**/run", lambda route: route.continue_() if held else held.append(route))
+    tab.route("**/trace", lambda route: route.continue_() if held else held.append(route))
     tab.evaluate("history.back()")
     tab.wait_for_url("**/#step=2&*")
 

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ofBug, runs, traces } from "./fixtures.js";
-import { Run, disjoint, leads } from "./run.js";
+import { ofBug, records, traces } from "./fixtures.js";
+import { Trace, disjoint, leads } from "./trace.js";
 import { same } from "./values.js";
 
-const traceOf = (number) => structuredClone(traces.find(({ title }) => title === number));
+const recordOf = (number) => structuredClone(records.find(({ title }) => title === number));
 
 test("a node keeps the state that its latest step left", () => {
-  for (const run of runs) {
-    const locals = new Map(run.document.initial.nodes.map((each) => [each.node, each]));
-    for (const { number, node, after } of run.moments) {
+  for (const trace of traces) {
+    const locals = new Map(trace.document.initial.nodes.map((each) => [each.node, each]));
+    for (const { number, node, after } of trace.moments) {
       if (after) locals.set(node, after);
-      for (const [name, { status, state, disk }] of run.at(number).locals) {
+      for (const [name, { status, state, disk }] of trace.at(number).locals) {
         const expected = locals.get(name);
         assert.ok(same([status, state, disk], [expected.status, expected.state, expected.disk]));
       }
@@ -21,8 +21,8 @@ test("a node keeps the state that its latest step left", () => {
 });
 
 test("a property lists the steps that violate or reach it", () => {
-  const run = ofBug("P03");
-  const steps = (number, name) => run.properties(number).find((each) => each.name === name).steps;
+  const trace = ofBug("P03");
+  const steps = (number, name) => trace.properties(number).find((each) => each.name === name).steps;
   assert.deepEqual(steps(17, "agreement"), []);
   assert.deepEqual(steps(18, "agreement"), [18]);
   assert.deepEqual(steps(16, "some decision"), []);
@@ -30,35 +30,35 @@ test("a property lists the steps that violate or reach it", () => {
 });
 
 test("a leader is a node that is up and shows the progress of its peers", () => {
-  const run = ofBug("R12");
-  const leaders = run.nodes.filter((node) => leads(run.at(run.last).locals.get(node)));
+  const trace = ofBug("R12");
+  const leaders = trace.nodes.filter((node) => leads(trace.at(trace.last).locals.get(node)));
   assert.equal(leaders.length, 2);
 });
 
 test("a partial replay keeps the step numbers of the original schedule", () => {
-  const trace = traceOf("R01");
-  trace.document.steps = trace.document.steps.slice(0, 4);
-  trace.taken = [1, 2, 5, 6];
-  trace.story.messages = [{ sent: [0, 2], ends: [{ step: 3, how: "lost" }] }];
-  const run = new Run(trace);
-  assert.equal(run.last, 6);
+  const record = recordOf("R01");
+  record.document.steps = record.document.steps.slice(0, 4);
+  record.taken = [1, 2, 5, 6];
+  record.story.messages = [{ sent: [0, 2], ends: [{ step: 3, how: "lost" }] }];
+  const trace = new Trace(record);
+  assert.equal(trace.last, 6);
   assert.deepEqual(
-    run.until(9).map(({ number }) => number),
+    trace.until(9).map(({ number }) => number),
     [0, 1, 2, 5, 6],
   );
   assert.deepEqual(
-    [0, 3, 4, 5, 9].map((number) => run.at(number).number),
+    [0, 3, 4, 5, 9].map((number) => trace.at(number).number),
     [0, 2, 2, 5, 6],
   );
-  assert.deepEqual(run.messages, [{ sent: [0, 2], ends: [{ step: 5, how: "lost" }] }]);
+  assert.deepEqual(trace.messages, [{ sent: [0, 2], ends: [{ step: 5, how: "lost" }] }]);
 });
 
 test("quorums are those found up to a step, each once", () => {
-  const run = ofBug("P13");
-  assert.equal(run.quorums(0).length, 0);
-  const found = run.quorums(run.last);
+  const trace = ofBug("P13");
+  assert.equal(trace.quorums(0).length, 0);
+  const found = trace.quorums(trace.last);
   assert.deepEqual([...new Set(found.map(({ field }) => field))].sort(), ["phase1", "phase2"]);
-  assert.ok(run.quorums(found[0].step - 1).length < found.length);
+  assert.ok(trace.quorums(found[0].step - 1).length < found.length);
   const keys = found.map(({ field, node, members }) => `${field} ${node} ${[...members].sort()}`);
   assert.equal(new Set(keys).size, keys.length);
 });

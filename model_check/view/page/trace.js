@@ -6,7 +6,7 @@ import { isObject } from "./values.js";
  * One trace. `moments[n]` is step n with the state after it, `moments[0]` the initial state. If
  * the trace replays another's schedule, `moments` has a hole at each step that was not enabled.
  */
-export class Run {
+export class Trace {
   constructor({ title, document, story, headlines, constraints, taken }) {
     const scheduled = (number) => (number && taken ? taken[number - 1] : number);
     Object.assign(this, { title, document, constraints, ending: story.ending });
