@@ -1,7 +1,7 @@
 """Operations on the two auxiliary slots of a state: the history variable and the budgets.
 
-The kernel applies operations on inboxes itself. These operations need Python code, such as the
-monitor, so each is evaluated here once and its result is stored in the native tables.
+The kernel applies operations on inboxes itself. Those on auxiliary slots need Python code, such as
+the monitor, so each is evaluated here once and its result is stored in the native tables.
 """
 
 from paxiom.model_check.explore.engine.kernel import encoding, maps
@@ -64,9 +64,8 @@ class AuxiliarySlots:
             after = self.record(before, operation)
             pair = int(objects.observation_of[before]), int(objects.observation_of[after])
             flags = int(encoding.VISIBLE) if pair[0] != pair[1] else 0
-            flags |= (
-                int(encoding.VIOLATION) if self._evaluations.violates(Subject.HISTORY, *pair) else 0
-            )
+            if self._evaluations.violates(Subject.HISTORY, *pair):
+                flags |= int(encoding.VIOLATION)
             result = make_key(flags, after)
         self._log.append((make_key(before, operation), result))
         return result

@@ -34,9 +34,7 @@ class DeadMessages:
         self.pending: list[int] = []  # keys of (local, message) to evaluate speculatively
         self._live = defaultdict[int, set[int]](set)  # local state -> live messages
         self._dead = defaultdict[int, set[int]](set)  # -> messages not known to be live
-        self._successors = defaultdict[int, set[tuple[int, int]]](
-            set
-        )  # -> (successor, message consumed)
+        self._successors = defaultdict[int, set[tuple[int, int]]](set)  # with the message consumed
         self._predecessors = defaultdict[int, set[int]](set)
 
     def restart(self) -> None:

@@ -239,7 +239,7 @@ class Interner:
             return images[word]
         slot, content = operation_slot(word), self.operations[operation_number(word)]
         if slot < self.history_slot:
-            added = [self.envelope_images.image(generator, each) for each in content]  # type: ignore[arg-type]
+            added = [self.envelope_images.image(generator, each) for each in content]
             images[word] = self._addition(added, self.slot_images[generator][slot])
         else:
             kind = "see" if slot == self.history_slot else "cost"
