@@ -1,5 +1,5 @@
 """Two people in a corridor, in each other's way: paxiom check examples/corridor.py:model."""
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from dataclasses import dataclass
 
@@ -24,10 +24,10 @@ LEFT, RIGHT = "left", "right"
 
 @dataclass(frozen=True)
 class Corridor(Protocol[str, str]):
-    """Whoever hears that the other is on the same side steps aside, and says so."""
+    """A person who hears that the other is on the same side steps aside and announces it."""
 
     nodes: tuple[NodeId, ...] = node_ids(2)
-    stubborn: bool = False  # whether the first never steps aside, and never listens
+    stubborn: bool = False  # the first person never steps aside
 
     def start(self, node: NodeId) -> Step[str]:
         return Step(LEFT, broadcast(self.others(node), LEFT))
@@ -46,7 +46,7 @@ def face_to_face(sides: tuple[str, str]) -> bool:
 
 @always_eventually(Subject.NODES)
 def they_can_try(sides: tuple[str, str]) -> bool:
-    """Again and again, they are on different sides."""
+    """They are on different sides infinitely often."""
     return not face_to_face(sides)
 
 
@@ -58,19 +58,19 @@ def somebody_moves(sides: tuple[str, str]) -> bool:
 
 @eventually_always(Subject.NODES)
 def they_pass(sides: tuple[str, str]) -> bool:
-    """From some time on, they are on different sides for good."""
+    """Eventually they stay on different sides forever."""
     return not face_to_face(sides)
 
 
 @stays_reachable(Subject.NODES)
 def there_is_hope(sides: tuple[str, str]) -> bool:
-    """Whatever has happened, they can still come to be on different sides."""
+    """From every reachable state, they can still get to different sides."""
     return not face_to_face(sides)
 
 
 @at_terminal_states(Subject.NODES)
 def nobody_gives_up(sides: tuple[str, str]) -> bool:
-    """When nothing more can happen, they are on different sides."""
+    """In every terminal state, they are on different sides."""
     return not face_to_face(sides)
 
 

@@ -4,7 +4,7 @@ E. W. Dijkstra, W. H. J. Feijen and A. J. M. van Gasteren, "Derivation of a term
 algorithm for distributed computations", EWD 840, 1983. Its steps are those of the TLA+ module
 EWD840 in tlaplus/Examples. One step may change two nodes, so the ring is the state of one node.
 """
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
@@ -26,7 +26,7 @@ class Ring:
 
 @dataclass(frozen=True)
 class Detection(Protocol[Ring, str]):
-    """The token goes from node to node, down to 0, and is black if work may have been missed."""
+    """The token travels down to node 0, and turns black if activity may have been missed."""
 
     size: int
     nodes: tuple[NodeId, ...] = node_ids(1)
@@ -39,7 +39,7 @@ class Detection(Protocol[Ring, str]):
 
     def timers(self, state: Ring) -> Iterator[tuple[Hashable, ...]]:
         everyone = range(self.size)
-        if state == Ring():  # the ring may also begin in any of these states
+        if state == Ring():  # additional initial states
             for active, black, token in product(subsets(everyone), subsets(everyone), everyone):
                 yield "begin", Ring(active, black, token)
         for node in state.active:

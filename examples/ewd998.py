@@ -3,7 +3,7 @@
 E. W. Dijkstra, "Shmuel Safra's version of termination detection", EWD 998, 1987. Its steps are
 those of the TLA+ module EWD998PCal in tlaplus/Examples: messages do not carry their senders there.
 """
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
@@ -37,7 +37,7 @@ class Node:
 
 @dataclass(frozen=True)
 class Token:
-    """The token, with the sum of the balances that it has passed."""
+    """The token, with the sum of the balances of the nodes it has visited."""
 
     black: bool = True
     balance: int = 0
@@ -74,7 +74,7 @@ class Ring(Protocol[Node, Token | str]):
 
 
 def terminated(first: Node, token: Token) -> bool:
-    """Whether the token tells the first node that all have terminated."""
+    """Whether the token proves to the first node that all nodes have terminated."""
     return not first.black and not token.black and first.balance + token.balance == 0
 
 

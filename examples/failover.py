@@ -1,8 +1,9 @@
-"""A standby takes a slow primary for dead: paxiom check examples/failover.py:model.
+"""Failover from a primary that is only slow: paxiom check examples/failover.py:model.
 
-Both write to a store outside their cluster. docs/explanation/split-brain.md compares what prevents harm.
+Both servers write to an external store. The model compares three defences against split brain:
+fencing tokens, leases and STONITH.
 """
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from dataclasses import dataclass, replace
 
@@ -18,16 +19,16 @@ class Server:
     """A server; each primary has a higher ``token`` than the one before, and a standby has 0."""
 
     token: int
-    ticks: int = 0  # since it had its lease, or the other one did
+    ticks: int = 0  # since the current lease was granted
     other_is_off: bool = False
 
 
-State = Server | str | tuple[int, ...]  # a server, one that is off, or the tokens in the store
+State = Server | str | tuple[int, ...]  # a server, "off", or the store's tokens
 
 
 @dataclass(frozen=True)
 class Failover(Protocol[State, int | str]):
-    """Two servers and a store, with any of three strategies; each rule belongs to one of them."""
+    """Two servers and a store. Each rule implements one of the three defences."""
 
     nodes: tuple[NodeId, ...] = NODES
     tokens: bool = False
@@ -35,7 +36,7 @@ class Failover(Protocol[State, int | str]):
     stonith: bool = False
 
     def accepts(self, written: tuple[int, ...], token: int) -> bool:
-        """The store refuses tokens lower than the last (Burrows 2006, §2.4; Kleppmann 2016)."""
+        """The store rejects tokens lower than the last (Burrows 2006, §2.4; Kleppmann 2016)."""
         return not self.tokens or token >= max(written, default=0)
 
     def holds_lease(self, server: Server) -> bool:
@@ -47,7 +48,7 @@ class Failover(Protocol[State, int | str]):
         return not self.leases or server.ticks > LEASE
 
     def is_alone(self, server: Server) -> bool:
-        """The standby waits until the power switch says that the other is off (Pacemaker)."""
+        """The standby waits for confirmation that the primary is powered off (Pacemaker)."""
         return not self.stonith or server.other_is_off
 
     def start(self, node: NodeId) -> Step[State]:
@@ -81,7 +82,7 @@ class Failover(Protocol[State, int | str]):
         match state, message:
             case tuple(), int() if self.accepts(state, message):
                 return Step((*state, message))
-            case Server(), "switch off":  # whatever the server is doing
+            case Server(), "switch off":  # in any state
                 return Step(OFF, (Send(source, "is off"),))
             case Server(), "is off":
                 return Step(replace(state, other_is_off=True))
@@ -89,7 +90,7 @@ class Failover(Protocol[State, int | str]):
                 return None
 
     def shown(self, state: State) -> bool | tuple[int, ...]:
-        """Return whether a server may write, or what is in the store."""
+        """Observe whether a server may write, or the contents of the store."""
         if isinstance(state, tuple):
             return state
         return isinstance(state, Server) and self.may_write(state)
@@ -100,14 +101,14 @@ Shown = tuple[bool, bool, tuple[int, ...]]
 
 @always(Subject.NODES)
 def one_primary(shown: Shown) -> bool:
-    """Only one server thinks that it may write."""
+    """At most one server acts as primary."""
     old, new, _ = shown
     return not (old and new)
 
 
 @always(Subject.NODES)
 def latest_write_wins(shown: Shown) -> bool:
-    """No write of the old primary replaces one of the new."""
+    """The old primary never overwrites a write of the new one."""
     *_, written = shown
     return list(written) == sorted(written)
 
@@ -127,7 +128,7 @@ def model(
     skew: int = 1,
     primaries: bool = False,
 ) -> Model:
-    """Each server writes once. With ``primaries``, ask how many there are, not what they write."""
+    """Each server writes once. With ``primaries``, check for two primaries, not lost writes."""
     protocol = Failover(tokens=tokens, leases=leases, stonith=stonith)
     return Model(
         name="failover",

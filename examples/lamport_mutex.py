@@ -3,7 +3,7 @@
 Leslie Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 21(7),
 1978. Its steps are those of the TLA+ module LamportMutex in tlaplus/Examples.
 """
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from dataclasses import dataclass, replace
 
@@ -34,7 +34,7 @@ class Request:
 
 @dataclass(frozen=True)
 class Process:
-    """The state of a process; ``acks`` names those that know its present request."""
+    """The state of a process; ``acks`` holds the processes that acknowledged its request."""
 
     name: NodeId
     clock: int = 1
@@ -45,7 +45,7 @@ class Process:
 
 @dataclass(frozen=True)
 class Mutex(Protocol[Process, Request | str]):
-    """Enter when all others know of the request, and no earlier one is known."""
+    """Enter when all other processes have acknowledged the request and no earlier one is known."""
 
     nodes: tuple[NodeId, ...]
 

@@ -1,8 +1,8 @@
-"""Raft groups on the same servers, one of them lost: paxiom check examples/many_groups.py:model.
+"""Multi-Raft with one crashed server: paxiom check examples/many_groups.py:model.
 
-Each server leads one group. Nobody has noticed the loss yet, so that there is no election.
+Each server leads one group. The crash has not been detected yet, so there are no elections.
 """
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from dataclasses import dataclass
 
@@ -28,7 +28,7 @@ State = tuple[Server, ...]  # of each group
 
 @dataclass(frozen=True)
 class Groups(Protocol[State, tuple[int, Message]]):
-    """Groups with these ``leaders``; a message says which group it is for."""
+    """One Raft group for each of ``leaders``; messages are tagged with their group."""
 
     leaders: tuple[NodeId, ...]
     nodes: tuple[NodeId, ...] = NODES
@@ -52,7 +52,7 @@ class Groups(Protocol[State, tuple[int, Message]]):
         return self.joined(state, group, RAFT.receive(state[group], source, inner))
 
     def joined(self, state: State, group: int, step: Step[Server] | None) -> Step[State] | None:
-        """Return a step of one group as a step of all; what is lost takes none."""
+        """Lift a step of one group to a step of the node; the crashed node takes none."""
         if step is None or state[group].id == LOST:
             return None
         sent = (Send(each.to, (group, each.message)) for each in step.effects if type(each) is Send)
@@ -60,13 +60,13 @@ class Groups(Protocol[State, tuple[int, Message]]):
 
 
 def commits(state: State) -> tuple[int, ...]:
-    """Return how much each group has committed."""
+    """Return the commit index of each group."""
     return tuple(server.commit for server in state)
 
 
 @always(Subject.NODE)
 def lost_leader_is_missed(committed: tuple[int, ...]) -> bool:
-    """The group whose leader is lost writes nothing."""
+    """The group whose leader crashed commits nothing."""
     return committed[0] == 0
 
 
@@ -77,7 +77,7 @@ def some_group_writes(committed: tuple[int, ...]) -> bool:
 
 
 def model(*, groups: int = 2) -> Model:
-    """As many groups, with one request for each."""
+    """Check ``groups`` groups, with one request for each."""
     return Model(
         name="many groups",
         protocol=Groups(NODES[:groups]),

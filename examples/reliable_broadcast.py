@@ -1,5 +1,5 @@
-"""A broadcast that bears a liar: paxiom check examples/reliable_broadcast.py:model --nodes 4."""
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+"""Byzantine broadcast: paxiom check examples/reliable_broadcast.py:model --nodes 4."""
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from dataclasses import dataclass, replace
 
@@ -19,12 +19,12 @@ from paxiom import (
 from paxiom.spec.properties.consensus import agreement, some_decision
 
 SENDER = NodeId("n1")
-Message = tuple[str, str]  # what it is, and a value
+Message = tuple[str, str]  # message type and value
 
 
 @dataclass(frozen=True)
-class Listener:
-    """What a node has heard: a value from the sender, and who says that it heard the same."""
+class Echoes:
+    """The value that a node received from the sender, and the nodes that echoed it."""
 
     id: NodeId
     heard: str | None = None
@@ -32,16 +32,16 @@ class Listener:
 
 
 @dataclass(frozen=True)
-class Broadcast(ByzantineProtocol[Listener, Message]):
-    """The sender says a value; nodes decide it when all but one have heard it."""
+class Broadcast(ByzantineProtocol[Echoes, Message]):
+    """The sender broadcasts a value; a node decides it once all nodes but one have echoed it."""
 
     nodes: tuple[NodeId, ...]
 
-    def start(self, node: NodeId) -> Step[Listener]:
-        saying = broadcast(self.nodes, ("say", "a")) if node == SENDER else ()
-        return Step(Listener(node), saying)
+    def start(self, node: NodeId) -> Step[Echoes]:
+        initial = broadcast(self.nodes, ("say", "a")) if node == SENDER else ()
+        return Step(Echoes(node), initial)
 
-    def receive(self, state: Listener, source: NodeId, message: Message) -> Step[Listener] | None:
+    def receive(self, state: Echoes, source: NodeId, message: Message) -> Step[Echoes] | None:
         match message:
             case "say", value if source == SENDER and state.heard is None:
                 after = replace(state, heard=value, echoes=frozenset({state.id}))
@@ -58,7 +58,7 @@ class Broadcast(ByzantineProtocol[Listener, Message]):
 
 
 def model(*, nodes: int = 4, byzantine: int = 1) -> Model:
-    """Return the broadcast among ``nodes``, of which up to ``byzantine`` lie."""
+    """Return the broadcast among ``nodes`` nodes, of which up to ``byzantine`` are Byzantine."""
     return Model(
         name="broadcast",
         protocol=Broadcast(node_ids(nodes)),

@@ -4,7 +4,7 @@ Jim Gray and Leslie Lamport, "Consensus on Transaction Commit", ACM TODS 31(1), 
 Its steps are those of the TLA+ module TwoPhase in tlaplus/Examples: a message once sent can be
 received at any time, any number of times.
 """
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace

@@ -1,5 +1,5 @@
 """Two-phase commit with timeouts: paxiom check examples/two_phase_commit.py:model (or :broken)."""
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from dataclasses import dataclass, replace
 
@@ -18,7 +18,7 @@ from paxiom import (
 )
 
 COORDINATOR, *VOTERS = NODES = node_ids(4)
-State = str | frozenset[NodeId]  # a voter's stage; or whose votes the coordinator awaits
+State = str | frozenset[NodeId]  # a voter's stage, or the voters the coordinator awaits
 
 
 @dataclass(frozen=True)

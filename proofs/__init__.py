@@ -1,6 +1,6 @@
-"""Proofs for any number of nodes: specs from ``paxiom.spec`` are given to solvers.
+"""Proofs for any number of nodes: the specs of ``paxiom.spec``, checked by SMT solvers.
 
-:mod:`~paxiom.proofs.obligations` derives what must be proved, :mod:`~paxiom.proofs.prove` proves
-it, :mod:`~paxiom.proofs.vacuity` shows that the proofs are not vacuous, and
-:mod:`~paxiom.proofs.audit` which guards, axioms and invariants they need.
+:mod:`~paxiom.proofs.obligations` derives the proof obligations, :mod:`~paxiom.proofs.prove`
+discharges them, :mod:`~paxiom.proofs.vacuity` shows that the proofs are not vacuous, and
+:mod:`~paxiom.proofs.audit` reports which guards, axioms and invariants they need.
 """

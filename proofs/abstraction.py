@@ -11,10 +11,10 @@ from paxiom.spec.logic.system import System
 
 
 def abstraction_obligations(system: System, seen: Abstraction) -> Iterator[Obligation]:
-    """Yield the obligations that make each run of ``system`` one of the abstract spec."""
+    """Yield the obligations that make ``system`` a refinement of the abstract spec."""
     axioms = named("axiom", system.axioms)
-    at_first = dict(zip(system.initial, system.at_first, strict=True))
-    begun = {**axioms, **named("initially", at_first)}
+    initial_formulas = dict(zip(system.initial, system.initial_formulas, strict=True))
+    begun = {**axioms, **named("initially", initial_formulas)}
     yield Obligation(
         name=f"initially: {seen.abstract.name} begins",
         given=tuple(begun.values()),

@@ -1,8 +1,8 @@
-"""Which guards, axioms and invariants the proofs need: omit each in turn, and see what breaks.
+"""Which guards, axioms and invariants the proofs need: omit each in turn and re-prove.
 
 A proof breaks if there is a counterexample, not if the solver gives up. A guard that no proof needs
-may still be what the protocol does: a spec lists such guards in ``unneeded``, and the audit fails
-if the list is wrong. Axioms and invariants that no proof needs are reported, and are not an error.
+may still be part of the protocol: a spec lists such guards in ``unneeded``, and the audit fails if
+the list is wrong. Axioms and invariants that no proof needs are reported, and are not an error.
 
 Only proofs that use the omitted formula, according to Z3's unsat core, are tried again.
 """
@@ -25,14 +25,14 @@ class Omission:
     kind: str  # guard, axiom, safety or invariant
     name: str  # "cast[1]" or the name of a formula
     formula: str
-    source: str  # its name in obligations
+    source: str  # its label in Obligation.sources
     unneeded: bool = False  # according to the spec
-    answer: SatResult = SatResult.UNKNOWN  # sat: a proof breaks
+    answer: SatResult = SatResult.UNKNOWN  # SAT if a proof breaks
     breaks: str = ""  # the first obligation with a counterexample
 
     @property
     def as_declared(self) -> bool:
-        """Whether the spec is right about a guard; it declares nothing about other formulas."""
+        """Whether ``unneeded`` is right about this guard; always true of other formulas."""
         expected = SatResult.UNSAT if self.unneeded else SatResult.SAT
         return self.kind != "guard" or self.answer is expected
 
@@ -40,7 +40,7 @@ class Omission:
 def audit(
     system: System, limits: SolverLimits = LIMITS, workers: int | None = None
 ) -> Iterator[Omission]:
-    """Omit one formula after the other."""
+    """Omit each guard, axiom and invariant in turn, and yield the effect on the proofs."""
 
     def with_core(each: Obligation) -> tuple[Obligation, frozenset[str]]:
         core = unsat_core(system, each, limits)

@@ -116,7 +116,7 @@ def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | N
 
 
 def _intersection(formula: Formula) -> _Intersection | None:
-    """Take a formula apart. Equality and orders are excluded: they could constrain sizes."""
+    """Parse an intersection axiom. Equality and orders are rejected: they could bound sizes."""
     variables: Terms = ()
     premise = conjunction()
     while isinstance(formula, ForAll | Implies):
@@ -145,7 +145,7 @@ def _conjuncts(formula: Formula) -> tuple[Formula, ...]:
 def _matches(
     claim: _Intersection, theorem: Statement
 ) -> Iterator[tuple[Comparison, dict[str, Formula]]]:
-    """Yield each goal with definitions of its sets that make it a bound on the claim's nodes."""
+    """Yield each goal that matches the claim, with the literal that defines each of its sets."""
     positive = [each for each in claim.literals if isinstance(each, Holds)]
     fixed = [each for each in claim.literals if not unbound(each, (claim.node,))]
     for goal in theorem.goals:
@@ -176,7 +176,7 @@ Case = Mapping[str, frozenset[int]]  # the members of each set in the goal of a 
 def _configurations(
     claim: _Intersection, sets: Mapping[str, Formula], scope: Scope
 ) -> dict[Row, list[Case]]:
-    """Evaluate ``sets`` wherever the premise holds, grouped by the variables that only it has."""
+    """Evaluate ``sets`` wherever the premise holds, grouped by the premise-only variables."""
     outer = set(unbound(claim.premise)) - set(unbound(conjunction(*claim.literals)))
     members = {
         name: scope.rows_where((claim.node,), each, claim.variables) for name, each in sets.items()
@@ -195,10 +195,11 @@ def _configurations(
 def _satisfied(
     hypotheses: Sequence[Comparison], cases: Sequence[Case], size: int, *, any_voters: bool
 ) -> bool:
-    """Whether one choice of the theorem's other numbers, sets and weights fits all ``cases``.
+    """Whether some choice of the theorem's free numbers, sets and weights fits all ``cases``.
 
-    The theorem is applied to the voters among the ``size`` nodes. They include each node that makes
-    a difference to some quorum; with ``any_voters``, as in a configuration, they need not.
+    The theorem is applied to a subset of the ``size`` nodes, the voters. Every node whose
+    membership matters to some quorum must be a voter, unless ``any_voters`` is set, as it is for
+    the quorums of one configuration.
     """
     context = z3.Context()
     voters = [z3.Bool(f"voter {node}", context) for node in range(size)]

@@ -18,9 +18,9 @@ from paxiom.spec.logic.text import element, text
 
 @dataclass(frozen=True, eq=False)
 class Counterexample:
-    """In ``scope``, the action with the parameters ``row`` leads from ``state`` to a violation.
+    """A step from ``state`` to a violation, taken with the action parameters ``row``.
 
-    Without an action, ``state`` is an initial state.
+    If the obligation has no action, ``state`` is an initial state.
     """
 
     scope: Scope
@@ -37,7 +37,7 @@ class Counterexample:
 
     @property
     def violated(self) -> Formula:
-        """The violated formula; without one, the goal, as a formula on the state before."""
+        """The violated inductive formula or, if there is none, the goal over the pre-state."""
         return self.scope.system.inductive.get(self.obligation.formula, self.obligation.goal)
 
     def witness(self) -> tuple[Terms, Row]:
@@ -64,7 +64,7 @@ def counterexample(
     for formula in formulas:
         if not scope.compiled(formula, obligation.parameters)(state, *found.values):
             raise AssertionError(
-                f"{obligation.name}: Z3 and the evaluator differ about {text(formula)}"
+                f"{obligation.name}: Z3 and the evaluator disagree about {text(formula)}"
             )
     return Counterexample(scope, state, obligation, found.values)
 
@@ -91,7 +91,7 @@ def facts(name: str, sorts: tuple[type[Sort], ...], rows: Rows) -> Iterator[str]
 
 
 def setting(scope: Scope) -> Iterator[tuple[str, str]]:
-    """Yield what no step changes, with labels: elements, rigid relations and functions."""
+    """Yield the immutable part of a scope as labelled lines: elements and rigid symbols."""
     for sort, size in scope.sizes.items():
         between = " < " if issubclass(sort, Ordered) else ", "
         yield "elements", between.join(element(sort, number) for number in range(size))

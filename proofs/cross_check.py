@@ -1,7 +1,8 @@
-"""Checking proofs with a second solver, cvc5, through SMT-LIB.
+"""Cross-checking of proofs with cvc5, through SMT-LIB.
 
-cvc5 only gets the assumptions in Z3's unsat core, since what follows from some follows from all.
-The proof is cvc5's own; Z3 only selects the assumptions.
+cvc5 receives only the assumptions in Z3's unsat core. This is sound, because a goal that follows
+from a subset of the assumptions follows from all of them. Z3 selects the assumptions, but the proof
+is cvc5's own.
 """
 
 from collections.abc import Sequence
@@ -14,8 +15,8 @@ from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, check_sat, ne
 from paxiom.spec.logic.formulas import And, Formula
 from paxiom.spec.logic.system import System
 
-# Options of cvc5 to try in turn, each with a resource limit. Either option proves in a second what
-# takes the other twenty, so small limits come first.
+# cvc5 strategies to try in turn, with resource limits. Each is about twenty times faster than the
+# other on some obligations, so small limits come first.
 STRATEGIES = (
     ("enum-inst", 30_000),
     ("finite-model-find", 300_000),
@@ -26,11 +27,11 @@ STRATEGIES = (
 
 
 class Cvc5MissingError(Exception):
-    """cvc5 is not available; the message says what to do."""
+    """cvc5 is not installed."""
 
 
 def require_cvc5() -> None:
-    """Refuse if cvc5 is not installed."""
+    """Raise :class:`Cvc5MissingError` unless cvc5 can be imported."""
     try:
         import cvc5  # noqa: F401, PLC0415 - an extra
     except ImportError as error:

@@ -1,12 +1,12 @@
-"""Is an obligation effectively propositional (EPR)? Then it is decidable, with finite models.
+"""Check that an obligation is in EPR, a decidable fragment with the finite model property.
 
-The question is whether the assumptions and the negated goal are satisfiable. A formula of the form
-"for all a: A there is a b: B", and a function from A to B, give an edge from A to B: an element of
-A may require one of B. Without a cycle, finitely many elements suffice.
+An obligation is proved by showing its assumptions and negated goal unsatisfiable. In their
+quantifier alternation graph, a formula "for all a: A there is a b: B" or a function from A to B
+gives an edge from sort A to sort B. If the graph is acyclic, the obligation is in (extended) EPR.
 
 An existential variable depends only on the universal variables that occur free in its formula,
-since only they are arguments of its Skolem function. So quantifiers should be as far inside as
-possible.
+since only they are arguments of its Skolem function. Specs should therefore push quantifiers as far
+inward as possible.
 
 Source: Padon, Losa, Sagiv, Shoham, "Paxos Made EPR", OOPSLA 2017, section 3.3.
 """
@@ -24,7 +24,7 @@ from paxiom.spec.logic.system import System
 
 @dataclass(frozen=True)
 class Edge:
-    """An element of one sort may require one of another."""
+    """An edge of the quantifier alternation graph, with the formula that causes it."""
 
     source: str
     target: str
@@ -79,7 +79,7 @@ def _walk(
     positive: bool,
     because: str,
 ) -> None:
-    """Add the edges of a formula that is asserted or, if not ``positive``, denied."""
+    """Add the edges of a formula that occurs with the given polarity."""
 
     def below(part: Formula, *, same: bool = True, scope: Dependence = known) -> None:
         _walk(graph, part, scope, positive=positive is same, because=because)

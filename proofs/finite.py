@@ -1,7 +1,7 @@
-"""Smallest finite models of formulas: no sort can have fewer elements.
+"""Minimal finite models of formulas, for readable counterexamples.
 
-Among those, one in which the relations have few tuples in total. Models found by Z3 are converted
-to :mod:`paxiom.spec.logic.structure`, where they can be evaluated without Z3.
+The size of each sort is minimized first, then the total number of tuples. Models found by Z3 are
+converted to :mod:`paxiom.spec.logic.structure`, where they can be evaluated without Z3.
 """
 
 from collections.abc import Iterable, Mapping
@@ -24,7 +24,7 @@ from paxiom.spec.logic.formulas import LE, Formula, Ordered, Sort, Terms
 from paxiom.spec.logic.structure import Row, Rows
 from paxiom.spec.logic.system import System
 
-ELEMENTS = 5  # of each sort, at most
+ELEMENTS = 5  # maximum size of a sort
 
 
 @dataclass(frozen=True)
@@ -107,7 +107,7 @@ class _ModelFinder:
     # --- sizes ---------------------------------------------------------------------------------
 
     def smallest_sizes(self) -> Sizes | None:
-        """Increase the size of all sorts together, then decrease one after the other."""
+        """Grow all sorts together until there is a model, then shrink each in turn."""
         for size in range(1, self.most + 1):
             sizes: Sizes = dict.fromkeys(self.system.sorts, size)
             if self.fits(sizes):

@@ -20,18 +20,33 @@ class Obligation:
     goal: Formula
     parameters: Terms = ()
     formula: str = ""  # the name of the inductive formula
-    action: str = ""  # that must preserve it; none for the initial state
+    action: str = ""  # the action that must preserve it; empty for the initial state
     sources: tuple[str, ...] = ()  # the names of the formulas in ``given``
 
 
 def obligations(system: System) -> Iterator[Obligation]:
-    """Yield the obligations that make the inductive formulas of ``system`` hold in every state."""
+    """Yield the proof obligations that make the safety properties and invariants inductive.
+
+    Args:
+        system: The ``system`` of a :class:`~paxiom.logic.Spec`.
+
+    Yields:
+        For each formula an initiation obligation, then for each action and formula a consecution
+        obligation.
+
+    Example:
+        >>> from paxiom.logic import obligations
+        >>> from paxiom.spec.abstract.consensus import Consensus
+        >>> system = Consensus().system
+        >>> [each.name for each in obligations(system)][:3]
+        ['initially: validity', 'initially: agreement', 'propose: validity']
+    """
     axioms = named("axiom", system.axioms)
-    at_first = {
+    initial_formulas = {
         f"initially {name}": formula
-        for name, formula in zip(system.initial, system.at_first, strict=True)
+        for name, formula in zip(system.initial, system.initial_formulas, strict=True)
     }
-    begun = {**axioms, **at_first}
+    begun = {**axioms, **initial_formulas}
     for name, formula in system.inductive.items():
         title = f"initially: {name}"
         yield Obligation(title, (*begun.values(),), formula, (), name, "", (*begun,))

@@ -20,7 +20,7 @@ class ProofOutcome(StrEnum):
     """The result for an obligation."""
 
     PROVED = "proved"
-    REFUTED = "refuted"  # there is a counterexample to induction, or a solver says so
+    REFUTED = "refuted"  # by a counterexample to induction, or by a solver's "sat"
     UNKNOWN = "unknown"
 
 
@@ -35,7 +35,7 @@ class Proof:
     reason: str = ""  # why the outcome is unknown
     cycle: tuple[Edge, ...] = ()  # of the quantifier alternation graph: none if in EPR
     counterexample: Counterexample | None = None
-    cross_check: SatResult | None = None  # of cvc5, if it was used
+    cross_check: SatResult | None = None  # cvc5's result, if it was used
     seeds: int = 0  # further seeds with which it was proved as well
 
     @property
@@ -66,7 +66,25 @@ def prove_all(system: System, options: Options | None = None) -> Iterator[Proof]
 
 
 def prove(system: System, obligation: Obligation, options: Options | None = None) -> Proof:
-    """Try to prove one obligation."""
+    """Try to prove one obligation with Z3, for sorts of any size.
+
+    Args:
+        system: The ``system`` of a :class:`~paxiom.logic.Spec`.
+        obligation: One of its :func:`~paxiom.logic.obligations`.
+        options: The resource limit, further random seeds, and whether to cross-check with cvc5.
+
+    Returns:
+        A result that is true only if the obligation was proved. Its ``outcome`` is "proved",
+        "refuted" or "unknown". If Z3 finds a small counterexample to induction, it is in
+        ``counterexample``.
+
+    Example:
+        >>> from paxiom.logic import obligations, prove
+        >>> from paxiom.spec.abstract.consensus import Consensus
+        >>> system = Consensus().system
+        >>> all(prove(system, each) for each in obligations(system))
+        True
+    """
     how = options or Options()
     made = _by_z3(system, obligation, how.limits)
     made = replace(made, cycle=cycle(system, obligation))

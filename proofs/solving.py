@@ -52,7 +52,7 @@ class SolverResult:
 
 
 LIMITS = SolverLimits()
-_asking: set[Any] = set()  # active contexts, for Ctrl-C
+_active: set[Any] = set()  # active contexts, for Ctrl-C
 
 
 def new_solver(lowering: Lowering, limits: SolverLimits) -> Any:
@@ -67,11 +67,11 @@ def new_solver(lowering: Lowering, limits: SolverLimits) -> Any:
 def check_sat(solver: Any, *assumptions: Any) -> SolverResult:
     """Check whether the assertions of the solver are satisfiable."""
     began, context = time.perf_counter(), solver.ctx
-    _asking.add(context)
+    _active.add(context)
     try:
         answer = SatResult(str(solver.check(*assumptions)))
     finally:
-        _asking.discard(context)
+        _active.discard(context)
     counts = {key: value for key, value in solver.statistics() if key == "rlimit count"}
     reason = solver.reason_unknown() if answer is SatResult.UNKNOWN else ""
     seconds = time.perf_counter() - began
@@ -117,6 +117,6 @@ def _stop(futures: list[Future[Any]]) -> None:
     for future in futures:
         future.cancel()
     while not all(future.done() for future in futures):
-        for context in tuple(_asking):
+        for context in tuple(_active):
             context.interrupt()
         time.sleep(0.01)

@@ -43,7 +43,7 @@ class ScenarioTrace:
 
 @dataclass(frozen=True, eq=False)
 class Check:
-    """Something that must be possible, and whether it is."""
+    """A satisfiability check and its result."""
 
     name: str
     answer: SatResult
@@ -53,18 +53,18 @@ class Check:
 def checks(
     system: System, limits: SolverLimits = LIMITS, workers: int | None = None
 ) -> Iterator[Check]:
-    """Check that a spec is satisfiable, takes each action, reaches its goals, and can be unsafe."""
+    """Check that axioms are consistent, actions enabled, goals reachable and safety falsifiable."""
     axioms = tuple(system.axioms.values())
     inductive = (*axioms, *system.inductive.values())
-    questions: list[tuple[str, tuple[Formula, ...], Terms]] = [
-        ("axioms and first state", (*axioms, *system.at_first), ()),
+    queries: list[tuple[str, tuple[Formula, ...], Terms]] = [
+        ("axioms and first state", (*axioms, *system.initial_formulas), ()),
         ("axioms and invariants", inductive, ()),
     ]
     for name, formula in system.safety.items():
-        questions.append((f"a state that violates '{name}'", (*axioms, ~formula), ()))
+        queries.append((f"a state that violates '{name}'", (*axioms, ~formula), ()))
     for action in system.actions.values():
         given = (*inductive, *guards(action).values(), _changes(system, action))
-        questions.append((f"{action.name} changes something", given, action.parameters))
+        queries.append((f"{action.name} changes something", given, action.parameters))
 
     def tried(each: tuple[str, tuple[Formula, ...], Terms]) -> Check:
         name, formulas, parameters = each
@@ -73,12 +73,12 @@ def checks(
     def reached(each: tuple[str, Scenario]) -> Check:
         return reach(system, *each, limits)
 
-    yield from in_parallel(tried, questions, workers)
+    yield from in_parallel(tried, queries, workers)
     yield from in_parallel(reached, system.scenarios.items(), workers)
 
 
 def _changes(system: System, action: Action) -> Formula:
-    """Return that an action changes some relation."""
+    """Return the formula "``action`` changes some relation"."""
     same = (
         closed(each.variables, iff(each.body, Holds(system.relations[name], each.variables)))
         for name, each in action.updates.items()
@@ -111,19 +111,19 @@ def reach(system: System, name: str, scenario: Scenario, limits: SolverLimits = 
 
 
 def _confirm(trace: ScenarioTrace, scenario: Scenario) -> None:
-    """Execute the trace."""
+    """Replay the trace in the evaluator, and raise AssertionError if it disagrees with Z3."""
     state = trace.scope.initial
     for name, row in trace.steps:
         action = trace.scope.actions[name]
         if not action.enabled(state, *row):
-            raise AssertionError(f"Z3 and the evaluator differ about whether {name} is enabled")
+            raise AssertionError(f"Z3 and the evaluator disagree about whether {name} is enabled")
         state = action.apply(state, row)
     if not trace.scope.compiled(scenario.goal)(state):
-        raise AssertionError("Z3 and the evaluator differ about where a scenario leads")
+        raise AssertionError("Z3 and the evaluator disagree about where a scenario leads")
 
 
 class _Unrolled:
-    """A run as formulas: each step that changes a relation introduces a new one."""
+    """A bounded unrolling of a spec: each update introduces a fresh relation symbol."""
 
     def __init__(self, system: System) -> None:
         self.names = {name: f"{name}@0" for name in system.relations}
@@ -132,7 +132,7 @@ class _Unrolled:
             self.names[name]: Relation(self.names[name], symbol.sorts)
             for name, symbol in system.relations.items()
         }
-        self.formulas = [*system.axioms.values(), *map(self.now, system.at_first)]
+        self.formulas = [*system.axioms.values(), *map(self.now, system.initial_formulas)]
         self.parameters: list[Terms] = []
 
     def now(self, formula: Formula) -> Formula:

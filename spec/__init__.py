@@ -1,5 +1,1 @@
-"""What must hold: properties as sentences, each written once and used by every engine.
-
-``property``   what a property is
-``consensus``  agreement, validity, integrity
-"""
+"""Properties and first-order specs, each written once and shared by every checker."""

@@ -4,7 +4,7 @@ The spec is a single node: its state consists of the relations, and its timers a
 actions with their parameters. Safety and invariants are properties; the goals of scenarios must be
 reachable, or the instance is too small.
 """
-# ruff: noqa: D102 - the methods are those of Protocol, explained there
+# ruff: noqa: D102 - handlers are documented in Protocol
 
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import make_dataclass

@@ -1,10 +1,11 @@
-"""Quorums, for every number of nodes: which sets share a node, an honest one, or one with data.
+"""Quorum intersection and availability theorems, proved for every number of nodes.
 
-:mod:`~paxiom.proofs.quorum.counting` is what statements are made of,
-:mod:`~paxiom.proofs.quorum.theorems` are the statements, those that hold and some that do not,
-:mod:`~paxiom.proofs.quorum.solving` proves them, and refutes them with looser hypotheses.
+:mod:`~paxiom.proofs.quorum.counting` defines the language of statements,
+:mod:`~paxiom.proofs.quorum.theorems` lists the theorems, :mod:`~paxiom.proofs.quorum.solving`
+proves them and refutes their weakened variants.
 
-An axiom of a spec names the theorem that it follows from: ``@axiom(because="majorities intersect")``.
+An axiom of a spec names the theorem that it follows from: ``@axiom(because="majorities
+intersect")``.
 """
 
 from paxiom.proofs.quorum.solving import prove

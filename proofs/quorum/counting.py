@@ -16,7 +16,7 @@ Element = TypeVar("Element")
 OPERATIONS: Final[Mapping[str, Callable[[Any, Any], Any]]] = {
     "∩": and_,
     "-": sub,
-    "^": xor,  # in one of the two, not in both
+    "^": xor,  # symmetric difference
 }
 
 
@@ -120,7 +120,7 @@ Atom = Measure | str  # a string names a natural number
 
 @dataclass(frozen=True)
 class Amount:
-    """A sum of multiples of measures and numbers, and a constant."""
+    """A linear combination of measures and numbers, plus a constant."""
 
     terms: tuple[tuple[Atom, int], ...] = ()
     constant: int = 0
@@ -172,7 +172,7 @@ def number(name: str) -> Amount:
 
 @dataclass(frozen=True)
 class Comparison:
-    """One amount against another."""
+    """A linear inequality between two amounts."""
 
     left: Amount
     sign: Literal[">", "≥", "≤"]
@@ -186,7 +186,7 @@ class Comparison:
         return self.left - self.right - (1 if self.sign == ">" else 0)
 
     def loosened(self) -> "Comparison":
-        """The comparison that still holds if one is missing."""
+        """Return the inequality weakened by one."""
         if self.sign == ">":
             return replace(self, sign="≥")
         return replace(self, right=self.right + (1 if self.sign == "≤" else -1))
@@ -195,7 +195,7 @@ class Comparison:
         return f"{self.left} {self.sign} {self.right}"
 
 
-Hypothesis = tuple[Comparison, ...]  # one rule, perhaps about several sets
+Hypothesis = tuple[Comparison, ...]  # one condition, possibly on several sets
 
 
 @dataclass(frozen=True)
@@ -209,7 +209,7 @@ class Statement:
     source: str
     nontrivial: tuple[
         Comparison, ...
-    ] = ()  # further conditions on counterexamples, to make them instructive
+    ] = ()  # extra conditions that rule out degenerate counterexamples
 
     @property
     def given(self) -> tuple[Comparison, ...]:
@@ -240,7 +240,7 @@ class Statement:
         return any(isinstance(each, Measure) and each.kind == "weight" for each in self.atoms)
 
     def loosened(self, place: int) -> "Statement":
-        """The statement with one rule loosened by one."""
+        """Return the statement with the hypothesis at ``place`` weakened by one."""
         rules = list(self.hypotheses)
         rules[place] = tuple(each.loosened() for each in rules[place])
         name = f"{self.name}, with {shown(rules[place])} instead of {shown(self.hypotheses[place])}"
@@ -251,7 +251,7 @@ class Statement:
 
 
 def shown(comparisons: tuple[Comparison, ...]) -> str:
-    """Write a conjunction."""
+    """Format a conjunction."""
     return " ∧ ".join(map(str, comparisons)) or "true"
 
 
@@ -276,7 +276,7 @@ class Instance:
         return all(each.excess.value(self.measure) >= 0 for each in comparisons)
 
     def refutes(self, statement: Statement) -> bool:
-        """Whether this is an instructive counterexample."""
+        """Whether this is a non-degenerate counterexample to ``statement``."""
         given = (*statement.given, *statement.nontrivial)
         return self.satisfies(given) and not self.satisfies(statement.goals)
 

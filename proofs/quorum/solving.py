@@ -1,8 +1,7 @@
 """Prove statements for every number of nodes in linear arithmetic, or find a counterexample.
 
-Named sets cut the nodes into regions: for A and B, those in both, in A alone, in B alone, in
-neither. A size is a sum of one natural number for each region, so a statement about all finite sets
-is a statement about natural numbers.
+The named sets partition the nodes into Venn regions. The size of any set is a sum of region sizes,
+so a statement about all finite sets reduces to one about natural numbers.
 """
 
 import time
@@ -33,12 +32,12 @@ Region = tuple[bool, ...]  # for each named set, whether the region lies in it
 
 
 class Regions:
-    """The regions that the sets of a statement form, with a size and a weight for each."""
+    """The Venn regions of a statement's sets, each with a size and a weight."""
 
     def __init__(self, statement: Statement, context: z3.Context) -> None:
         self.statement = statement
         self.context = context
-        # Those in most sets first, which determines the numbers of nodes in counterexamples.
+        # Regions in more sets come first, which fixes the numbering of counterexamples.
         self.all: tuple[Region, ...] = tuple(
             product((True, False), repeat=len(statement.sets)),
         )
@@ -72,7 +71,7 @@ class Regions:
         return total(kind[each] for each in self.within(atom))
 
     def natural(self) -> list[Any]:
-        """Constrain numbers to be at least 0, n at least 1, and the weight of empty regions 0."""
+        """Constrain all variables to be non-negative, n ≥ 1, and empty regions to weigh 0."""
         numbers = [*self.sizes.values(), *self.weights.values(), *self.numbers.values()]
         weightless = [
             z3.Implies(self.sizes[each] == 0, weight == 0) for each, weight in self.weights.items()
@@ -90,7 +89,7 @@ class Regions:
         return comparison.excess.value(self.measure) >= 0
 
     def instance(self, model: Any) -> Instance:
-        """Make finite sets of the sizes found, numbering nodes region by region."""
+        """Build finite sets of the sizes in ``model``, numbering nodes region by region."""
         sets: dict[str, set[int]] = {name: set() for name in self.statement.sets}
         weights: dict[int, int] = {}
         n = 0
@@ -100,7 +99,7 @@ class Regions:
             n += size
             for name, inside in zip(self.statement.sets, region, strict=True):
                 sets[name] |= set(nodes) if inside else set()
-            if self.weights and size:  # the first has all of it
+            if self.weights and size:  # the first node gets all the weight
                 weights |= dict.fromkeys(nodes, 0)
                 weights[nodes[0]] = _value(model, self.weights[region])
         numbers = {name: _value(model, number) for name, number in self.numbers.items()}
@@ -125,7 +124,7 @@ class Attempt:
     outcome: ProofOutcome
     seconds: float
     counterexample: Instance | None = None  # with the fewest nodes
-    cross_check: SatResult | None = None  # of cvc5, if it was used
+    cross_check: SatResult | None = None  # cvc5's result, if it was used
 
     @property
     def holds(self) -> bool:
@@ -155,12 +154,12 @@ OUTCOMES: Final = {
 
 
 def answer_of(formulas: Sequence[Any], context: z3.Context) -> SatResult:
-    """Ask Z3 whether formulas are satisfiable."""
+    """Check the satisfiability of ``formulas`` with Z3."""
     return check_sat(_solver(formulas, context)).answer
 
 
 def smt_lib(formulas: Sequence[Any], context: z3.Context) -> str:
-    """Write the same question in SMT-LIB."""
+    """Return the satisfiability query for ``formulas`` in SMT-LIB."""
     return f"(set-logic ALL)\n{_solver(formulas, context).to_smt2()}"
 
 

@@ -1,8 +1,8 @@
-"""What is true of quorums, for any number of nodes.
+"""Theorems about quorums, for any number of nodes.
 
 A, B and C are quorums, F the faulty nodes, n the number of all nodes; small letters, R and W are
-natural numbers. Every rule is tight: loosened by one, it has a counterexample, which
-``paxiom prove quorum`` shows.
+natural numbers. Every hypothesis is tight: weakened by one, it has a counterexample, which ``paxiom
+prove quorum`` shows.
 """
 
 from collections.abc import Mapping
@@ -38,7 +38,7 @@ PARIS = "Pâris, Voting with witnesses, ICDCS 1986"
 
 
 def at_least(least: Amount, *sets: Nodes) -> Hypothesis:
-    """Each of these sets has at least this many nodes."""
+    """Each of ``sets`` has at least ``least`` nodes."""
     return tuple(each.size >= least for each in sets)
 
 
@@ -77,7 +77,7 @@ _CRASH = (
     ),
     Statement(
         "crash quorums intersect",
-        "Of n ≥ 2f+1 nodes, any two sets of all but f share a node.",
+        "Of n ≥ 2f+1 nodes, any two sets of n-f share a node.",
         (CRASH, at_least(N - f, A, B)),
         INTERSECT,
         MAJORITY,
@@ -93,7 +93,7 @@ _CRASH = (
     ),
     Statement(
         "even clusters",
-        "Where 2m nodes have a majority left, at most m-1 failed: 2m-1 nodes tolerate as many.",
+        "2m nodes keep a majority after at most m-1 failures, no more than 2m-1 nodes do.",
         ((N <= 2 * m,), majorities(ALL, ALL - F)),
         (F.size <= m - 1,),
         MAJORITY,
@@ -205,7 +205,7 @@ _FAST = (
 _CHANGE = (
     Statement(
         "joint consensus",
-        "A majority of the old and of the new nodes meets each majority of either.",
+        "A majority of both the old and the new nodes intersects each majority of either.",
         (majorities(OLD, A, B), majorities(NEW, A, C)),
         nonempty(A & B, A & C),
         f"{RAFT}.3",
@@ -213,7 +213,7 @@ _CHANGE = (
     ),
     Statement(
         "single-server change",
-        "If one node joins or leaves, each old majority meets each new one.",
+        "If one node joins or leaves, each old majority intersects each new one.",
         (
             ((OLD ^ NEW).size <= 1,),
             (*majorities(OLD, A), *majorities(NEW, B)),
@@ -243,7 +243,7 @@ _SHAPES = (
     ),
     Statement(
         "grid: a row intersects a column",
-        "A has a whole row and B a whole column, which cross.",
+        "A contains a row and B a column, and these intersect.",
         (nonempty(ROW & COLUMN), ((ROW - A).size <= 0,), ((COLUMN - B).size <= 0,)),
         INTERSECT,
         GRID,
@@ -262,7 +262,7 @@ _WITNESSES = (
     ),
     Statement(
         "witnesses: quorums share data",
-        "Quorums of more nodes together than there are, witnesses twice, share one with data.",
+        "If |A| + |B| exceeds n plus the number of witnesses, A and B share a node with data.",
         ((A.size + B.size > N + WITNESSES.size,),),
         nonempty((A & B) - WITNESSES),
         PARIS,
@@ -278,7 +278,7 @@ _WITNESSES = (
     ),
     Statement(
         "witnesses: a tie is broken",
-        "With a node at neither of two equal sites, those left when a site is lost are a majority.",
+        "With two equal sites and a tiebreaker elsewhere, a majority survives the loss of a site.",
         ((HERE.size <= THERE.size,), (N - HERE.size - THERE.size >= 1,)),
         majorities(ALL, ALL - HERE),
         PARIS,

@@ -52,7 +52,7 @@ class Quorum(Sort):
 class HotStuff(Spec):
     """HotStuff with three phases."""
 
-    # Guards that no proof of agreement needs, for the same reasons as in PBFT.
+    # Guards that the proof of agreement does not need, for the same reasons as in PBFT.
     unneeded: ClassVar = {
         "send_prepare": (0, 1),
         "send_precommit": (0, 1),
@@ -81,7 +81,7 @@ class HotStuff(Spec):
         return (self.extends.becomes(lambda b, a: b == a),)
 
     def have_all(self, q: Quorum, vote: Relation[Node, View, Block], w: View, b: Block) -> Formula:
-        """All honest nodes of ``q`` have sent this vote: there may be a certificate."""
+        """All honest nodes of ``q`` have sent this vote, so a certificate may exist."""
         return forall(Node, lambda n: implies(self.member(n, q) & self.honest(n), vote(n, w, b)))
 
     @action
@@ -106,10 +106,10 @@ class HotStuff(Spec):
         )
 
     def is_safe(self, n: Node, b: Block, v: View, c: Block, q: Quorum) -> Formula:
-        """``b`` extends what ``n`` is locked on, or ``c`` with a certificate of a higher view.
+        """``b`` extends the block ``n`` is locked on, or ``c``, certified in a higher view.
 
-        HS requires it of the last lock only, which is the same: that block has a certificate, of a
-        higher view than all earlier locks.
+        HS checks only the latest lock. That is equivalent, because the latest lock is itself
+        certified in a higher view than all earlier ones.
         """
         certified = self.extends(b, c) & self.have_all(q, self.prepare, v, c)
         return forall(
@@ -175,7 +175,7 @@ class HotStuff(Spec):
 
     @invariant
     def lock_is_given_up_safely(self, u: View, w: View, b: Block, x: Block) -> Formula:
-        """If a node votes against a lock of its own, that block can no longer be decided there."""
+        """A node votes against a lock only if that block cannot be decided in its view."""
         blocked = forall(
             Quorum,
             lambda q: exists(

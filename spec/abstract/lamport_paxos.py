@@ -42,7 +42,7 @@ class LamportPaxos(Spec):
 
     prepared: Relation[Round]  # 1a
     promised: Relation[Node, Round]  # 1b
-    reaches: Relation[Node, Round, Round]  # the promise for a round reports a vote there or higher
+    reaches: Relation[Node, Round, Round]  # the promise reports a vote in this round or higher
     reports: Relation[Node, Round, Round, Value]  # it reports this vote
     proposal: Relation[Round, Value]  # 2a
     vote: Relation[Node, Round, Value]  # 2b
@@ -51,7 +51,7 @@ class LamportPaxos(Spec):
 
     @axiom(because="majorities intersect")
     def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
-        """Any two share an acceptor."""
+        """Any two quorums share an acceptor."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 
     def moves_to(self, n: Node, r: Round) -> tuple[Update, Update]:
@@ -114,7 +114,7 @@ class LamportPaxos(Spec):
         ).then(self.proposal.add(r, v))
 
     def have_promised(self, q: Quorum, r: Round) -> Formula:
-        """Each of ``q`` has promised ``r``."""
+        """Every member of ``q`` has promised ``r``."""
         return forall(Node, lambda n: implies(self.member(n, q), self.promised(n, r)))
 
     @action
@@ -125,7 +125,7 @@ class LamportPaxos(Spec):
         )
 
     def is_chosen(self, q: Quorum, r: Round, v: Value) -> Formula:
-        """Each of ``q`` has voted for ``v`` in round ``r``."""
+        """Every member of ``q`` has voted for ``v`` in round ``r``."""
         return forall(Node, lambda n: implies(self.member(n, q), self.vote(n, r, v)))
 
     @safety

@@ -47,7 +47,7 @@ class FlexibleMultiPaxos(PaxosBase):
 
     @action
     def cast(self, n: Node, i: Index, r: Round, v: Value) -> Action:
-        """Phase 2b: vote, unless the round was left."""
+        """Phase 2b: vote, unless the acceptor has promised a higher round."""
         return when(r != self.none, ~self.left(n, r), self.proposal(i, r, v)).then(
             self.vote.add(n, i, r, v)
         )

@@ -69,7 +69,7 @@ class PaxosBase(Spec):
 
     @axiom(because="flexible quorums intersect")
     def quorums_intersect(self, p: Phase1, q: Phase2) -> Formula:
-        """Each quorum of one phase shares a node with each of the other."""
+        """Every phase 1 quorum intersects every phase 2 quorum."""
         return exists(Node, lambda n: self.promises(n, p) & self.votes(n, q))
 
     @action
@@ -129,7 +129,7 @@ class FlexiblePaxos(PaxosBase):
 
     @action
     def cast(self, n: Node, r: Round, v: Value) -> Action:
-        """Phase 2b: vote, unless the round was left."""
+        """Phase 2b: vote, unless the acceptor has promised a higher round."""
         return when(r != self.none, ~self.left(n, r), self.proposal(r, v)).then(
             self.vote.add(n, r, v)
         )

@@ -194,7 +194,7 @@ class Pbft(Spec):
 
     @invariant
     def prepare_is_safe(self, u: View, w: View, s: Slot, v: Value, x: Value) -> Formula:
-        """Where a value is prepared, no other can still be decided in a lower view."""
+        """If a value is prepared, no other value can still be decided in a lower view."""
         blocked = forall(
             Quorum,
             lambda q: exists(

@@ -14,9 +14,9 @@ from paxiom.spec.logic.system import invariant, reachable, safety
 class Raft(RaftProtocol):
     """Raft with its safety properties and invariants."""
 
-    # Guards that no proof of safety needs. A vote in a term that the voter has left reveals less of
-    # its log, but nothing wrong. A leader already has all that it could receive in its own term. An
-    # entry may be applied from any log, if the leader has it.
+    # Guards that the safety proof does not need. A vote in a term that the voter has left only
+    # reveals less of its log. A leader already has every entry that it could receive in its own
+    # term. An entry may be applied from any log, provided that the leader has it.
     unneeded: ClassVar = {"grant": (0,), "store": (1,), "apply": (0,)}
 
     # --- safety
@@ -53,7 +53,7 @@ class Raft(RaftProtocol):
     # --- invariants: terms and votes
 
     def waits(self, c: Node, t: Term) -> Formula:
-        """The server, if it is a candidate in the term, may still be elected."""
+        """The server, if it is a candidate in the term, can still be elected."""
         return ~self.left(c, t) & ~self.started(t)
 
     @invariant
@@ -90,7 +90,7 @@ class Raft(RaftProtocol):
 
     @invariant
     def candidate_keeps_its_log(self, c: Node, t: Term, i: Index, u: Term) -> Formula:
-        """Until the term has a leader."""
+        """A candidate keeps its log until its term has a leader."""
         return implies(self.waits(c, t) & self.stood(c, t, i, u), self.ends_at(c, i, u))
 
     # --- invariants: logs
@@ -156,7 +156,7 @@ class Raft(RaftProtocol):
     def candidate_has_what_its_voters_acked(
         self, c: Node, u: Term, t: Term, i: Index, v: Value
     ) -> Formula:
-        """Until the term has a leader: what may still be committed in a lower one."""
+        """Until its term has a leader, a candidate has every committable entry its voters acked."""
         voted = exists(Node, lambda n: self.vote(n, u, c) & self.acked(n, t, i))
         return implies(
             self.waits(c, u) & self.term_log(t, i, t, v) & (t < u) & voted,
@@ -202,8 +202,8 @@ class Raft(RaftProtocol):
         )
 
     @reachable(
-        *("stand", "grant", "elect", "append", "store", "acknowledge", "commit", "apply"),
-        *("stand", "grant", "elect", "append", "store", "acknowledge", "commit", "apply"),
+        *("campaign", "grant", "elect", "append", "store", "acknowledge", "commit", "apply"),
+        *("campaign", "grant", "elect", "append", "store", "acknowledge", "commit", "apply"),
     )
     def commits_in_two_terms(
         self, n: Node, m: Node, t: Term, u: Term, i: Index, j: Index, v: Value, w: Value
@@ -215,12 +215,12 @@ class Raft(RaftProtocol):
         return self.no_quorum_is_one_server() & (n != m) & (t < u) & first & then & kept
 
     @reachable(
-        *("stand", "grant", "elect", "append"),
-        *("stand", "grant", "elect", "append", "learn_term", "store"),
+        *("campaign", "grant", "elect", "append"),
+        *("campaign", "grant", "elect", "append", "learn_term", "store"),
     )
     def an_entry_is_overwritten(
         self, n: Node, t: Term, u: Term, i: Index, v: Value, w: Value
     ) -> Formula:
-        """A leader's entry gives way, on its own disk, to one of a later term."""
+        """A leader's own entry is overwritten by one of a later term."""
         was = self.leader(n, t) & self.term_log(t, i, t, v)
         return self.no_quorum_is_one_server() & was & (t < u) & self.log(n, i, u, w)

@@ -1,23 +1,24 @@
-"""Why Raft is safe while its members change: its safety properties, and the rest of the proof.
+"""The safety properties of Raft with membership changes, and the invariants about configurations.
 
-The protocol itself and the sources are in :mod:`paxiom.spec.abstract.raft_membership_protocol`. For
-any number of servers, terms, entries and changes, the proof goes like this.
+The protocol and the sources are in :mod:`paxiom.spec.abstract.raft_membership_protocol`. The proof
+holds for any number of servers, terms, entries and changes.
 
-A log is *passed* before a term if, in an earlier one, something beyond its end was committed. Its
-members may be old, and their quorums need not meet those of today. But
+Call a log *passed* before a term if an entry beyond its end was committed in an earlier term. The
+configuration of a passed log may be stale, so its quorums need not intersect the current ones.
+Two invariants make up for this:
 
-1. members by any two logs that were not passed are the same or follow one another, so that their
-   quorums intersect (``members of two logs are close``): a leader that changes the members has committed
-   an entry of its own term before, and so passed all logs that a rival could still change;
-2. in each quorum of the members by a passed log, there is a server that helped to pass it (``no
-   quorum is free to elect from a passed log``). It has a longer log, so it votes for no such one.
+1. The configurations of two logs that were not passed are equal or consecutive, so their quorums
+   intersect (``members of two logs are close``). A leader commits an entry of its own term before
+   it reconfigures, and thereby passes every log that a rival could still reconfigure.
+2. Every quorum of a passed log's configuration contains a server that helped to pass it (``no
+   quorum is free to elect from a passed log``). That server is *bound*: its log is more up-to-date,
+   so it denies its vote.
 
-So only a log with all that was committed can win. This is a proof by induction over steps: it needs
-no induction over the number of changes, which other proofs use (Honoré et al., "Adore: Atomic
-Distributed Objects with Certified Reconfiguration", PLDI 2022). That old members are out of action
-is also what Schultz, Dardik and Tripakis prove of MongoDB ("Formal Verification of a Distributed
-Dynamic Reconfiguration Protocol", CPP 2022); there, members are not in the log, and elections are
-atomic.
+Hence only a candidate with every committed entry can win. The induction is over steps alone, not
+over the number of changes as in Honoré et al., "Adore: Atomic Distributed Objects with Certified
+Reconfiguration", PLDI 2022. Schultz, Dardik and Tripakis likewise prove that stale configurations
+are deactivated in MongoDB, which keeps configurations outside the log and whose elections they
+model as atomic ("Formal Verification of a Distributed Dynamic Reconfiguration Protocol", CPP 2022).
 """
 
 from typing import ClassVar
@@ -29,11 +30,11 @@ from paxiom.spec.logic.system import invariant, reachable, safety
 
 
 class RaftMembership(RaftMembershipLogs):
-    """Raft with changes of the members, its safety properties and invariants."""
+    """Raft with membership changes, its safety properties and invariants."""
 
-    # Guards that no proof of safety needs. A vote in a term that the voter has left reveals less of
-    # its log, but nothing wrong. A server that has the votes may lead, if only in vain. An entry
-    # may be applied from any log, if it is committed.
+    # Guards that the safety proof does not need. A vote in a term that the voter has left only
+    # reveals less of its log. A server with a quorum of votes may lead, even if it cannot commit.
+    # A committed entry may be applied from any log.
     unneeded: ClassVar = {"grant": (0,), "elect": (0,), "apply": (2, 3)}
 
     # --- safety
@@ -51,7 +52,7 @@ class RaftMembership(RaftMembershipLogs):
 
     @safety
     def state_machine_safety(self, n: Node, m: Node, d: Entry, e: Entry) -> Formula:
-        """All entries that servers apply are in one log: no two have the same index."""
+        """All applied entries lie in one log, so no two have the same index."""
         both = self.applied(n, d) & self.applied(m, e)
         return implies(both, self.contains(d, e) | self.contains(e, d))
 
@@ -74,7 +75,7 @@ class RaftMembership(RaftMembershipLogs):
     def bound_before_or_after_a_term(
         self, n: Node, e: Entry, u: Term, t: Term, d: Entry
     ) -> Formula:
-        """That has no leader, and so commits nothing."""
+        """Across a leaderless term, the log was passed earlier or the server is bound later."""
         bound = self.bound(n, e, u) & ~self.started(t) & (self.term(d) <= t)
         return implies(bound, self.passed(e, t) | self.bound(n, d, u))
 
@@ -131,7 +132,7 @@ class RaftMembership(RaftMembershipLogs):
     # --- invariants: members
 
     def by(self, end: Entry, a: Entry, m: Members) -> Formula:
-        """By the log that ends with ``end``, the members are ``m``, since ``a``."""
+        """In the log ending with ``end``, the latest configuration is ``m``, set by entry ``a``."""
         return self.last_change(end, a) & self.members(a, m)
 
     @invariant
@@ -151,7 +152,7 @@ class RaftMembership(RaftMembershipLogs):
 
     @invariant
     def change_passes_lower_terms(self, a: Entry, e: Entry, t: Term) -> Formula:
-        """The leader has committed an entry of its term before (OB)."""
+        """A leader commits an entry of its own term before it changes the configuration (OB)."""
         lower = (self.term(e) < self.term(a)) & (self.term(a) < t)
         return implies(self.last_change(a, a) & lower, self.passed(e, t))
 
@@ -159,7 +160,7 @@ class RaftMembership(RaftMembershipLogs):
     def members_of_two_logs_are_close(
         self, x: Entry, a: Entry, y: Entry, b: Entry, t: Term
     ) -> Formula:
-        """Unless one was passed."""
+        """The configurations of two logs are equal or adjacent, unless one log was passed."""
         close = forall(
             Members,
             Members,
@@ -188,7 +189,7 @@ class RaftMembership(RaftMembershipLogs):
     def passed_leader_has_a_quorum_that_is_bound(
         self, t: Term, end: Entry, a: Entry, m: Members, u: Term, e: Entry
     ) -> Formula:
-        """Before it may change the members: then each quorum of the new ones meets this one."""
+        """Before a passed leader may reconfigure, a quorum of its configuration is bound."""
         may_change = self.settled(e) & (self.term(e) == t) & (a <= e)
         bound = exists(
             Quorum,
@@ -225,7 +226,7 @@ class RaftMembership(RaftMembershipLogs):
 
     @invariant
     def passed_before_or_after_a_term(self, t: Term, e: Entry, u: Term) -> Formula:
-        """That has no leader."""
+        """A passed log was passed before any later leaderless term, unless that is deposed."""
         passed = self.passed(e, u) & (self.term(e) <= t) & ~self.started(t)
         return implies(passed, self.passed(e, t) | self.is_deposed(t))
 
@@ -239,7 +240,7 @@ class RaftMembership(RaftMembershipLogs):
     def candidate_without_a_settled_entry_is_deposed(
         self, t: Term, end: Entry, e: Entry
     ) -> Formula:
-        """Or was passed."""
+        """A candidate that lacks a settled entry is deposed, or its log was passed."""
         may_campaign = self.exists_in_a_log(end) & (self.term(end) < t) & ~self.started(t)
         return implies(
             may_campaign & self.settled(e),
@@ -257,7 +258,7 @@ class RaftMembership(RaftMembershipLogs):
     def electors_intersect_candidate_quorums(
         self, t: Term, q: Quorum, end: Entry, a: Entry, m: Members, p: Quorum
     ) -> Formula:
-        """Unless their logs were passed."""
+        """Electing quorums intersect the quorums of other candidates, unless a log was passed."""
         candidate = (self.term(end) < t) & self.by(end, a, m)
         return implies(
             self.elected(t, q) & candidate & self.quorum_of(p, m),
@@ -265,7 +266,7 @@ class RaftMembership(RaftMembershipLogs):
         )
 
     def may_change(self, t: Term, end: Entry, a: Entry, m: Members, e: Entry) -> Formula:
-        """The leader may change the members ``m`` as soon as its entry ``e`` is committed."""
+        """The leader may change the configuration ``m`` once its entry ``e`` is committed."""
         own = self.exists_in_a_log(e) & (self.term(e) == t) & (a <= e)
         return self.term_end(t, end) & self.by(end, a, m) & own
 
@@ -285,7 +286,7 @@ class RaftMembership(RaftMembershipLogs):
     def electors_are_of_the_members_that_may_change(
         self, t: Term, q: Quorum, lower: Term, end: Entry, a: Entry, m: Members, e: Entry
     ) -> Formula:
-        """Unless the leader's log was passed."""
+        """The electors are a quorum of the configuration to change, unless the log was passed."""
         changing = (lower < t) & self.may_change(lower, end, a, m, e)
         return implies(
             self.elected(t, q) & changing,
@@ -295,15 +296,15 @@ class RaftMembership(RaftMembershipLogs):
     # --- what can be reached
 
     def needs(self, m: Members, n: Node) -> Formula:
-        """The server is in each quorum of the members."""
+        """The server is in every quorum of the configuration."""
         return forall(Quorum, lambda q: implies(self.quorum_of(q, m), self.member(n, q)))
 
     @reachable(
-        *("stand", "elect", "append", "commit"),
+        *("campaign", "elect", "append", "commit"),
         *("change", "store", "acknowledge", "commit", "apply"),
     )
     def a_server_joins(self, n: Node, new: Node, e: Entry, m: Members) -> Formula:
-        """It is needed from now on."""
+        """A server is added, and every quorum then needs it."""
         joined = self.members(e, m) & self.committed(e) & self.applied(new, e)
         return (
             (n != new)
@@ -314,12 +315,12 @@ class RaftMembership(RaftMembershipLogs):
         )
 
     @reachable(
-        *("stand", "elect", "append", "commit"),
+        *("campaign", "elect", "append", "commit"),
         *("change", "store", "acknowledge", "commit"),
         *("change", "store", "acknowledge", "commit"),
     )
     def a_server_replaces_another(self, n: Node, new: Node, e: Entry, m: Members) -> Formula:
-        """By joint consensus: quorums before and after it need not meet."""
+        """Joint consensus replaces a server; the old and new quorums need not intersect."""
         apart = forall(Quorum, lambda q: implies(self.quorum_of(q, m), ~self.member(n, q)))
         return (
             self.needs(self.first, n)

@@ -1,6 +1,7 @@
-"""Raft while its members change: invariants of terms, votes, logs and committed entries.
+"""Raft with membership changes: invariants of terms, votes, logs and committed entries.
 
-The members come in :mod:`paxiom.spec.abstract.raft_membership`, which explains the proof.
+The invariants about configurations are in :mod:`paxiom.spec.abstract.raft_membership`, which
+explains the proof.
 """
 
 from paxiom.spec.abstract.raft_membership_protocol import (
@@ -15,10 +16,10 @@ from paxiom.spec.logic.system import invariant
 
 
 class RaftMembershipLogs(RaftMembershipProtocol):
-    """Invariants of the logs, which hold for any members."""
+    """The invariants that hold for any configurations."""
 
     def lost(self, e: Entry) -> Formula:
-        """The leader of its term can no longer commit the entry: none who deposed it has it."""
+        """The entry can no longer commit in its term: no server that deposed its leader has it."""
         return exists(
             Quorum,
             lambda q: (
@@ -38,8 +39,8 @@ class RaftMembershipLogs(RaftMembershipProtocol):
         return implies(self.seen(n, t) & (lower < t), self.left(n, lower) & self.seen(n, lower))
 
     @invariant
-    def stood_once_in_a_term(self, n: Node, t: Term, e: Entry, d: Entry) -> Formula:
-        """And with a log of lower terms."""
+    def campaigns_once_per_term(self, n: Node, t: Term, e: Entry, d: Entry) -> Formula:
+        """A server campaigns at most once per term, with a log from earlier terms."""
         return implies(
             self.stood(n, t, e) & self.stood(n, t, d),
             (d == e) & self.seen(n, t) & (self.term(e) < t) & self.exists_in_a_log(e),
@@ -201,7 +202,7 @@ class RaftMembershipLogs(RaftMembershipProtocol):
 
     @invariant
     def leader_is_passed_with_its_term(self, t: Term, end: Entry, u: Term, e: Entry) -> Formula:
-        """By a later leader, and so with all entries of its term and of lower ones."""
+        """A later leader passes a leader's log together with all entries up to its term."""
         passed = self.term_end(t, end) & self.passed(end, u)
         return implies(passed & (self.term(e) <= t), self.passed(e, u) & (t < u))
 
@@ -217,7 +218,7 @@ class RaftMembershipLogs(RaftMembershipProtocol):
 
     @invariant
     def logs_not_passed_agree(self, e: Entry, t: Term, x: Entry, y: Entry, d: Entry) -> Formula:
-        """On what is passed: both have the committed entry beyond it."""
+        """Two logs that were not passed both have the committed entry beyond any passed log."""
         both = self.exists_in_a_log(x) & self.exists_in_a_log(y)
         return implies(
             self.passed(e, t) & (d <= e) & both,

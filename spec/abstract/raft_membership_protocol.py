@@ -1,21 +1,21 @@
-"""Raft whose members change: elections, logs, and changes of those who may vote.
+"""Raft with membership changes: elections, replication and reconfiguration.
 
-Extends the protocol of :mod:`~paxiom.spec.abstract.raft_protocol` by changes of the members. An
-entry that changes them has its effect as soon as it is in a log. A leader creates one when it knows
-that the last one is committed, and that so is an entry of its own term. Quorums before and after a
-change must meet: one server more or less, or joint consensus, which takes two changes.
+Extends :mod:`~paxiom.spec.abstract.raft_protocol` with configuration entries, which take effect as
+soon as they are appended. A leader appends one only after committing both the previous
+configuration entry and an entry of its own term. The quorums of consecutive configurations must
+intersect: a change adds or removes one server, or enters or leaves joint consensus.
 
-An entry is its place: a term, whose leader has created it, and an index. Which command it has does
-not matter, unless it changes the members. Logs are compared by the places of their last entries, so
-places are ordered. The log that ends with an entry is always the same: that is log matching, which
-:mod:`~paxiom.spec.abstract.raft` proves, and whose proof does not depend on quorums.
+An entry is identified by its term and index; its command matters only if it is a configuration.
+Entries are totally ordered, because logs are compared by their last entries. An entry determines
+the log that ends with it. That is log matching, which :mod:`~paxiom.spec.abstract.raft` proves
+without using quorum intersection.
 
-Messages are represented by their contents, as there, so they may be lost, duplicated and reordered.
-Not modelled: to whom the log is sent; learners, who neither vote nor count; when a removed server
-steps down; compaction; reads.
+Messages are represented by their contents, so they may be lost, duplicated and reordered. Not
+modelled: which servers the leader replicates to; learners; when a removed server steps down;
+compaction; reads.
 
 Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)",
-2014 (RAFT), section 6; Ongaro's thesis, 2014 (OD), section 4.1; the same, "Bug in single-server
+2014 (RAFT), section 6; Ongaro's thesis, 2014 (OD), section 4.1; Ongaro, "Bug in single-server
 membership changes", raft-dev mailing list, 2015 (OB).
 """
 
@@ -44,11 +44,11 @@ class Term(Ordered):
 
 
 class Entry(Ordered):
-    """The place of an entry: by term, then by index."""
+    """A log entry, identified and ordered by its term and then its index."""
 
 
 class Members(Sort):
-    """The servers that may vote; during joint consensus, those before and after the change."""
+    """A configuration: the voters or, during joint consensus, the old and the new voters."""
 
 
 class Quorum(Sort):
@@ -56,12 +56,12 @@ class Quorum(Sort):
 
 
 class RaftMembershipProtocol(Spec):
-    """Raft's elections and replication, with changes of the members."""
+    """Raft's elections and replication, with membership changes."""
 
     member: Rigid[Node, Quorum]
     quorum_of: Rigid[Quorum, Members]
     one_apart: Rigid[Members, Members]  # they differ by at most one server
-    joint_of: Rigid[Members, Members]  # the first need a majority of the second, too
+    joint_of: Rigid[Members, Members]  # the first is joint and includes the second
     term: Function[Entry, Term]
     term_0: Term  # the initial term, without a leader
     origin: Entry  # before the first entry
@@ -75,29 +75,29 @@ class RaftMembershipProtocol(Spec):
     end: Relation[Node, Entry]  # of the server's log
     term_end: Relation[Term, Entry]  # of the log of the leader of the term
     contains: Relation[Entry, Entry]  # the log that ends with the first has the second
-    last_change: Relation[Entry, Entry]  # in that log, the members were last changed by the second
-    members: Relation[Entry, Members]  # to these
-    acked: Relation[Node, Entry]  # the server has told the leader of its term that it stores it
-    committed: Relation[Entry]  # by the leader of its term; and so is all before it
+    last_change: Relation[Entry, Entry]  # the latest configuration entry in that log
+    members: Relation[Entry, Members]  # the configuration that the entry sets
+    acked: Relation[Node, Entry]  # the server acknowledged it in the entry's term
+    committed: Relation[Entry]  # directly, by the leader of its term
     applied: Relation[Node, Entry]
 
-    # For the proof alone: what has happened.
-    settled: Relation[Entry]  # a committed entry's log has it
+    # Ghost state, used only by the proof.
+    settled: Relation[Entry]  # committed, directly or by a later entry
     passed: Relation[Entry, Term]  # before this term, something beyond the entry was committed
-    bound: Relation[Node, Entry, Term]  # by this server, among others
-    elected: Relation[Term, Quorum]  # this leader or a later one, from a log of before the term
-    deposed: Relation[Term, Quorum]  # by electing a later leader, whose log was not of a later term
+    bound: Relation[Node, Entry, Term]  # this server helped to pass the log
+    elected: Relation[Term, Quorum]  # this or a later leader was elected with a pre-term log
+    deposed: Relation[Term, Quorum]  # by electing a later leader with a log of no later term
 
     @axiom(because="majorities intersect")
     def quorums_intersect(self, m: Members, p: Quorum, q: Quorum) -> Formula:
-        """Any two of the same members share a server."""
+        """Any two quorums of one configuration intersect."""
         return implies(self.quorum_of(p, m) & self.quorum_of(q, m), self.intersect(p, q))
 
     @axiom(because="single-server change")
     def quorums_one_apart_intersect(
         self, m: Members, then: Members, p: Quorum, q: Quorum
     ) -> Formula:
-        """So do those of members that differ by one server."""
+        """Quorums of configurations that differ by one server intersect."""
         one_apart = self.one_apart(m, then)
         return implies(
             one_apart & self.quorum_of(p, m) & self.quorum_of(q, then), self.intersect(p, q)
@@ -107,7 +107,7 @@ class RaftMembershipProtocol(Spec):
     def joint_quorums_intersect_both(
         self, m: Members, part: Members, p: Quorum, q: Quorum
     ) -> Formula:
-        """Those of joint consensus meet the quorums before and after it."""
+        """A joint quorum intersects the quorums of the old and of the new configuration."""
         joint = self.joint_of(m, part)
         return implies(joint & self.quorum_of(p, m) & self.quorum_of(q, part), self.intersect(p, q))
 
@@ -136,7 +136,7 @@ class RaftMembershipProtocol(Spec):
     # --- what actions are made of
 
     def intersect(self, p: Quorum, q: Quorum) -> Formula:
-        """The two share a server."""
+        """The two quorums share a server."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 
     def may_follow(self, m: Members, then: Members) -> Formula:
@@ -166,19 +166,19 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def learn_term(self, n: Node, t: Term) -> Action:
-        """Hear of a higher term (RAFT 5.1)."""
+        """Learn of a higher term (RAFT 5.1)."""
         return when().then(*self.moves_to(n, t))
 
     @action
-    def stand(self, n: Node, t: Term, e: Entry) -> Action:
-        """Start a term, vote for oneself, tell how one's log ends (RAFT 5.2 RequestVote)."""
+    def campaign(self, n: Node, t: Term, e: Entry) -> Action:
+        """Start a term, vote for itself and request votes with its last entry (RAFT 5.2)."""
         return when(~self.seen(n, t), self.end(n, e)).then(
             *self.moves_to(n, t), self.stood.add(n, t, e), self.vote.add(n, t, n)
         )
 
     @action
     def grant(self, n: Node, t: Term, c: Node, e: Entry, own: Entry) -> Action:
-        """Vote once in a term, for who is at least as up to date (RAFT 5.2, 5.4.1)."""
+        """Vote once per term, for a candidate that is at least as up-to-date (RAFT 5.2, 5.4.1)."""
         return when(
             ~self.left(n, t),
             forall(Node, lambda d: implies(self.vote(n, t, d), d == c)),
@@ -189,7 +189,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def elect(self, n: Node, t: Term, e: Entry, a: Entry, m: Members, q: Quorum) -> Action:
-        """Lead with the votes of a quorum of the members by one's own log (RAFT 5.2, 6)."""
+        """Become leader with the votes of a quorum of its latest configuration (RAFT 5.2, 6)."""
         return when(
             ~self.left(n, t),
             ~self.leader(n, t),
@@ -208,12 +208,12 @@ class RaftMembershipProtocol(Spec):
     # --- replication
 
     def may_extend(self, n: Node, t: Term, end: Entry, e: Entry) -> tuple[Formula, ...]:
-        """The server leads, its log ends at ``end``, and ``e`` is a place after that."""
+        """The server leads, its log ends at ``end``, and ``e`` comes after that."""
         leads = self.leader(n, t), ~self.left(n, t)
         return (*leads, self.term_end(t, end), end < e, self.term(e) == t)
 
     def extend(self, n: Node, t: Term, end: Entry, e: Entry) -> tuple[Update, ...]:
-        """Put an entry at the end of the leader's log, and count oneself (RAFT 5.3)."""
+        """Append an entry to the leader's log; the leader acknowledges it itself (RAFT 5.3)."""
         return (
             self.contains.add_where(lambda x, d: (x == e) & ((d == e) | self.contains(end, d))),
             self.term_end.becomes(lambda u, x: either(u == t, x == e, self.term_end(u, x))),
@@ -223,7 +223,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def append(self, n: Node, t: Term, end: Entry, a: Entry, e: Entry) -> Action:
-        """Leader: append an entry that changes no members (RAFT 5.3)."""
+        """Leader: append an ordinary entry (RAFT 5.3)."""
         return when(*self.may_extend(n, t, end, e), self.last_change(end, a)).then(
             *self.extend(n, t, end, e), self.last_change.add(e, a)
         )
@@ -232,7 +232,7 @@ class RaftMembershipProtocol(Spec):
     def change(
         self, n: Node, t: Term, end: Entry, a: Entry, e: Entry, k: Entry, m: Members, then: Members
     ) -> Action:
-        """Leader: change the members, once the last change and an own entry are committed (OB)."""
+        """Leader: reconfigure, once the last change and an entry of its term are committed (OB)."""
         return when(
             *self.may_extend(n, t, end, e),
             self.last_change(end, a),
@@ -245,7 +245,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def store(self, n: Node, t: Term, end: Entry, e: Entry, own: Entry) -> Action:
-        """Follower: take what the leader has up to ``e``, unless one has it (RAFT 5.3)."""
+        """Follower: adopt the leader's log up to ``e``, unless it already has ``e`` (RAFT 5.3)."""
         return when(
             ~self.left(n, t),
             self.term_end(t, end),
@@ -256,7 +256,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def acknowledge(self, n: Node, t: Term, e: Entry, own: Entry) -> Action:
-        """Follower: tell the leader that one stores what it has created, up to ``e`` (RAFT 5.3)."""
+        """Follower: acknowledge the leader's entries up to ``e`` (RAFT 5.3)."""
         return when(~self.left(n, t), self.end(n, own), self.contains(own, e)).then(
             *self.moves_to(n, t),
             self.acked.add_where(lambda m, d: (m == n) & (self.term(d) == t) & self.contains(e, d)),
@@ -264,7 +264,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def commit(self, t: Term, end: Entry, a: Entry, m: Members, e: Entry, q: Quorum) -> Action:
-        """Commit an entry of the term that a quorum of the present members has (RAFT 5.4.2, 6)."""
+        """Commit a current-term entry acked by a quorum of the configuration (RAFT 5.4.2, 6)."""
         return when(
             self.term(e) == t,
             self.term_end(t, end),
@@ -281,7 +281,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def apply(self, n: Node, e: Entry, k: Entry, own: Entry) -> Action:
-        """Apply an entry of one's own log that is committed, perhaps by a later one (RAFT 5.3)."""
+        """Apply an entry of its log that is committed, directly or by a later one (RAFT 5.3)."""
         return when(
             self.committed(k), self.contains(k, e), self.end(n, own), self.contains(own, e)
         ).then(self.applied.add(n, e))

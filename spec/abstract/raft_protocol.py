@@ -11,18 +11,19 @@ Messages are represented by their contents. A vote request is ``stood``. An appe
 segment of ``term_log``, which only grows within its term, so that a message stays true; the commit
 index in it is ``commit_index``. So messages may be lost, duplicated and reordered.
 
-Not modelled: refusals and ``nextIndex``, which only affect progress; that a leader's first entry is
-a no-op; that entries are applied in order and once; reads; membership changes; compaction. A server
-may remain candidate or leader after a crash.
+Not modelled: rejections and ``nextIndex``, which only affect progress; that a leader's first entry
+is a no-op; that entries are applied in order and once; reads; membership changes; compaction. A
+server may remain candidate or leader after a crash.
 
 Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)",
 2014 (RAFT); each action names its sections. The safety properties are four of its Figure 3; the
 fifth, leader append-only, follows from the definition of ``append`` and ``store``. The proof
-follows that of mypyvy (github.com/wilcoxjay/mypyvy, examples/fol/raft.pyv): the log of a term is a
-ghost; candidates keep their logs until the term has a leader; and an entry that may still be
-committed is kept by all who acknowledged it, and is in the log of every candidate that one of them
-voted for and of every later term. Unlike there, logs are relations instead of elements of a sort,
-several entries are accepted at once, each term has a commit index, and servers apply entries.
+follows that of mypyvy (github.com/wilcoxjay/mypyvy, examples/fol/raft.pyv): the log of a term is
+ghost state; candidates keep their logs until the term has a leader; and an entry that may still be
+committed is kept by every server that acknowledged it, and is in the log of every candidate that
+one of them voted for and of every later term. Unlike in mypyvy, logs are relations instead of
+elements of a sort, several entries are accepted at once, each term has a commit index, and servers
+apply entries.
 """
 
 from paxiom.spec.abstract.consensus import Value
@@ -72,14 +73,14 @@ class RaftProtocol(Spec):
     leader: Relation[Node, Term]
     log: Relation[Node, Index, Term, Value]
     term_log: Relation[Term, Index, Term, Value]  # the log of the leader of the term
-    filled: Relation[Term, Index]  # where that has an entry
+    filled: Relation[Term, Index]  # the indexes at which that log has an entry
     acked: Relation[Node, Term, Index]  # the server has acknowledged the entry
     commit_index: Relation[Term, Index]  # the leader's
-    applied: Relation[Node, Term, Index, Term, Value]  # by what was committed in the first term
+    applied: Relation[Node, Term, Index, Term, Value]  # the first term is the one that committed it
 
     @axiom(because="majorities intersect")
     def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
-        """Any two share a server."""
+        """Any two quorums share a server."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 
     @axiom(because=ORDER)
@@ -132,19 +133,19 @@ class RaftProtocol(Spec):
 
     @action
     def learn_term(self, n: Node, t: Term) -> Action:
-        """Hear of a higher term (RAFT 5.1)."""
+        """Learn of a higher term (RAFT 5.1)."""
         return when().then(*self.moves_to(n, t))
 
     @action
-    def stand(self, n: Node, t: Term, i: Index, u: Term) -> Action:
-        """Start a term, vote for oneself, tell how one's log ends (RAFT 5.2 RequestVote)."""
+    def campaign(self, n: Node, t: Term, i: Index, u: Term) -> Action:
+        """Start a term, vote for itself and request votes with its last entry (RAFT 5.2)."""
         return when(~self.seen(n, t), self.ends_at(n, i, u)).then(
             *self.moves_to(n, t), self.stood.add(n, t, i, u), self.vote.add(n, t, n)
         )
 
     @action
     def grant(self, n: Node, t: Term, c: Node, i: Index, u: Term) -> Action:
-        """Vote once in a term, for who is at least as up to date (RAFT 5.2, 5.4.1)."""
+        """Vote once per term, for a candidate that is at least as up-to-date (RAFT 5.2, 5.4.1)."""
         up_to_date = forall(
             Index,
             Term,
@@ -181,7 +182,7 @@ class RaftProtocol(Spec):
 
     @action
     def append(self, n: Node, t: Term, i: Index, v: Value) -> Action:
-        """Leader: put an entry at the end of the log, and count oneself (RAFT 5.3)."""
+        """Leader: append an entry to the log and acknowledge it itself (RAFT 5.3)."""
         return when(
             self.leader(n, t),
             ~self.left(n, t),
@@ -196,10 +197,10 @@ class RaftProtocol(Spec):
 
     @action
     def store(self, n: Node, t: Term, p: Index, u: Term, i: Index, x: Term, v: Value) -> Action:
-        """Follower: take what the leader has after ``p`` and up to ``i`` (RAFT 5.3 AppendEntries).
+        """Follower: accept the leader's entries after ``p``, up to ``i`` (RAFT 5.3 AppendEntries).
 
-        The logs must agree at ``p``. If they also agree at ``i``, and so on all before, there is
-        nothing to take, and what follows stays; if not, all from the first conflict on goes.
+        The logs must match at ``p``. If they also match at ``i``, the follower's log is unchanged.
+        Otherwise it is truncated at the first conflict and the new entries are appended.
         """
         agree = exists(Value, Value, lambda a, b: self.log(n, p, u, a) & self.term_log(t, p, u, b))
 
@@ -222,7 +223,7 @@ class RaftProtocol(Spec):
 
     @action
     def acknowledge(self, n: Node, t: Term, i: Index, x: Term, v: Value) -> Action:
-        """Follower: tell the leader that one stores its log up to ``i`` (RAFT 5.3)."""
+        """Follower: acknowledge the leader's log up to ``i`` (RAFT 5.3)."""
         return when(~self.left(n, t), self.term_log(t, i, x, v), self.log(n, i, x, v)).then(
             *self.moves_to(n, t),
             self.acked.add_where(
@@ -232,7 +233,7 @@ class RaftProtocol(Spec):
 
     @action
     def commit(self, t: Term, i: Index, v: Value, q: Quorum) -> Action:
-        """Commit an entry of the term itself that a quorum stores (RAFT 5.3, 5.4.2)."""
+        """Commit an entry of the current term that a quorum stores (RAFT 5.3, 5.4.2)."""
         return when(
             self.term_log(t, i, t, v),
             self.all_acked(q, t, i),
@@ -243,9 +244,9 @@ class RaftProtocol(Spec):
 
     @action
     def apply(self, n: Node, t: Term, i: Index, x: Term, v: Value, u: Term, k: Index) -> Action:
-        """Apply an entry that the leader of ``t`` has, too, and knows committed (RAFT 5.3).
+        """Apply an entry that the leader of ``t`` also has and knows to be committed (RAFT 5.3).
 
-        It may have learnt that in a lower term ``u``, before it led.
+        The leader may have learned of the commit in a lower term ``u``, before it was elected.
         """
         return when(
             self.log(n, i, x, v),

@@ -89,14 +89,14 @@ class ViewChange(Spec):
     started: Relation[View]  # its initial log is chosen
     normal: Relation[Node, View]  # the replica has adopted that log
     entry: Relation[View, Index, Value]  # the log of the view
-    filled: Relation[View, Index]  # where it has an entry
-    inherited: Relation[View, Index]  # where its initial log has one
+    filled: Relation[View, Index]  # the indexes at which it has an entry
+    inherited: Relation[View, Index]  # the indexes of its initial log
     acked: Relation[Node, View, Index]
     committed: Relation[View, Index]
 
     @axiom(because="majorities intersect")
     def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
-        """Any two share a replica."""
+        """Any two quorums share a replica."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 
     @axiom(because=ORDER)

@@ -20,7 +20,7 @@ from paxiom.spec.logic.formulas import (
 from paxiom.spec.logic.rewriting import rewritten
 from paxiom.spec.logic.system import Action, System, closed
 
-Step = tuple[str, Terms]  # an action, and what its parameters stand for
+Step = tuple[str, Terms]  # an action and its arguments
 
 
 @dataclass(frozen=True, eq=False)
@@ -38,7 +38,7 @@ class Abstraction:
     sorts: Mapping[type[Sort], type[Sort]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        """Refuse a mapping that does not define every relation."""
+        """Reject a mapping that does not define every relation."""
         given, wanted = {each.relation for each in self.relations}, set(self.abstract.relations)
         if given != wanted:
             raise LogicError(
@@ -51,7 +51,7 @@ class Abstraction:
         return rewritten(formula, terms=meant, updates=updates, sorts=self.sorts)
 
     def begins(self) -> Formula:
-        """Return that the initial state is one of ``abstract``."""
+        """Return the formula "the initial state maps to the initial state of ``abstract``"."""
         return conjunction(
             *(
                 closed(at, iff(now, self._after(self.abstract.initial[name], {}, at)))
@@ -60,7 +60,7 @@ class Abstraction:
         )
 
     def explains(self, action: Action) -> Formula:
-        """Return that ``action`` is a stuttering step or a step of ``abstract``."""
+        """Return the formula "``action`` maps to a step of ``abstract``, or stutters"."""
         relations = list(self._relations())
         kept = {name: closed(at, iff(action.after(now), now)) for name, at, now in relations}
         nothing = conjunction(*kept.values())

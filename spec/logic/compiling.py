@@ -42,7 +42,7 @@ class Code:
         rigid: Mapping[str, Rows],
         functions: Mapping[str, Mapping[Row, int]],
     ) -> None:
-        """``places`` gives the position of each relation in a state; the rest never changes."""
+        """``places`` maps each mutable relation to its index in a state."""
         self.places, self.sizes, self.rigid, self.functions = places, sizes, rigid, functions
         self.names: dict[int, str] = {}
         self.known: dict[str, Any] = {}

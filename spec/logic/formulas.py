@@ -1,9 +1,10 @@
 """Sorts, relations, functions and formulas.
 
-A sort is a class, and its instances are the terms of that sort, so that a type checker notices a
-node in place of a round. Formulas are values, built with ``&``, ``|``, ``~``, ``==``, ``implies``,
-``iff``, ``forall`` and ``exists``; ``and``, ``or``, ``not``, ``if`` and chained comparisons are
-refused. (No operator stands for implication: ``>>`` binds tighter than ``&``.)
+A sort is a class, and its instances are the terms of that sort, so that a type checker catches a
+node passed in place of a round. Formulas are values, built with ``&``, ``|``, ``~``, ``==``,
+``implies``, ``iff``, ``forall`` and ``exists``; ``and``, ``or``, ``not``, ``if`` and chained
+comparisons raise :class:`LogicError`. (No operator stands for implication: ``>>`` binds tighter
+than ``&``.)
 """
 
 from collections.abc import Callable
@@ -16,17 +17,32 @@ R = TypeVar("R", bound="Sort")
 
 
 class LogicError(TypeError):
-    """A formula or spec is not well formed; the message says where and what to write."""
+    """A formula or spec is not well formed."""
 
 
 # --- terms -------------------------------------------------------------------------------------
 
 
 class Sort:
-    """A term. Subclasses are sorts: ``class Node(Sort)``, with a docstring.
+    """Base class of sorts: each subclass is an uninterpreted sort, and its instances are terms.
 
-    A term without arguments (None, not an empty tuple) is a variable, identified by object, not
-    name.
+    ``==`` and ``!=`` on terms build formulas. Variables are distinguished by identity, not by name.
+    In a spec, an annotation such as ``first: Node`` declares a constant.
+
+    Args:
+        name: The name of the variable or function symbol.
+        arguments: The arguments of a function application; ``()`` for a constant, and None for a
+            variable.
+
+    Raises:
+        LogicError: If terms of different sorts are compared.
+
+    Example:
+        >>> from paxiom.logic import Sort
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> Node("leader", ())
+        leader
     """
 
     __slots__ = ("arguments", "name")
@@ -52,7 +68,21 @@ Terms = tuple[Sort, ...]
 
 
 class Ordered(Sort):
-    """A term of a totally ordered sort; every spec with this sort has the axioms of the order."""
+    """Base class of totally ordered sorts, whose terms support ``<``, ``<=``, ``>`` and ``>=``.
+
+    A spec that uses such a sort gets the axioms of a total order. The arguments are those of
+    :class:`Sort`.
+
+    Raises:
+        LogicError: If terms of different sorts are compared.
+
+    Example:
+        >>> from paxiom.logic import Formula, Ordered
+        >>> class Round(Ordered):
+        ...     "A ballot."
+        >>> isinstance(Round("r") < Round("s"), Formula)
+        True
+    """
 
     __slots__ = ()
 
@@ -90,7 +120,26 @@ class Symbol:
 
 
 class Rigid(Symbol, Generic[*Ts]):
-    """A relation that no action changes, such as membership of nodes in quorums."""
+    """An immutable relation, such as the membership of nodes in quorums.
+
+    In a spec, declare it with an annotation, ``member: Rigid[Node, Quorum]``, and constrain it with
+    :func:`axiom`.
+
+    Args:
+        name: The name of the symbol.
+        sorts: The sorts of its arguments.
+
+    Raises:
+        LogicError: If it is applied to terms of the wrong number or sorts.
+
+    Example:
+        >>> from paxiom.logic import Formula, Rigid, Sort
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> honest = Rigid("honest", (Node,))
+        >>> isinstance(honest(Node("n")), Formula)
+        True
+    """
 
     def __call__(self, *terms: *Ts) -> "Formula":
         """Apply the relation to terms."""
@@ -98,7 +147,26 @@ class Rigid(Symbol, Generic[*Ts]):
 
 
 class Relation(Symbol, Generic[*Ts]):
-    """A relation that is part of the state; initially empty unless ``initial`` says otherwise."""
+    """A mutable relation: part of a spec's state, empty unless :meth:`Spec.initial` sets it.
+
+    In a spec, declare it with an annotation, ``vote: Relation[Node, Round]``. Calling it builds a
+    formula; its other methods build updates for :meth:`Action.then`.
+
+    Args:
+        name: The name of the symbol.
+        sorts: The sorts of its arguments.
+
+    Raises:
+        LogicError: If it is applied to terms of the wrong number or sorts.
+
+    Example:
+        >>> from paxiom.logic import Relation, Sort, when
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> holds, n = Relation("holds", (Node,)), Node("n")
+        >>> list(when(holds(n)).then(holds.remove(n)).updates)
+        ['holds']
+    """
 
     def __call__(self, *terms: *Ts) -> "Formula":
         """Apply the relation to terms."""
@@ -132,7 +200,26 @@ class Relation(Symbol, Generic[*Ts]):
 
 
 class Function(Generic[*Ts, R]):
-    """A function that no action changes: ``primary: Function[View, Node]``."""
+    """An immutable total function.
+
+    In a spec, declare it with an annotation whose last sort is that of the result:
+    ``primary: Function[View, Node]``.
+
+    Args:
+        name: The name of the symbol.
+        sorts: The sorts of its arguments.
+        result: The sort of its result.
+
+    Raises:
+        LogicError: If it is applied to terms of the wrong number or sorts.
+
+    Example:
+        >>> from paxiom.logic import Function, Sort
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> Function("parent", (Node,), Node)(Node("n"))
+        parent(n)
+    """
 
     def __init__(self, name: str, sorts: tuple[type[Sort], ...], result: type[R]) -> None:
         """Declare it. In a spec, use an annotation."""
@@ -172,7 +259,20 @@ def _terms(name: str, sorts: tuple[type[Sort], ...], terms: tuple[object, ...]) 
 
 
 class Formula:
-    """A formula."""
+    """A first-order formula; combine formulas with ``&``, ``|`` and ``~``.
+
+    Raises:
+        LogicError: If it is used with ``and``, ``or``, ``not``, ``if``, ``==`` or in a chained
+            comparison, all of which Python would evaluate immediately.
+
+    Example:
+        >>> from paxiom.logic import Formula, Sort
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> a, b, c = Node("a"), Node("b"), Node("c")
+        >>> isinstance((a == b) & ~(b == c), Formula)
+        True
+    """
 
     __slots__ = ()
 
@@ -186,13 +286,13 @@ class Formula:
         return self.body if isinstance(self, Not) else Not(self)
 
     def __eq__(self, other: object) -> NoReturn:
-        """Refuse: meant is ``iff``, or the same object."""
+        """Raise LogicError: use ``iff`` for equivalence, or ``is`` for identity."""
         raise LogicError("formulas are compared by iff(a, b), or by 'is'")
 
     __hash__ = object.__hash__
 
     def __bool__(self) -> NoReturn:
-        """Refuse: a formula is neither true nor false until a structure is given."""
+        """Raise LogicError: a formula has a truth value only in a structure."""
         raise LogicError(
             "a formula has no truth value of its own: write a & b, a | b, ~a, implies(a, b), not "
             "and, or, not, if, and (a < b) & (b < c) instead of a < b < c"
@@ -281,12 +381,48 @@ def disjunction(*parts: Formula) -> Formula:
 
 
 def implies(one: Formula, other: Formula) -> Formula:
-    """Return the implication from ``one`` to ``other``."""
+    """Build the implication from ``one`` to ``other``.
+
+    Args:
+        one: The premise.
+        other: The conclusion.
+
+    Returns:
+        The formula ``one → other``.
+
+    Raises:
+        LogicError: If an argument is not a formula.
+
+    Example:
+        >>> from paxiom.logic import Sort, implies
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> a, b = Node("a"), Node("b")
+        >>> symmetry = implies(a == b, b == a)
+    """
     return Implies(_formula(one), _formula(other))
 
 
 def iff(one: Formula, other: Formula) -> Formula:
-    """Return the equivalence of two formulas."""
+    """Build the equivalence of two formulas.
+
+    Args:
+        one: The left side.
+        other: The right side.
+
+    Returns:
+        The formula ``one ↔ other``.
+
+    Raises:
+        LogicError: If an argument is not a formula.
+
+    Example:
+        >>> from paxiom.logic import Sort, iff
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> a, b = Node("a"), Node("b")
+        >>> symmetry = iff(a == b, b == a)
+    """
     return Iff(_formula(one), _formula(other))
 
 
@@ -314,7 +450,24 @@ def forall(
     a: type[S1], b: type[S2], c: type[S3], d: type[S4], body: Callable[[S1, S2, S3, S4], Formula], /
 ) -> Formula: ...
 def forall(*sorts_and_body: Any) -> Formula:
-    """Quantify universally: ``forall(Node, Round, lambda n, r: ...)``."""
+    """Build a universally quantified formula.
+
+    Args:
+        *sorts_and_body: The sort of each bound variable, followed by a function from those
+            variables to a formula. Its parameter names become the names of the variables.
+
+    Returns:
+        The quantified formula.
+
+    Raises:
+        LogicError: If the numbers of sorts and parameters differ, or the body is not a formula.
+
+    Example:
+        >>> from paxiom.logic import Sort, forall
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> singleton = forall(Node, Node, lambda m, n: m == n)
+    """
     return quantified(ForAll, *sorts_and_body)
 
 
@@ -331,7 +484,24 @@ def exists(
     a: type[S1], b: type[S2], c: type[S3], d: type[S4], body: Callable[[S1, S2, S3, S4], Formula], /
 ) -> Formula: ...
 def exists(*sorts_and_body: Any) -> Formula:
-    """Quantify existentially."""
+    """Build an existentially quantified formula.
+
+    Args:
+        *sorts_and_body: The sort of each bound variable, followed by a function from those
+            variables to a formula. Its parameter names become the names of the variables.
+
+    Returns:
+        The quantified formula.
+
+    Raises:
+        LogicError: If the numbers of sorts and parameters differ, or the body is not a formula.
+
+    Example:
+        >>> from paxiom.logic import Sort, exists
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> two_nodes = exists(Node, Node, lambda m, n: m != n)
+    """
     return quantified(Exists, *sorts_and_body)
 
 

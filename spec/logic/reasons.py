@@ -8,7 +8,7 @@ from paxiom.spec.logic.rewriting import parts_of, rewritten
 from paxiom.spec.logic.structure import Scope, State
 from paxiom.spec.logic.text import text
 
-Meaning = Mapping[Sort, int]  # of variables: the elements that they stand for
+Meaning = Mapping[Sort, int]  # an assignment of elements to variables
 
 
 @dataclass(frozen=True, eq=False)
@@ -43,14 +43,14 @@ class Reasons:
     def of(self, formula: Formula, at: Meaning) -> tuple[Reason, ...]:
         """Return why a formula is true or false.
 
-        Where all elements of a sort matter, as in "nobody voted", the reason is the formula itself.
+        If all elements of a sort matter, as in "nobody voted", the reason is the formula itself.
         """
         match formula:
             case Not(body) if parts_of(body):
                 return self.of(body, at)
             case And(parts) | Or(parts):
                 values = [self.holds(part, at) for part in parts]
-                deciding = isinstance(formula, Or)  # one part of this value is enough
+                deciding = isinstance(formula, Or)  # one part with this value decides the result
                 if deciding in values:
                     found = (
                         self.of(p, at) for p, v in zip(parts, values, strict=True) if v == deciding

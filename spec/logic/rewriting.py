@@ -102,7 +102,7 @@ def rewritten(
     """Substitute terms for variables, updates for relations, sorts for sorts, and rename relations.
 
     With the ``updates`` of an action, the result is the weakest precondition: it holds before the
-    action where ``formula`` holds after it. Bound variables are renewed, so that none is captured.
+    action where ``formula`` holds after it. Bound variables are renamed to avoid capture.
     """
     return _Rewriting(terms or {}, updates or {}, sorts or {}, names or {}).formula(formula)
 

@@ -1,4 +1,4 @@
-"""The roles of a spec's methods, and checks that no method with a role is lost."""
+"""The decorators that give a spec's methods their roles, and checks against shadowing."""
 
 from collections.abc import Callable, Iterable
 from inspect import unwrap
@@ -9,13 +9,13 @@ from paxiom.spec.logic.formulas import LogicError
 Method = TypeVar("Method", bound=Callable[..., Any])
 
 ROLE = "_role_in_a_spec"  # of a method
-BODY = "_marked_in_this_body"  # of a class: every method that its body marks, kept or not
+BODY = "_marked_in_this_body"  # class attribute: all methods marked in its body, even if shadowed
 
 
 class SpecType(type):
     """The metaclass of specs, which records the marked methods of each class body."""
 
-    body: ClassVar[list[Callable[..., Any]]] = []  # of the class that is being defined
+    body: ClassVar[list[Callable[..., Any]]] = []  # of the class being defined
 
     @classmethod
     def __prepare__(cls, name: str, bases: tuple[type, ...], /, **_: Any) -> dict[str, object]:
@@ -37,12 +37,12 @@ def marked(role: str) -> Callable[[Method], Method]:
 
 
 def methods(spec: type, role: str) -> list[str]:
-    """List the methods with a role. An override keeps the role and the place of the original."""
+    """List the methods with a role. An override inherits the original's role and position."""
     return [name for name in _attributes(spec) if role in _roles(spec, name)]
 
 
 def require_no_loss(spec: type) -> None:
-    """Refuse a spec in which a marked method is replaced, hidden or given another role."""
+    """Reject a spec in which a marked method is replaced, hidden or given another role."""
     for each in spec.__mro__:
         kept = [unwrap(value) for value in vars(each).values() if hasattr(value, ROLE)]
         for method in vars(each).get(BODY, ()):

@@ -40,7 +40,7 @@ class Scope:
 
     ``rigid`` lists the tuples of each rigid relation except orders; ``functions`` maps arguments to
     results, and () to the value of a constant. ``names`` lists what the elements of each sort stand
-    for in a model. LogicError if something is missing or unknown.
+    for in a model. Raises LogicError if a symbol is missing or unknown.
     """
 
     system: System
@@ -50,7 +50,7 @@ class Scope:
     names: Mapping[type[Sort], tuple[Hashable, ...]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        """Refuse a scope that does not fit the spec or violates an axiom."""
+        """Reject a scope that does not fit the spec or violates an axiom."""
         orders = {name for name in self.system.rigid if name.endswith(LE)}
         for what, given, wanted in (
             ("sizes", {s.__name__ for s in self.sizes}, {s.__name__ for s in self.system.sorts}),

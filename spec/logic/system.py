@@ -60,9 +60,22 @@ from paxiom.spec.logic.wellformed import require_once, require_well_formed
 
 @dataclass(frozen=True, eq=False)
 class Action:
-    """An action: if all ``guards`` hold, relations change as given by ``updates``.
+    """A guarded atomic transition; build one with ``when(...).then(...)``.
 
-    Relations without an update stay unchanged. Nondeterminism lies in the parameters alone.
+    Relations without an update stay unchanged. The parameters are the only nondeterminism.
+
+    Args:
+        guards: The formulas that must all hold for the action to be enabled.
+        updates: The new value of each relation that changes, by name.
+        name: The name of the spec's method. The spec sets this field and the following ones.
+        parameters: A variable for each parameter of the method.
+        unneeded: The positions of the guards that no proof needs.
+
+    Example:
+        >>> from paxiom.logic import Relation, when
+        >>> done = Relation("done", ())
+        >>> list(when(~done()).then(done.add()).updates)
+        ['done']
     """
 
     guards: tuple[Formula, ...]
@@ -72,7 +85,11 @@ class Action:
     unneeded: frozenset[int] = frozenset()  # positions of guards that no proof needs
 
     def then(self, *updates: Update) -> Self:
-        """Add updates."""
+        """Return this action with ``updates``, which all read the state before the action.
+
+        Raises:
+            LogicError: If a relation is updated twice.
+        """
         require_once("an action", "updates of", [*self.updates, *(u.relation for u in updates)])
         return replace(self, updates={**self.updates, **{u.relation: u for u in updates}})
 
@@ -82,7 +99,19 @@ class Action:
 
 
 def when(*guards: Formula) -> Action:
-    """Return an action with these guards."""
+    """Start building an action from its guards.
+
+    Args:
+        *guards: The formulas that must all hold; without any, the action is always enabled.
+
+    Returns:
+        An action without updates. Add them with :meth:`Action.then`.
+
+    Example:
+        >>> from paxiom.logic import Relation, when
+        >>> done = Relation("done", ())
+        >>> finish = when(~done()).then(done.add())
+    """
     return Action(guards)
 
 
@@ -118,7 +147,7 @@ class System:
         return {**self.safety, **self.invariants}
 
     @property
-    def at_first(self) -> tuple[Formula, ...]:
+    def initial_formulas(self) -> tuple[Formula, ...]:
         """The initial state as formulas."""
         return tuple(
             closed(
@@ -133,9 +162,82 @@ STEPS, THEOREM = "_steps_of_a_scenario", "_theorem_behind_an_axiom"
 ORDER = "numbers are totally ordered, and there is a least"
 
 
-action = marked("action")
-safety = marked("safety")  # what the protocol guarantees
-invariant = marked("invariant")
+def action(method: Method) -> Method:
+    """Mark a method of a :class:`Spec` as an action.
+
+    Args:
+        method: Returns an :class:`Action`. Its parameters, each annotated with a sort, are
+            chosen nondeterministically.
+
+    Returns:
+        The same method.
+
+    Raises:
+        LogicError: If the method already has a role.
+
+    Example:
+        >>> from paxiom.logic import Relation, Spec, action, when
+        >>> class Once(Spec):
+        ...     started: Relation
+        ...     done: Relation
+        ...
+        ...     @action
+        ...     def finish(self):
+        ...         return when(self.started()).then(self.done.add())
+    """
+    return marked("action")(method)
+
+
+def safety(method: Method) -> Method:
+    """Mark a method of a :class:`Spec` as a safety property, which the spec guarantees.
+
+    Args:
+        method: Returns a formula; its parameters are universally quantified.
+
+    Returns:
+        The same method.
+
+    Raises:
+        LogicError: If the method already has a role.
+
+    Example:
+        >>> from paxiom.logic import Relation, Spec, implies, safety
+        >>> class Once(Spec):
+        ...     started: Relation
+        ...     done: Relation
+        ...
+        ...     @safety
+        ...     def done_after_start(self):
+        ...         return implies(self.done(), self.started())
+    """
+    return marked("safety")(method)
+
+
+def invariant(method: Method) -> Method:
+    """Mark a method of a :class:`Spec` as an auxiliary invariant.
+
+    The conjunction of all safety properties and invariants must be inductive.
+
+    Args:
+        method: Returns a formula; its parameters are universally quantified.
+
+    Returns:
+        The same method.
+
+    Raises:
+        LogicError: If the method already has a role.
+
+    Example:
+        >>> from paxiom.logic import Relation, Spec, implies, invariant
+        >>> class Once(Spec):
+        ...     started: Relation
+        ...     done: Relation
+        ...
+        ...     @invariant
+        ...     def done_after_start(self):
+        ...         return implies(self.done(), self.started())
+    """
+    return marked("invariant")(method)
 
 
 @overload
@@ -143,10 +245,31 @@ def axiom(method: Method, /) -> Method: ...
 @overload
 def axiom(*, because: str) -> Callable[[Method], Method]: ...
 def axiom(method: Any = None, /, *, because: str = "") -> Any:
-    """Mark an assumption on rigid symbols.
+    """Mark a method of a :class:`Spec` as an axiom: an assumption about its immutable symbols.
 
-    ``because`` names the theorem of :mod:`paxiom.proofs.quorum.theorems` that it is an instance
-    of, or is :data:`ORDER`. ``paxiom verify`` checks this: see :mod:`paxiom.proofs.axioms`.
+    Args:
+        method: Returns a formula; its parameters are universally quantified.
+        because: The theorem that the axiom instantiates, as listed by ``paxiom prove quorum``.
+            ``paxiom verify`` checks the claim against the model's quorums.
+
+    Returns:
+        The same method or, if only ``because`` is given, a decorator.
+
+    Raises:
+        LogicError: If the method already has a role.
+
+    Example:
+        >>> from paxiom.logic import Rigid, Sort, Spec, axiom, exists
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> class Quorum(Sort):
+        ...     "A set of servers."
+        >>> class Voting(Spec):
+        ...     member: Rigid[Node, Quorum]
+        ...
+        ...     @axiom(because="majorities intersect")
+        ...     def quorums_intersect(self, p: Quorum, q: Quorum):
+        ...         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
     """
 
     def mark(each: Method) -> Method:
@@ -157,7 +280,27 @@ def axiom(method: Any = None, /, *, because: str = "") -> Any:
 
 
 def reachable(*steps: str) -> Callable[[Method], Method]:
-    """Mark a goal that these actions, in this order, can reach for some parameters."""
+    """Mark a method of a :class:`Spec` as a reachability goal, to guard against vacuous proofs.
+
+    The method returns a formula; its parameters are existentially quantified.
+
+    Args:
+        *steps: The names of the actions that, in this order, lead from the initial state to the
+            goal. The solver chooses their parameters.
+
+    Returns:
+        A decorator, which raises LogicError if the method already has a role.
+
+    Example:
+        >>> from paxiom.logic import Relation, Spec, reachable
+        >>> class Once(Spec):
+        ...     started: Relation
+        ...     done: Relation
+        ...
+        ...     @reachable("start", "finish")
+        ...     def finishes(self):
+        ...         return self.done()
+    """
 
     def mark(method: Method) -> Method:
         setattr(method, STEPS, steps)
@@ -167,7 +310,39 @@ def reachable(*steps: str) -> Callable[[Method], Method]:
 
 
 class Spec(metaclass=SpecType):
-    """Base class of specs."""
+    """Base class of specs: first-order transition systems in the style of Ivy.
+
+    Annotations declare the symbols: :class:`Relation`, :class:`Rigid`, :class:`Function`, or a sort
+    for a constant. Methods marked :func:`axiom`, :func:`action`, :func:`safety`, :func:`invariant`
+    and :func:`reachable` define the rest. :attr:`system` is the result, as data.
+
+    Source: Padon, McMillan, Panda, Sagiv, Shoham, "Ivy: Safety Verification by Interactive
+    Generalization", PLDI 2016.
+
+    Attributes:
+        unneeded: For each action, the positions of the guards that no proof needs. The audit
+            checks this list.
+
+    Raises:
+        LogicError: If the spec is not well formed. Most checks run on first use of :attr:`system`.
+
+    Example:
+        >>> from paxiom.logic import Relation, Sort, Spec, action, forall, implies, safety, when
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> class Lock(Spec):
+        ...     holds: Relation[Node]
+        ...
+        ...     @action
+        ...     def take(self, n: Node):
+        ...         return when(forall(Node, lambda m: ~self.holds(m))).then(self.holds.add(n))
+        ...
+        ...     @safety
+        ...     def exclusion(self, m: Node, n: Node):
+        ...         return implies(self.holds(m) & self.holds(n), m == n)
+        >>> list(Lock().system.actions)
+        ['take']
+    """
 
     unneeded: ClassVar[Mapping[str, Iterable[int]]] = {}  # of each action; see Action
 
@@ -268,7 +443,7 @@ class Spec(metaclass=SpecType):
         return found
 
     def _checked(self, name: str, formula: object, free: Terms = ()) -> Formula:
-        """Refuse a result that is not a formula, or has free variables other than ``free``."""
+        """Reject a result that is not a formula, or has free variables other than ``free``."""
         where = f"{type(self).__name__}.{name}"
         if not isinstance(formula, Formula):
             raise LogicError(f"{where} returns {formula!r}, which is not a formula")
@@ -330,7 +505,7 @@ def _symbol(name: str, declared: Any) -> Symbol | Function[Any] | Sort | None:
         return cast("Symbol", kind(name, sorts))
     if kind is Function:
         return Function(name, sorts[:-1], sorts[-1])
-    if declared in (Relation, Rigid):  # of no terms: a flag
+    if declared in (Relation, Rigid):  # nullary: a Boolean flag
         return cast("Symbol", declared(name, ()))
     if isinstance(declared, type) and issubclass(declared, Sort):
         return declared(name, ())
@@ -338,12 +513,12 @@ def _symbol(name: str, declared: Any) -> Symbol | Function[Any] | Sort | None:
 
 
 def closed(variables: Terms, body: Formula) -> Formula:
-    """Return the universal closure over ``variables``."""
+    """Return the universal closure of ``body`` over ``variables``."""
     return ForAll(variables, body) if variables else body
 
 
 def total_order(sort: type[Ordered]) -> Formula:
-    """Return that the order is reflexive, transitive, antisymmetric and total."""
+    """Return the axioms of a total order on ``sort``."""
     return conjunction(
         forall(sort, lambda x: x <= x),  # noqa: PLR0124 - that is what it says
         forall(sort, sort, sort, lambda x, y, z: implies((x <= y) & (y <= z), x <= z)),

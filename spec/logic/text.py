@@ -106,7 +106,7 @@ def update_line(update: Update) -> str:
 
 
 def system_lines(system: System) -> Iterator[str]:
-    """Yield a whole spec."""
+    """Yield the lines of a spec."""
     yield system.name
     for title, formulas in (
         ("axioms", system.axioms),

@@ -14,13 +14,13 @@ Symbols = set[type[Sort] | Signature]
 
 
 def require_once(where: str, what: str, names: Iterable[str]) -> None:
-    """Refuse a duplicate name, because the second would replace the first."""
+    """Reject a duplicate name, because the second would replace the first."""
     if twice := [name for name, count in Counter(names).items() if count > 1]:
         raise LogicError(f"{where} has two {what} {twice[0]}: remove one")
 
 
 def require_well_formed(system: "System") -> None:
-    """Refuse a spec without anything to prove, or with formulas on undeclared symbols."""
+    """Reject a spec that has nothing to prove or uses undeclared symbols."""
     relations: Symbols = {(each.name, each.sorts) for each in system.relations.values()}
     rigid: Symbols = {(each.name, each.sorts) for each in system.rigid.values()}
     functions = {(f.name, (*f.sorts, f.result)) for f in system.functions.values()}
@@ -44,7 +44,7 @@ def _require_rigid(where: str, formula: Formula, relations: Symbols, remedy: str
 
 
 def _require_declared(system: "System", relations: Symbols, known: Symbols) -> None:
-    """Refuse sorts and symbols that no annotation declares."""
+    """Reject sorts and symbols that no annotation declares."""
     for each in known:
         if not _name(each).removesuffix(LE).isidentifier():
             raise LogicError(

@@ -1,8 +1,8 @@
-"""Consensus: what it means to agree.
+"""Consensus: agreement, validity, integrity and termination.
 
-After Cachin, Guerraoui and Rodrigues, "Introduction to Reliable and Secure Distributed
-Programming" (2011), chapter 5: uniform consensus, so that what a node decided before it crashed
-counts too. The properties read a history of proposals and decisions, which only grows.
+After Cachin, Guerraoui and Rodrigues, "Introduction to Reliable and Secure Distributed Programming"
+(2011), chapter 5: uniform consensus, so decisions of nodes that later crash count too. The
+properties read a history variable that accumulates proposals and decisions.
 """
 
 from collections import Counter
@@ -43,9 +43,9 @@ def _decided(decisions: Iterable[Decision]) -> Explanation:
 
 
 def _disagreement(history: ConsensusHistory) -> Explanation:
-    finding = _decided(history.decisions)
+    explanation = _decided(history.decisions)
     one_of_each = {each.value: each for each in sorted(history.decisions, key=str)}
-    return Explanation(finding.description, (*one_of_each.values(),))
+    return Explanation(explanation.description, (*one_of_each.values(),))
 
 
 @always(Subject.HISTORY, explain=_disagreement)
@@ -55,9 +55,9 @@ def agreement(history: ConsensusHistory) -> bool:
 
 
 def _not_proposed(history: ConsensusHistory) -> Explanation:
-    finding = _decided(each for each in history.decisions if each.value not in history.proposed)
+    explanation = _decided(each for each in history.decisions if each.value not in history.proposed)
     proposed = ", ".join(sorted(map(str, history.proposed))) or "nothing"
-    return Explanation(f"{finding.description} Proposed: {proposed}.", finding.parts)
+    return Explanation(f"{explanation.description} Proposed: {proposed}.", explanation.parts)
 
 
 @always(Subject.HISTORY, explain=_not_proposed)
@@ -78,14 +78,14 @@ def integrity(history: ConsensusHistory) -> bool:
     return len(deciders) == len(set(deciders))
 
 
-def _unmade(before: ConsensusHistory, after: ConsensusHistory) -> Explanation:
-    finding = _decided(before.decisions - after.decisions)
-    return Explanation(f"No longer recorded: {finding.description}", finding.parts)
+def _revoked(before: ConsensusHistory, after: ConsensusHistory) -> Explanation:
+    explanation = _decided(before.decisions - after.decisions)
+    return Explanation(f"No longer recorded: {explanation.description}", explanation.parts)
 
 
-@step(Subject.HISTORY, explain=_unmade)
+@step(Subject.HISTORY, explain=_revoked)
 def irrevocability(before: ConsensusHistory, after: ConsensusHistory) -> bool:
-    """A decision, once made, is never unmade."""
+    """A decision is never revoked."""
     return before.decisions <= after.decisions
 
 
@@ -97,7 +97,7 @@ def some_decision(history: ConsensusHistory) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class ProposalStatus:
-    """What a node shows of its own attempt to reach a decision."""
+    """Whether a node has proposed and whether it has decided."""
 
     proposes: bool
     decides: bool

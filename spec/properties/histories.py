@@ -1,12 +1,12 @@
-"""Linearizability of recorded histories, thousands of calls long.
+"""Linearizability of recorded histories with thousands of calls.
 
-What it means is in :mod:`paxiom.spec.properties.linearizability`; here is a faster search:
+:mod:`paxiom.spec.properties.linearizability` has the definition. This search is faster:
 
-- Calls with different keys are judged apart: Alex Horn and Daniel Kroening, "Faster Linearizability
-  Checking via P-Compositionality", FORTE 2015. Keys take turns, each ten times as long as the last,
-  so that a violation on an easy key is found before a hard one is decided.
-- Calls take effect only when one of them returns, and no configuration is tried twice: Gavin Lowe,
-  "Testing for Linearizability", Concurrency and Computation 29(4), 2017.
+- Keys are checked independently: Alex Horn and Daniel Kroening, "Faster Linearizability Checking
+  via P-Compositionality", FORTE 2015. The keys are searched round-robin, with a budget that grows
+  tenfold each round, so that a hard key does not hide a violation on an easy one.
+- Calls are linearized just in time, when one of them returns, and configurations are memoized:
+  Gavin Lowe, "Testing for Linearizability", Concurrency and Computation 29(4), 2017.
 """
 
 from collections import defaultdict
@@ -24,11 +24,10 @@ INITIAL_BUDGET = 1_000
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """A call of a client; calls with different keys do not affect each other.
+    """A recorded client call. Calls on different keys are independent.
 
-    ``called`` and ``returned`` are positions in the recording, no two of them equal. A call that
-    never returned may take effect at any time, or not at all. Without ``result`` it is unknown what
-    the call returned.
+    ``called`` and ``returned`` are distinct positions in the history. A call that never returned
+    may take effect at any time, or not at all. ``result`` is None if the response is unknown.
     """
 
     client: Hashable
@@ -41,9 +40,9 @@ class Recorded:
 
 @dataclass(frozen=True, slots=True)
 class NonLinearizable:
-    """Calls with one key whose results no order explains, whichever of ``states`` they start in.
+    """Calls on one key that cannot be linearized from any of ``states``.
 
-    All that had returned before ``impossible`` did has an explanation.
+    The history is linearizable up to, but not including, the return of ``impossible``.
     """
 
     states: tuple[Hashable, ...]
@@ -53,7 +52,7 @@ class NonLinearizable:
 
 @dataclass(frozen=True, slots=True)
 class LinearizabilityResult:
-    """Whether a history is linearizable; on the keys in ``undecided`` the search gave up."""
+    """The result of a check: true if there is no ``violation`` and no ``undecided`` key."""
 
     violation: NonLinearizable | None = None
     undecided: tuple[Hashable, ...] = ()
@@ -65,7 +64,11 @@ class LinearizabilityResult:
 def check_linearizability(
     calls: Iterable[Recorded], specification: SequentialObject, max_configurations: int = 1_000_000
 ) -> LinearizabilityResult:
-    """Decide whether ``calls`` are linearizable, trying about ``max_configurations`` configurations a key."""
+    """Check a history for linearizability, key by key.
+
+    Returns the offending calls, or the keys still undecided after about ``max_configurations``
+    each.
+    """
     by_key = defaultdict[Hashable, list[Recorded]](list)
     for call in calls:
         by_key[call.key].append(call)
@@ -73,21 +76,21 @@ def check_linearizability(
     searches = {
         key: _KeySearch(own, specification, specification.initial) for key, own in shortest_first
     }
-    turn = INITIAL_BUDGET
-    while searches and turn <= max_configurations:
+    budget = INITIAL_BUDGET
+    while searches and budget <= max_configurations:
         for key, search in list(searches.items()):
-            found = search.run(turn)
+            found = search.run(budget)
             if found is False:
                 return LinearizabilityResult(search.explain())
             if found:
                 del searches[key]
-        turn *= 10
+        budget *= 10
     return LinearizabilityResult(undecided=tuple(searches))
 
 
 def overlap(calls: Iterable[Recorded]) -> bool:
-    """Whether any two calls with the same key have overlapped; only then is there a choice."""
-    last = defaultdict[Hashable, float](lambda: -inf)  # return of the calls so far, for each key
+    """Whether two calls on one key are concurrent; otherwise only one order is possible."""
+    last = defaultdict[Hashable, float](lambda: -inf)  # latest return, per key
     for call in sorted(calls, key=lambda call: call.called):
         if call.called < last[call.key]:
             return True
@@ -96,9 +99,10 @@ def overlap(calls: Iterable[Recorded]) -> bool:
 
 
 class _Return(NamedTuple):
-    """The return of the first of the ``pending`` calls, which are ordered by when they return.
+    """The return of the first ``pending`` call; they are sorted by time of return.
 
-    Each has a bit, so that a set of them is a number. Those in ``lost`` never return.
+    Each call is paired with a bit, so sets of calls are bit masks. ``lost`` is the mask of the
+    calls that never return.
     """
 
     pending: tuple[tuple[int, Recorded], ...]
@@ -106,7 +110,7 @@ class _Return(NamedTuple):
 
 
 def _returns(calls: Sequence[Recorded]) -> Iterator[_Return]:
-    """Return what is pending at each return of a call."""
+    """Yield the pending calls at each return event."""
     events: list[tuple[float, Recorded]] = [(call.called, call) for call in calls]
     events += [(call.returned, call) for call in calls if call.returned < inf]
     pending: list[tuple[int, Recorded]] = []
@@ -121,10 +125,10 @@ def _returns(calls: Sequence[Recorded]) -> Iterator[_Return]:
 
 
 class _KeySearch:
-    """A search for an order of calls with one key, which can be interrupted and continued.
+    """A resumable search for a linearization of the calls on one key.
 
-    A configuration is the number of calls that have returned, the set of pending calls that have
-    taken effect, and the state after them.
+    A configuration consists of the number of calls that have returned, the set of pending calls
+    that have been linearized, and the resulting state.
     """
 
     def __init__(
@@ -137,30 +141,30 @@ class _KeySearch:
         self.restart()
 
     def restart(self) -> None:
-        """Begin with the initial state."""
-        self.ahead: list[tuple[int, int, Hashable]] = [(0, 0, self.initial)]
+        """Restart from the initial state."""
+        self.stack: list[tuple[int, int, Hashable]] = [(0, 0, self.initial)]
         self.seen = defaultdict[tuple[int, int, Hashable], list[int]](list)
         self.reads = set[tuple[Any, Returned | None]]()
 
-    def run(self, turn: int) -> bool | None:
-        """Return whether there is an order, or None if ``turn`` configurations do not tell."""
-        for _ in range(turn):
-            if not self.ahead:
-                if not self.is_mistaken():
+    def run(self, budget: int) -> bool | None:
+        """Return whether a linearization exists, or None after ``budget`` configurations."""
+        for _ in range(budget):
+            if not self.stack:
+                if not self.misclassified_read():
                     return False
                 self.restart()
-            at, done, state = self.ahead.pop()
+            at, done, state = self.stack.pop()
             if at == len(self.returns):
                 return True
             self.extend(at, done, state)
         return None
 
     def extend(self, at: int, done: int, state: Hashable) -> None:
-        """Let pending calls take effect, in every order, until the call that returns has.
+        """Linearize pending calls in every order, up to the call that returns next.
 
-        A call that changes no state takes effect as soon as its result is right: there is no better
-        time. All kinds of calls are taken for such ``reads`` until one changes a state; then the
-        search restarts. Of two calls of a kind, the first to return takes effect first.
+        A read-only call is linearized as soon as its result matches, since delaying it cannot help.
+        Every (operation, result) pair is presumed read-only until it changes a state, which
+        restarts the search. Of two identical calls, the first to return is linearized first.
         """
         pending, lost = self.returns[at]
         options: list[tuple[int, Hashable]] = []
@@ -185,13 +189,13 @@ class _KeySearch:
         if self.is_new(at, done & ~lost, done & lost, state):
             due = pending[0][0]
             if done & due:
-                self.ahead.append((at + 1, done ^ due, state))
+                self.stack.append((at + 1, done ^ due, state))
             else:
-                self.ahead += [(at, done | bit, after) for bit, after in reversed(options)]
+                self.stack += [(at, done | bit, after) for bit, after in reversed(options)]
         return None
 
-    def is_mistaken(self) -> bool:
-        """Whether one of the ``reads`` changes a state that was reached."""
+    def misclassified_read(self) -> bool:
+        """Whether a call presumed read-only changes some visited state."""
         states = {state for _, _, state in self.seen}
         for operation, result in self.reads:
             for state in states:
@@ -201,7 +205,7 @@ class _KeySearch:
         return not self.reads.isdisjoint(self.writes)
 
     def is_new(self, at: int, done: int, spent: int, state: Hashable) -> bool:
-        """Having used up more of the calls that never return is no better than what was tried."""
+        """Record a configuration, unless an equal one was reached with fewer ``lost`` calls."""
         tried = self.seen[at, done, state]
         if any(each & spent == each for each in tried):
             return False
@@ -209,7 +213,7 @@ class _KeySearch:
         return True
 
     def explain(self) -> NonLinearizable:
-        """Return as few of the last calls as have no explanation by themselves."""
+        """Return a short window of calls, up to the violation, that is itself not linearizable."""
         entered = self.entered()
         last = max(entered)
         impossible = self.returns[last].pending[0][1]
@@ -217,7 +221,7 @@ class _KeySearch:
             dones = [done for done, _ in entered[first]]
             in_all, in_any = reduce(and_, dones), reduce(or_, dones)
             if (in_all ^ in_any) & ~self.returns[first].lost:
-                continue  # in some orders a call that returns later has taken effect, in some not
+                continue  # the orders disagree on which pending calls are linearized
             states = tuple({state for _, state in entered[first]})
             calls = self.between(first, last, over=in_all)
             searches = (_KeySearch(calls, self.specification, state) for state in states)
@@ -226,7 +230,7 @@ class _KeySearch:
         return NonLinearizable((self.initial,), self.between(0, last), impossible)
 
     def entered(self) -> dict[int, set[tuple[int, Hashable]]]:
-        """For each number of returns: the sets of calls and states that are possible then."""
+        """Map each number of returns to the possible (linearized calls, state) pairs."""
         found = defaultdict[int, set[tuple[int, Hashable]]](set)
         found[0] = {(0, self.initial)}
         for (at, done, state), tried in self.seen.items():
@@ -236,7 +240,7 @@ class _KeySearch:
         return found
 
     def between(self, first: int, last: int, over: int = 0) -> tuple[Recorded, ...]:
-        """Return the calls that are pending at these returns, except those already ``over``."""
+        """Return the calls pending from return ``first`` to ``last``, except the mask ``over``."""
         gone = {call for bit, call in self.returns[first].pending if over & bit}
         calls = {call for each in self.returns[first : last + 1] for _, call in each.pending}
         return tuple(sorted(calls - gone, key=lambda call: call.called))

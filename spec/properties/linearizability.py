@@ -1,12 +1,12 @@
-"""Linearizability: concurrent calls that look as if each took effect at one moment.
+"""Linearizability: each call appears to take effect atomically while it is pending.
 
 After Maurice Herlihy and Jeannette Wing, "Linearizability: A Correctness Condition for Concurrent
-Objects", ACM TOPLAS 12(3), 1990: a history is linearizable if its calls can be put in one order,
-in which the object answers as it did, and which keeps the order of any two calls of which one had
-returned before the other was made. A call that has not returned may have taken effect or not.
+Objects", ACM TOPLAS 12(3), 1990: a history is linearizable if its calls have a total order that
+satisfies the sequential specification and respects real-time order. A pending call may or may not
+have taken effect.
 
-The search is that of Jeannette Wing and Chun Gong, "Testing and Verifying Concurrent Objects",
-JPDC 17, 1993: try every next call that real time allows, and never a configuration twice.
+The search is that of Jeannette Wing and Chun Gong, "Testing and Verifying Concurrent Objects", JPDC
+17, 1993: try every call that real-time order allows next, and memoize visited configurations.
 """
 
 from collections.abc import Hashable, Sequence
@@ -38,7 +38,7 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Calls:
-    """All calls ever made: of each client in turn, one at a time; only the last may be open."""
+    """The calls of each client, in order; only a client's last call may be pending."""
 
     of: frozenset[tuple[Hashable, tuple[Call, ...]]] = frozenset()
 
@@ -58,17 +58,17 @@ class Calls:
         return replace(self, of=frozenset(calls.items()))
 
     def respond(self, client: Hashable, value: Hashable) -> "Calls":
-        """Record that the open call of ``client`` returns ``value``."""
+        """Record that the pending call of ``client`` returns ``value``."""
         calls = dict(self.of)
         own = calls.get(client, ())
         if not own or own[-1].result is not None:
-            raise ValueError(f"{value} is returned to {client}, which has no open call")
+            raise ValueError(f"{value} is returned to {client}, which has no pending call")
         calls[client] = (*own[:-1], replace(own[-1], result=Returned(value)))
         return replace(self, of=frozenset(calls.items()))
 
 
 class SequentialObject(Protocol):
-    """An object as one client at a time sees it."""
+    """The sequential specification of an object."""
 
     @property
     def initial(self) -> Any:
@@ -76,7 +76,7 @@ class SequentialObject(Protocol):
         ...
 
     def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
-        """Carry out ``operation``: the state after it, and what it returns."""
+        """Execute ``operation`` and return the next state and the result."""
         ...
 
 
@@ -100,7 +100,7 @@ class Read:
 
 @dataclass(frozen=True, slots=True)
 class Register:
-    """A variable: a read returns the value last written."""
+    """A read/write register: a read returns the value last written."""
 
     initial: Hashable = None
 
@@ -110,9 +110,9 @@ class Register:
 
 
 def linearization(calls: Calls, specification: SequentialObject) -> tuple[Call, ...] | None:
-    """Find an order of the calls that explains every result, or None if there is none.
+    """Return a linearization of ``calls``, or None if there is none.
 
-    ``done`` says of each client how many of its calls are in the order so far.
+    ``done`` counts, per client, the calls linearized so far.
     """
     clients = sorted(calls.of, key=lambda client: str(client[0]))
     returned = [sum(call.result is not None for call in own) for _, own in clients]
@@ -138,7 +138,7 @@ def linearization(calls: Calls, specification: SequentialObject) -> tuple[Call, 
 def _allowed_next(
     clients: Sequence[tuple[Hashable, tuple[Call, ...]]], done: tuple[int, ...]
 ) -> list[tuple[int, Call]]:
-    """Each client's next call, if all that had returned before it are in the order; open first."""
+    """Return the calls that real-time order allows next, pending calls first."""
     taken = {client: count for (client, _), count in zip(clients, done, strict=True)}
     following = [
         (position, own[count])
@@ -156,7 +156,7 @@ def _describe(client: Hashable, call: Call) -> str:
     return f"{client}'s {call.operation}{after} {answer}"
 
 
-def _inexplicable(calls: Calls) -> Explanation:
+def _not_linearizable(calls: Calls) -> Explanation:
     """List all calls, ordered by how many had returned before them."""
     each = [
         (at + sum(number for _, number in call.before), str(client), _describe(client, call))
@@ -164,15 +164,34 @@ def _inexplicable(calls: Calls) -> Explanation:
         for at, call in enumerate(own)
     ]
     listed = "; ".join(description for *_, description in sorted(each))
-    return Explanation(f"No order of the calls explains what they returned: {listed}.")
+    return Explanation(f"The history is not linearizable: {listed}.")
 
 
 def linearizable(specification: SequentialObject) -> Property:
-    """Return the property that all calls so far are linearizable; the history must be ``Calls``."""
+    """Return the invariant that the history of client calls is linearizable.
 
-    @always(Subject.HISTORY, explain=_inexplicable)
+    The model must record that history with :class:`~paxiom.CallMonitor`. Source: Herlihy and Wing,
+    "Linearizability: A Correctness Condition for Concurrent Objects", TOPLAS 1990.
+
+    Args:
+        specification: The sequential specification: an object with an ``initial`` state and a
+            method ``apply(state, operation)`` that returns the next state and the result.
+
+    Returns:
+        A property named "linearizability".
+
+    Example:
+        >>> from paxiom import linearizable
+        >>> from paxiom.spec.properties.linearizability import Calls, Read, Register, Write
+        >>> written = Calls().invoke("a", Write(1)).respond("a", None)
+        >>> stale = written.invoke("b", Read()).respond("b", None)
+        >>> linearizable(Register())(written), linearizable(Register())(stale)
+        (True, False)
+    """
+
+    @always(Subject.HISTORY, explain=_not_linearizable)
     def linearizability(calls: Calls) -> bool:
-        """Every call takes effect at one moment between its invocation and its response."""
+        """Every call takes effect atomically between its invocation and its response."""
         return linearization(calls, specification) is not None
 
     return linearizability
@@ -195,7 +214,7 @@ def some_value_is_read(calls: Calls) -> bool:
 
 @reachable(Subject.HISTORY)
 def some_value_is_returned(calls: Calls) -> bool:
-    """A call returns more than that it was carried out."""
+    """Some call returns a value other than None."""
     returned = [call.result for _, own in calls.of for call in own if call.result]
     return any(result.value is not None for result in returned)
 

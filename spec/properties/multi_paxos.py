@@ -2,7 +2,7 @@
 
 After Lamport, "Paxos Made Simple" (2001), section 3, and van Renesse and Altinbuken, "Paxos Made
 Moderately Complex" (2015), which states them as invariants of acceptors, commanders and replicas.
-What is applied is a history of ``properties.replicated_log``, whose terms are rounds of ballots.
+Applied commands are recorded in the history of :mod:`.replicated_log`, with ballot rounds as terms.
 """
 
 from collections.abc import Hashable
@@ -45,7 +45,7 @@ def in_slot(slot: int, command: Hashable) -> str:
     return f"{'a no-op' if command is None else command} in slot {slot}"
 
 
-def _apart(names: Names, one: MultiPaxosReplica, other: MultiPaxosReplica) -> Explanation:
+def _disagreement(names: Names, one: MultiPaxosReplica, other: MultiPaxosReplica) -> Explanation:
     theirs = dict(other.decided)
     slot, command = min(
         ((s, c) for s, c in one.decided if theirs.get(s, c) != c), key=lambda each: each[0]
@@ -56,9 +56,9 @@ def _apart(names: Names, one: MultiPaxosReplica, other: MultiPaxosReplica) -> Ex
     )
 
 
-@always(Subject.PAIR, explain=_apart)
+@always(Subject.PAIR, explain=_disagreement)
 def agreement_in_a_slot(one: MultiPaxosReplica, other: MultiPaxosReplica) -> bool:
-    """No two nodes know different commands to be decided in a slot, applied or not."""
+    """No two nodes learn different commands for the same slot."""
     theirs = dict(other.decided)
     return all(theirs.get(slot, command) == command for slot, command in one.decided)
 
@@ -73,7 +73,7 @@ def _skipped(names: Names, replica: MultiPaxosReplica) -> Explanation:
 
 @always(Subject.NODE, explain=_skipped)
 def applied_without_gaps(replica: MultiPaxosReplica) -> bool:
-    """A node applies slots in order, each once the one before it is decided."""
+    """A node applies a slot only when it and all earlier slots are decided."""
     return set(range(1, replica.applied + 1)) <= {slot for slot, _ in replica.decided}
 
 
@@ -94,7 +94,7 @@ def _gaps(replica: MultiPaxosReplica) -> list[int]:
 
 @always(Subject.NODE, explain=_left_open)
 def leader_leaves_no_gap(replica: MultiPaxosReplica) -> bool:
-    """A leader has proposed, or knows decided, something for every slot before its next."""
+    """A leader has a proposal or a decision for every slot before its next one."""
     return not _gaps(replica)
 
 
@@ -115,7 +115,7 @@ def _is_lost(replica: MultiPaxosReplica, slot: int, command: Hashable) -> bool:
 
 @always(Subject.NODE_AND_HISTORY, explain=_lost)
 def leader_has_what_is_applied(replica: MultiPaxosReplica, history: LogHistory) -> bool:
-    """Every leader knows or proposes again whatever was applied in an earlier round."""
+    """Every leader has learned or re-proposed each command applied in an earlier round."""
     leading = replica.leading
     return leading is None or not any(
         _is_lost(replica, each.index, each.entry)
@@ -124,16 +124,18 @@ def leader_has_what_is_applied(replica: MultiPaxosReplica, history: LogHistory) 
     )
 
 
-# --- nothing goes back ------------------------------------------------------------------------
+# --- monotonicity ---------------------------------------------------------------------------------
 
 
-def _unpromised(names: Names, before: MultiPaxosReplica, after: MultiPaxosReplica) -> Explanation:
+def _promise_decreased(
+    names: Names, before: MultiPaxosReplica, after: MultiPaxosReplica
+) -> Explanation:
     return Explanation(f"{names[0]} had promised {before.promised}, and now {after.promised}.")
 
 
-@step(Subject.NODE, explain=_unpromised)
+@step(Subject.NODE, explain=_promise_decreased)
 def monotone_promise(before: MultiPaxosReplica | None, after: MultiPaxosReplica | None) -> bool:
-    """A node's promise never decreases while it runs."""
+    """A node's promise never decreases between crashes."""
     if before is None or after is None or before.promised is None:
         return True
     return after.promised is not None and bool(before.promised <= after.promised)
@@ -152,7 +154,7 @@ def _forgotten(names: Names, before: MultiPaxosReplica, after: MultiPaxosReplica
 
 @step(Subject.NODE, explain=_forgotten)
 def decided_is_kept(before: MultiPaxosReplica | None, after: MultiPaxosReplica | None) -> bool:
-    """A node never changes what it knows to be decided, nor applies less, while it runs."""
+    """Between crashes, a node keeps its decisions and its applied index never decreases."""
     if before is None or after is None:
         return True
     return before.decided <= after.decided and before.applied <= after.applied
@@ -160,14 +162,14 @@ def decided_is_kept(before: MultiPaxosReplica | None, after: MultiPaxosReplica |
 
 @always_eventually(Subject.NODES)
 def a_leader_applies_its_proposals(replicas: tuple[MultiPaxosReplica | None, ...]) -> bool:
-    """Some node leads, and has applied all that it proposed."""
+    """Some leader has applied all its proposals."""
     leading = ((each, each.leading) for each in replicas if each)
     return any(leader and leader.next == each.applied + 1 for each, leader in leading)
 
 
 @dataclass(frozen=True, slots=True)
 class MultiPaxosMachine(MultiPaxosReplica):
-    """The observation of a node whose state machine keeps all commands that it has applied."""
+    """A replica with a state machine that records every command applied."""
 
     machine: tuple[Hashable, ...] = ()
 
@@ -180,7 +182,7 @@ def _machine_differs(names: Names, replica: MultiPaxosMachine) -> Explanation:
 
 @always(Subject.NODE, explain=_machine_differs)
 def machine_has_applied(replica: MultiPaxosMachine) -> bool:
-    """A state machine has applied exactly the commands decided, up to the slot its node says."""
+    """A state machine holds exactly the decided commands up to its node's applied slot."""
     decided = dict(replica.decided)
     return replica.machine == tuple(decided.get(slot) for slot in range(1, replica.applied + 1))
 

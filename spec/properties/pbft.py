@@ -1,4 +1,4 @@
-"""What PBFT's service shows: the requests that a replica has executed, in their order.
+"""PBFT's properties, over the sequence of requests that each replica has executed.
 
 After Castro and Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999, section 3: honest
 replicas execute the same requests in the same order, each exactly once.
@@ -20,7 +20,7 @@ Executed = tuple[Hashable, ...]
 
 @always(Subject.PAIR)
 def same_order(one: Executed, other: Executed) -> bool:
-    """Of two honest replicas, one has executed all that the other has, in the same order."""
+    """Of the requests executed by two honest replicas, one sequence is a prefix of the other."""
     common = min(len(one), len(other))
     return one[:common] == other[:common]
 

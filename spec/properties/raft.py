@@ -1,8 +1,8 @@
-"""Raft's properties: one leader per term, logs that agree, entries that are never lost.
+"""Raft's properties: the guarantees of the paper, and invariants on indices.
 
-After Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended
-Version)" (2014), Figure 3; the invariants on indices are those that published bugs broke
-(etcd, PySyncObj, RaftOS, WRaft: see the bug zoo).
+After Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)"
+(2014), Figure 3; the invariants on indices were violated by published bugs (etcd, PySyncObj,
+RaftOS, WRaft: see the bug zoo).
 """
 
 from collections.abc import Hashable
@@ -44,7 +44,7 @@ class Entry:
 
 @dataclass(frozen=True, slots=True)
 class PeerProgress:
-    """A leader's view of a peer: the next index to send, and the last that it is known to store."""
+    """A leader's ``nextIndex`` and ``matchIndex`` for one peer."""
 
     node: Hashable
     next: int
@@ -91,21 +91,23 @@ def _command(committed: Committed) -> Hashable:
     return committed.entry.command
 
 
-def _not_asked_for(history: LogHistory) -> Explanation:
+def _not_requested(history: LogHistory) -> Explanation:
     known = history.proposed | {None}
-    strange = sorted((each for each in history.committed if _command(each) not in known), key=str)
-    names = ", ".join(f"{each.entry} at index {each.index}" for each in strange)
+    unexpected = sorted(
+        (each for each in history.committed if _command(each) not in known), key=str
+    )
+    names = ", ".join(f"{each.entry} at index {each.index}" for each in unexpected)
     proposed = ", ".join(sorted(map(str, history.proposed))) or "nothing"
-    return Explanation(f"Applied: {names}. Requested: {proposed}.", (*strange,))
+    return Explanation(f"Applied: {names}. Requested: {proposed}.", (*unexpected,))
 
 
-@always(Subject.HISTORY, explain=_not_asked_for)
+@always(Subject.HISTORY, explain=_not_requested)
 def log_validity(history: LogHistory) -> bool:
     """Every command applied was requested by a client."""
     return {_command(each) for each in history.committed} <= history.proposed | {None}
 
 
-# --- nothing goes back ------------------------------------------------------------------------
+# --- monotonicity ---------------------------------------------------------------------------------
 
 
 def _match_shrank(names: Names, before: RaftReplica, after: RaftReplica) -> Explanation:
@@ -120,7 +122,7 @@ def _match_shrank(names: Names, before: RaftReplica, after: RaftReplica) -> Expl
 
 @step(Subject.NODE, explain=_match_shrank)
 def monotone_match(before: RaftReplica | None, after: RaftReplica | None) -> bool:
-    """What a leader believes a peer to store never shrinks in its term."""
+    """A leader's match index for a peer never decreases within a term."""
     if before is None or after is None or before.term != after.term:
         return True
     now = {each.node: each.match for each in after.progress or ()}
@@ -130,15 +132,15 @@ def monotone_match(before: RaftReplica | None, after: RaftReplica | None) -> boo
 # --- indices ----------------------------------------------------------------------------------
 
 
-def _sends_again(names: Names, replica: RaftReplica) -> Explanation:
+def _resends(names: Names, replica: RaftReplica) -> Explanation:
     wrong = (each for each in replica.progress or () if each.next <= each.match)
     found = (f"{p.node} from index {p.next} on, which stores up to {p.match}" for p in wrong)
     return Explanation(f"{names[0]} would send to {'; to '.join(sorted(found))}.")
 
 
-@always(Subject.NODE, explain=_sends_again)
+@always(Subject.NODE, explain=_resends)
 def next_above_match(replica: RaftReplica) -> bool:
-    """A leader never goes back to sending what a peer surely stores."""
+    """A leader's next index for a peer exceeds its match index."""
     return all(each.next > each.match for each in replica.progress or ())
 
 
@@ -163,7 +165,7 @@ SAFETY = (
 
 @always_eventually(Subject.NODES)
 def a_leader_sees_all_catch_up(replicas: tuple[RaftReplica | None, ...]) -> bool:
-    """Some node leads, and knows that all others store its whole log."""
+    """Some leader knows that every peer stores its entire log."""
     return any(
         each and each.progress and {peer.match for peer in each.progress} == {len(each.log)}
         for each in replicas
@@ -175,7 +177,7 @@ def a_leader_sees_all_catch_up(replicas: tuple[RaftReplica | None, ...]) -> bool
 
 @dataclass(frozen=True, slots=True)
 class Transferring(RaftReplica):
-    """The observation of a node that can hand over the lead, and has told its ``transferee``."""
+    """A replica that supports leadership transfer; ``transferee`` was sent TimeoutNow."""
 
     name: Hashable = None
     leaving: bool = False
@@ -192,14 +194,14 @@ def _lags(names: Names, one: Transferring, other: Transferring) -> Explanation:
 
 @always(Subject.PAIR, explain=_lags)
 def transferee_has_the_log(one: Transferring, other: Transferring) -> bool:
-    """A node that is told to take over has the leader's whole log, as long as it is in its term."""
+    """A transferee has the leader's entire log while it is in the leader's term."""
     told = one.transferee == other.name and one.term == other.term
     return not told or other.log[: len(one.log)] == one.log
 
 
 @step(Subject.NODE)
 def transfer_completes(before: Transferring | None, after: Transferring | None) -> bool:
-    """A leader that is to leave does so when a new term begins, and not because time is up."""
+    """A leadership transfer ends with a new term, not with a timeout."""
     return (
         not before or not after or after.leaving or not before.leaving or after.term > before.term
     )
@@ -210,7 +212,7 @@ def transfer_completes(before: Transferring | None, after: Transferring | None) 
 
 @dataclass(frozen=True, slots=True)
 class RaftMachine(RaftReplica):
-    """The observation of a node whose state machine keeps all entries that it has applied."""
+    """A replica with a state machine that records every entry applied."""
 
     machine: tuple[Entry, ...] = ()
 
@@ -225,5 +227,5 @@ def _machine_differs(names: Names, replica: RaftMachine) -> Explanation:
 
 @always(Subject.NODE, explain=_machine_differs)
 def machine_has_applied(replica: RaftMachine) -> bool:
-    """A state machine has applied exactly the log up to the index that its node says."""
+    """A state machine holds exactly the log up to its node's applied index."""
     return replica.machine == replica.log[: replica.applied]

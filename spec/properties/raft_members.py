@@ -1,8 +1,8 @@
-"""Raft while its members change: what is committed, and how a change ends.
+"""Safety and liveness of Raft's membership changes.
 
-After Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended
-Version)" (2014), section 6. The properties of :mod:`paxiom.spec.properties.raft` hold as they are,
-except that a majority is one of the voters.
+After Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)"
+(2014), section 6. The properties of :mod:`paxiom.spec.properties.raft` carry over, with majorities
+taken among the voters.
 """
 
 from collections.abc import Hashable, Iterator
@@ -17,7 +17,7 @@ Voters = tuple[frozenset[Hashable], ...]  # a majority of each set is needed
 
 @dataclass(frozen=True, slots=True)
 class ConfigEntry(raft.Entry):
-    """An entry that changes the members. To clients it is a no-op."""
+    """A configuration entry. To clients it is a no-op."""
 
     voters: Voters = ()
 
@@ -28,14 +28,14 @@ class ConfigEntry(raft.Entry):
 
 @dataclass(frozen=True, slots=True)
 class MemberReplica(raft.RaftReplica):
-    """The observation of a node called ``node``; ``first`` are the voters at the beginning."""
+    """The observation of ``node``; ``first`` is the initial set of voters."""
 
     node: Hashable = None
     first: frozenset[Hashable] = field(default=frozenset())
 
     @property
     def voters(self) -> Voters:
-        """The voters by this node's log."""
+        """The voters of the latest configuration in this node's log."""
         changes = (each.voters for each in reversed(self.log) if isinstance(each, ConfigEntry))
         return next(changes, (self.first,))
 
@@ -43,7 +43,7 @@ class MemberReplica(raft.RaftReplica):
 def _could_lead(
     replicas: tuple[MemberReplica | None, ...], lost: Committed
 ) -> Iterator[MemberReplica]:
-    """Return the nodes without a committed entry that enough others would vote for."""
+    """Yield the nodes that could win an election although they lack the entry ``lost``."""
     up = [each for each in replicas if each]
     for candidate in up:
         behind = {each.node for each in up if _end(each) <= _end(candidate)}
@@ -53,9 +53,9 @@ def _could_lead(
 
 @dataclass(frozen=True, slots=True)
 class MemberMachine(MemberReplica):
-    """The observation of a node whose state machine keeps all entries that it has applied.
+    """A replica with a state machine that records every entry applied.
 
-    It ``voters_in_use`` for these majorities.
+    ``voters_in_use`` is the configuration from which the node forms its quorums.
     """
 
     machine: tuple[raft.Entry, ...] = ()
@@ -85,19 +85,19 @@ def _may_get_lost(
 
 @always(Subject.ALL, explain=_may_get_lost)
 def committed_entries_stay(replicas: tuple[MemberReplica | None, ...], history: LogHistory) -> bool:
-    """A committed entry is never lost: nobody who lacks it could win an election."""
+    """No node that lacks a committed entry could win an election."""
     return not any(any(_could_lead(replicas, each)) for each in history.committed)
 
 
 @always(Subject.NODE)
 def uses_latest_configuration(replica: MemberMachine) -> bool:
-    """A node goes by the last members in its log, those in its snapshot included."""
+    """A node uses the latest configuration in its log or snapshot."""
     return replica.voters_in_use == replica.voters
 
 
 @always_eventually(Subject.NODES)
 def a_change_ends(replicas: tuple[MemberReplica | None, ...]) -> bool:
-    """Some voter leads, has committed its whole log, and needs one majority."""
+    """Some voter leads, has committed its entire log, and has left joint consensus."""
     return any(
         each and each.leads and each.commit == len(each.log) and each.node in each.voters[0]
         for each in replicas
@@ -109,7 +109,7 @@ def a_change_ends(replicas: tuple[MemberReplica | None, ...]) -> bool:
 def no_disruptive_server(
     before: tuple[MemberReplica | None, ...], after: tuple[MemberReplica | None, ...]
 ) -> bool:
-    """Nobody starts a new term while a majority of its voters are in that of a leader."""
+    """No node starts a new term while a majority of a leader's voters are in its term."""
     latest = max((each.term for each in before if each), default=0)
     there = {each.node for each in before if each and each.term == latest}
     led = any(

@@ -1,17 +1,17 @@
-"""What happens in a partition that cuts the leader of a replicated log off from most nodes."""
+"""Properties of a partition that leaves the leader of a replicated log in a minority."""
 
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Property, Subject, always, reachable
 
-Replicas = tuple[RaftReplica | None, ...]  # None are witnesses, which have no data
+Replicas = tuple[RaftReplica | None, ...]  # None is a witness, which stores no data
 
 
 def cut_off_write(reached: int) -> Property:
-    """Return what happens first, if the leader is one of ``reached`` nodes."""
+    """Return the property that a leader in a minority of ``reached`` nodes cannot commit."""
 
     @reachable(Subject.NODES)
     def a_write_is_stuck(replicas: Replicas) -> bool:
-        """All whom a leader reaches have stored its write, and it is not committed."""
+        """Every node that the leader reaches has stored its write, which is not committed."""
         return any(
             each
             and each.progress is not None
@@ -32,7 +32,7 @@ def two_leaders(replicas: Replicas) -> bool:
 
 @reachable(Subject.NODES)
 def majority_side_commits(replicas: Replicas) -> bool:
-    """Two nodes lead, with different writes, and the later one has committed its own."""
+    """Two leaders have different writes, and the one of the later term has committed."""
     match sorted((each for each in replicas if each and each.leads), key=lambda r: r.term):
         case [old, new]:
             return bool(old.log and new.commit) and old.log[0].command != new.log[0].command
@@ -50,6 +50,6 @@ def one_history(replicas: Replicas) -> bool:
 
 @always(Subject.PAIR)
 def commits_agree(one: RaftReplica, other: RaftReplica) -> bool:
-    """Two nodes have committed the same, as far as both have."""
+    """The committed prefixes of any two logs agree."""
     both = min(one.commit, other.commit)
     return one.log[:both] == other.log[:both]

@@ -1,4 +1,4 @@
-"""A replicated log: what every protocol that keeps one must show, whatever it is made of.
+"""Properties shared by all protocols that replicate a log.
 
 The state machine approach: Fred Schneider, "Implementing Fault-Tolerant Services Using the State
 Machine Approach", ACM Computing Surveys 22(4), 1990. The names are those of Ongaro and Ousterhout,
@@ -25,7 +25,7 @@ from paxiom.spec.property import (
 
 @dataclass(frozen=True, slots=True)
 class Committed:
-    """``entry`` is committed at ``index``, and was first known to be in ``term``."""
+    """``entry`` is committed at ``index``; ``term`` is the earliest term it was applied in."""
 
     index: int
     entry: Hashable
@@ -50,7 +50,7 @@ class LoggedCalls(Calls):
 
 @dataclass(frozen=True, slots=True)
 class LogHistory:
-    """All leaders, commands requested and entries applied so far, by nodes that crashed too."""
+    """All leaders, requested commands and applied entries, including those of crashed nodes."""
 
     leaders: frozenset[tuple[int, Hashable]] = frozenset()  # term, node
     proposed: frozenset[Hashable] = frozenset()
@@ -62,25 +62,25 @@ class LogHistory:
         return replace(self, leaders=self.leaders | {(term, node)})
 
     def propose(self, command: Hashable) -> "LogHistory":
-        """Record a command that a leader took up."""
+        """Record a command that a leader accepted."""
         return replace(self, proposed=self.proposed | {command})
 
     def apply(self, index: int, entry: Hashable, term: int) -> "LogHistory":
-        """Record an entry applied; of one applied before keep the lowest term."""
+        """Record an applied entry, keeping the lowest term in which it was applied."""
         same = {each for each in self.committed if (each.index, each.entry) == (index, entry)}
         lowest = min([term, *(each.term for each in same)])
         return replace(self, committed=self.committed - same | {Committed(index, entry, lowest)})
 
 
-def _applied_apart(history: LogHistory) -> Explanation:
+def _conflicting_entries(history: LogHistory) -> Explanation:
     count = Counter(each.index for each in history.committed)
     index = min(at for at, entries in count.items() if entries > 1)
     both = sorted((each for each in history.committed if each.index == index), key=str)
     names = " and ".join("a no-op" if c.entry is None else str(c.entry) for c in both)
-    return Explanation(f"At index {index} were applied: {names}.", (*both,))
+    return Explanation(f"Applied at index {index}: {names}.", (*both,))
 
 
-@always(Subject.HISTORY, explain=_applied_apart)
+@always(Subject.HISTORY, explain=_conflicting_entries)
 def state_machine_safety(history: LogHistory) -> bool:
     """No two nodes ever apply different entries at the same index."""
     applied = {(each.index, each.entry) for each in history.committed}
@@ -104,14 +104,14 @@ def applied_in_order(history: LogHistory | LoggedCalls) -> bool:
     return history.misapplied is None
 
 
-def _not_asked_for(history: LogHistory) -> Explanation:
+def _not_requested(history: LogHistory) -> Explanation:
     known = history.proposed | {None}
-    strange = sorted((each for each in history.committed if each.entry not in known), key=str)
-    names = (f"{'a no-op' if c.entry is None else c.entry} at index {c.index}" for c in strange)
-    return Explanation(f"Applied: {', '.join(names)}.", (*strange,))
+    unexpected = sorted((each for each in history.committed if each.entry not in known), key=str)
+    names = (f"{'a no-op' if c.entry is None else c.entry} at index {c.index}" for c in unexpected)
+    return Explanation(f"Applied: {', '.join(names)}.", (*unexpected,))
 
 
-@always(Subject.HISTORY, explain=_not_asked_for)
+@always(Subject.HISTORY, explain=_not_requested)
 def applied_was_requested(history: LogHistory) -> bool:
     """Every command applied was requested by a client, or is a no-op."""
     return {each.entry for each in history.committed} <= history.proposed | {None}
@@ -129,7 +129,7 @@ def some_commit(history: LogHistory) -> bool:
     return bool(history.committed)
 
 
-# --- what a node shows --------------------------------------------------------------------------
+# --- observations ---------------------------------------------------------------------------------
 
 
 Log = tuple[Hashable, ...]
@@ -157,7 +157,7 @@ def has(replica: LogReplica, committed: Committed) -> bool:
     return replica.log[committed.index - 1 : committed.index] == (committed.entry,)
 
 
-Names = tuple[Hashable, ...]  # of the nodes that a property was asked about
+Names = tuple[Hashable, ...]  # the nodes that a property was evaluated on
 
 
 def entry_at(log: Log, index: int) -> str:
@@ -171,12 +171,12 @@ def first_difference(one: Log, other: Log) -> int:
     return next((at for at, (a, b) in pairs if a != b), min(len(one), len(other)) + 1)
 
 
-# --- what must happen at last -------------------------------------------------------------------
+# --- liveness -------------------------------------------------------------------------------------
 
 
 @always_eventually(Subject.NODES)
 def a_leader_commits_its_log(replicas: tuple[LogReplica | None, ...]) -> bool:
-    """Some node leads, and has committed its whole log."""
+    """Some leader has committed its entire log."""
     return any(each and each.leads and each.commit == len(each.log) for each in replicas)
 
 
@@ -184,7 +184,7 @@ def a_leader_commits_its_log(replicas: tuple[LogReplica | None, ...]) -> bool:
 def no_leader_is_disrupted(
     before: tuple[LogReplica | None, ...], after: tuple[LogReplica | None, ...]
 ) -> bool:
-    """Nobody starts a new term while most nodes are in that of a leader."""
+    """No node starts a new term while a majority is in a leader's term."""
     terms = [replica.term for replica in before if replica]
     latest = max(terms, default=0)
     led = any(replica and replica.leads and replica.term == latest for replica in before)
@@ -197,7 +197,7 @@ def no_leader_is_disrupted(
 def a_leader_keeps_its_term(
     before: tuple[LogReplica | None, ...], after: tuple[LogReplica | None, ...]
 ) -> bool:
-    """A leader hears of no higher term while most nodes are in its own."""
+    """A leader stays in its term while a majority is in that term."""
     terms = [replica.term for replica in before if replica]
     return all(
         now is None or now.term == was.term
@@ -208,14 +208,14 @@ def a_leader_keeps_its_term(
 
 @eventually_always(Subject.NODES)
 def one_leader_stays(replicas: tuple[LogReplica | None, ...]) -> bool:
-    """From some time on, a node leads in the latest term, for good."""
+    """Eventually, the latest term always has a leader."""
     latest = max((each.term for each in replicas if each), default=0)
     return any(each and each.leads and each.term == latest for each in replicas)
 
 
 @always(Subject.NODES)
 def terms_stay_together(replicas: tuple[LogReplica | None, ...]) -> bool:
-    """Most nodes are at most one term behind the latest."""
+    """A majority is at most one term behind the latest."""
     latest = max((each.term for each in replicas if each), default=0)
     return 2 * sum(each is None or each.term >= latest - 1 for each in replicas) > len(replicas)
 
@@ -301,18 +301,18 @@ def _not_stored(
 
 @always(Subject.ALL, explain=_not_stored)
 def durability(replicas: tuple[LogReplica | None, ...], history: LogHistory) -> bool:
-    """A committed entry is never lost: a majority of nodes has it, or is down meanwhile."""
+    """Every committed entry is stored by a majority, counting nodes that are down."""
     return all(
         2 * sum(r is None or has(r, each) for r in replicas) > len(replicas)
         for each in history.committed
     )
 
 
-# --- nothing goes back --------------------------------------------------------------------------
+# --- monotonicity ---------------------------------------------------------------------------------
 
 
-def _back(what: str, called: str) -> Callable[[Names, LogReplica, LogReplica], Explanation]:
-    """Explain a number that went back."""
+def _decreased(what: str, called: str) -> Callable[[Names, LogReplica, LogReplica], Explanation]:
+    """Return a function that explains a decrease of an attribute."""
 
     def explain(names: Names, before: LogReplica, after: LogReplica) -> Explanation:
         values = getattr(before, what), getattr(after, what)
@@ -321,15 +321,15 @@ def _back(what: str, called: str) -> Callable[[Names, LogReplica, LogReplica], E
     return explain
 
 
-@step(Subject.NODE, explain=_back("term", "term"))
+@step(Subject.NODE, explain=_decreased("term", "term"))
 def monotone_term(before: LogReplica | None, after: LogReplica | None) -> bool:
-    """A node's term never goes back while it runs."""
+    """A node's term never decreases between crashes."""
     return before is None or after is None or before.term <= after.term
 
 
-@step(Subject.NODE, explain=_back("commit", "commit index"))
+@step(Subject.NODE, explain=_decreased("commit", "commit index"))
 def monotone_commit(before: LogReplica | None, after: LogReplica | None) -> bool:
-    """A node's commit index never goes back while it runs."""
+    """A node's commit index never decreases between crashes."""
     return before is None or after is None or before.commit <= after.commit
 
 

@@ -1,7 +1,7 @@
-"""Replicated services: replicas agree, and requests take effect once, however often they are sent.
+"""Replicated services: replicas agree, and retried requests take effect exactly once.
 
 After Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, chapter
-6. The service is a :class:`Queue`, whose state and answers show all that has been applied.
+6. The service is a :class:`Queue`, whose state and responses reveal every operation applied.
 """
 
 from collections.abc import Hashable
@@ -10,12 +10,12 @@ from dataclasses import dataclass
 from paxiom.spec.properties.linearizability import Calls
 from paxiom.spec.property import Explanation, Subject, always, reachable
 
-Names = tuple[Hashable, ...]  # of the nodes that a property was asked about
+Names = tuple[Hashable, ...]  # the nodes that a property was evaluated on
 
 
 @dataclass(frozen=True, slots=True)
 class Queue:
-    """An object that keeps all operations in their order, and returns the place of each."""
+    """A service that appends each operation to a queue and returns its position."""
 
     initial: Hashable = ()
 
@@ -38,7 +38,7 @@ class Sent:
 class ServiceReplica:
     """The observation of a node: the ``state`` of its service after ``index`` log entries.
 
-    ``requests`` are those among the entries; ``queue`` has the operations that took effect.
+    ``requests`` lists the requests in those entries, and ``queue`` the operations that took effect.
     """
 
     index: int
@@ -71,34 +71,34 @@ def _without_effect(names: Names, replica: ServiceReplica) -> Explanation:
 
 @always(Subject.NODE, explain=_without_effect)
 def latest_takes_effect(replica: ServiceReplica) -> bool:
-    """The latest request of each client takes effect, whatever became of earlier ones."""
+    """Each client's latest request takes effect, even if earlier ones did not."""
     return {each.operation for each in latest(replica)} <= set(replica.queue)
 
 
-def _copies_differ(names: Names, one: ServiceReplica, other: ServiceReplica) -> Explanation:
+def _replicas_differ(names: Names, one: ServiceReplica, other: ServiceReplica) -> Explanation:
     return Explanation(
         f"After {one.index} log entries the service is {one.state} at {names[0]} and {other.state} "
         f"at {names[1]}."
     )
 
 
-@always(Subject.PAIR, explain=_copies_differ)
+@always(Subject.PAIR, explain=_replicas_differ)
 def replicas_agree(one: ServiceReplica, other: ServiceReplica) -> bool:
-    """Two copies that have applied the log up to the same index are equal."""
+    """Two replicas with the same applied index have the same state."""
     return one.index != other.index or one.state == other.state
 
 
-def _answered_otherwise(calls: Calls) -> Explanation:
+def _responses_differ(calls: Calls) -> Explanation:
     request, own = min((each for each in calls.of if len(each[1]) > 1), key=str)
     values = [str(call.result.value) for call in own if call.result]
     return Explanation(f"{request} was answered {' and then '.join(values)}.")
 
 
-@always(Subject.HISTORY, explain=_answered_otherwise)
+@always(Subject.HISTORY, explain=_responses_differ)
 def retry_gets_same_response(calls: Calls) -> bool:
-    """A request that is sent again gets the answer of the first time.
+    """A retried request gets the original response.
 
-    The history has another call of a request for each further answer.
+    The history records an extra call for each response that differs from the first.
     """
     return all(len(own) == 1 for _, own in calls.of)
 
@@ -111,5 +111,5 @@ def some_duplicate_request(replica: ServiceReplica) -> bool:
 
 @reachable(Subject.NODE)
 def some_session_expires(replica: ServiceReplica) -> bool:
-    """The session of a client has expired when its latest request is applied."""
+    """A client's session expires before its latest request is applied."""
     return not latest_takes_effect(replica)

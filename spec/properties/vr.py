@@ -1,8 +1,8 @@
-"""Viewstamped Replication's properties: those of any log, and what views add to them.
+"""Viewstamped Replication's properties: those of any replicated log, plus views.
 
-After Liskov and Cowling, "Viewstamped Replication Revisited", MIT-CSAIL-TR-2012-021 (2012),
-section 8. Terms are views here, leaders primaries. The log of a view has no stamps: a replica has
-the log of the last view in which its status was normal.
+After Liskov and Cowling, "Viewstamped Replication Revisited", MIT-CSAIL-TR-2012-021 (2012), section
+8. Views correspond to terms, and primaries to leaders. Entries carry no view number: a replica's
+log belongs to the last view in which its status was normal.
 """
 
 from dataclasses import dataclass
@@ -43,11 +43,11 @@ class VrReplica(replication.LogReplica):
 
     @property
     def leads(self) -> bool:
-        """Whether it is the primary of its view, which has begun."""
+        """Whether it is the primary of a view that has started."""
         return self.primary
 
 
-def _logs_part(names: Names, one: VrReplica, other: VrReplica) -> Explanation:
+def _logs_diverge(names: Names, one: VrReplica, other: VrReplica) -> Explanation:
     at = first_difference(one.log, other.log)
     return Explanation(
         f"In view {one.normal}, {names[0]} has {entry_at(one.log, at)} at index {at}, and "
@@ -55,9 +55,9 @@ def _logs_part(names: Names, one: VrReplica, other: VrReplica) -> Explanation:
     )
 
 
-@always(Subject.PAIR, explain=_logs_part)
+@always(Subject.PAIR, explain=_logs_diverge)
 def one_log_in_a_view(one: VrReplica, other: VrReplica) -> bool:
-    """Of two logs of the same view, one continues the other."""
+    """Of two logs of the same view, one is a prefix of the other."""
     common = min(len(one.log), len(other.log))
     return one.normal != other.normal or one.log[:common] == other.log[:common]
 
@@ -84,7 +84,7 @@ def a_commit_in_a_later_view(history: LogHistory) -> bool:
 
 @reachable(Subject.NODE_AND_HISTORY)
 def a_log_is_carried(replica: VrReplica, history: LogHistory) -> bool:
-    """A primary has what was committed in an earlier view."""
+    """A primary has an entry that was committed in an earlier view."""
     earlier = (each for each in history.committed if each.term < replica.term)
     return replica.leads and any(has(replica, each) for each in earlier)
 

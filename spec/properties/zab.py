@@ -1,10 +1,10 @@
-"""Zab's properties: transactions are delivered in one order, which is that of their primaries.
+"""Zab's properties: transactions are delivered in a total order that respects primary order.
 
 After Junqueira, Reed and Serafini, "Zab: High-performance broadcast for primary-backup systems",
-DSN 2011, which asks for integrity, total order, agreement, and local primary order, global primary
-order and primary integrity. What is delivered at an index is committed there in a history of
-``replicated_log``, whose terms are epochs; total order and agreement are that no two
-nodes ever deliver different transactions at an index, and none skips one.
+DSN 2011, which requires integrity, total order, agreement, local primary order, global primary
+order and primary integrity. Deliveries are recorded as commits in the history of
+:mod:`.replicated_log`, with epochs as terms. Total order and agreement then mean that no two nodes
+ever deliver different transactions at an index, and none skips one.
 """
 
 from collections import Counter
@@ -36,7 +36,7 @@ from paxiom.spec.property import Explanation, Subject, always, always_eventually
 
 @dataclass(frozen=True, slots=True)
 class Transaction:
-    """A transaction: its zxid, which is its primary's epoch and a counter, and what it does."""
+    """A command with its zxid: the primary's epoch and a counter."""
 
     epoch: int
     counter: int
@@ -44,7 +44,7 @@ class Transaction:
 
     @property
     def zxid(self) -> tuple[int, int]:
-        """Its name."""
+        """The transaction ID."""
         return self.epoch, self.counter
 
     def __str__(self) -> str:
@@ -56,10 +56,10 @@ History = tuple[Transaction, ...]
 
 @dataclass(frozen=True, slots=True)
 class ZabReplica(replication.LogReplica):
-    """The observation of a node; its term is the epoch that it joined, its log that history.
+    """The observation of a node: ``term`` is its current epoch, and ``log`` its history.
 
-    What is committed it delivers at once. It is ``primary`` of the epoch joined, or is about to be,
-    once it has chosen the history of it.
+    A node delivers transactions as soon as they commit. ``primary`` is set once the prospective
+    leader has selected the epoch's initial history.
     """
 
     era: ClassVar[str] = "epoch"
@@ -75,11 +75,11 @@ class ZabReplica(replication.LogReplica):
 
     @property
     def delivery(self) -> History:
-        """What it has delivered, in order."""
+        """The delivered transactions, in order."""
         return self.log[: self.applied]
 
 
-# --- what the paper asks for ----------------------------------------------------------------------
+# --- the paper's properties -----------------------------------------------------------------------
 
 
 def _transaction(committed: Committed) -> Transaction:
@@ -88,9 +88,9 @@ def _transaction(committed: Committed) -> Transaction:
 
 
 def _not_broadcast(past: Past) -> Explanation:
-    strange = [each for each in past.committed if not _was_broadcast(past, each)]
-    names = ", ".join(f"{each.entry} at index {each.index}" for each in sorted(strange, key=str))
-    return Explanation(f"Delivered, and broadcast by no primary: {names}.", (*strange,))
+    unexpected = [each for each in past.committed if not _was_broadcast(past, each)]
+    names = ", ".join(f"{each.entry} at index {each.index}" for each in sorted(unexpected, key=str))
+    return Explanation(f"Delivered, and broadcast by no primary: {names}.", (*unexpected,))
 
 
 def _was_broadcast(past: Past, committed: Committed) -> bool:
@@ -106,7 +106,7 @@ def integrity(past: Past) -> bool:
 
 
 def _counters(replica: ZabReplica) -> dict[int, list[int]]:
-    """Read which transactions of each epoch were delivered, in order."""
+    """Map each epoch to the counters of its delivered transactions, in order."""
     found: dict[int, list[int]] = {}
     for each in replica.delivery:
         found.setdefault(each.epoch, []).append(each.counter)
@@ -126,7 +126,7 @@ def _out_of_order(names: Names, replica: ZabReplica) -> Explanation:
 
 @always(Subject.NODE, explain=_out_of_order)
 def local_primary_order(replica: ZabReplica) -> bool:
-    """Of a primary's transactions a node delivers none before all those broadcast before it."""
+    """A node delivers each primary's transactions in broadcast order, without gaps."""
     return all(map(_in_order, _counters(replica).values()))
 
 
@@ -138,13 +138,13 @@ def _epochs_back(names: Names, replica: ZabReplica) -> Explanation:
 
 @always(Subject.NODE, explain=_epochs_back)
 def global_primary_order(replica: ZabReplica) -> bool:
-    """A node delivers the transactions of a primary after those of primaries before it."""
+    """A node delivers the transactions of earlier primaries first."""
     epochs = [each.epoch for each in replica.delivery]
     return epochs == sorted(epochs)
 
 
 def _inherited(replica: ZabReplica) -> int:
-    """Count what precedes the first transaction of its own epoch; of all, if there is none."""
+    """Return the length of the history that precedes the replica's own epoch."""
     own = (at for at, each in enumerate(replica.log) if each.epoch == replica.term)
     return next(own, len(replica.log))
 
@@ -154,7 +154,7 @@ def _has_broadcast(replica: ZabReplica) -> bool:
 
 
 def _missed(replica: ZabReplica, past: Past) -> list[Committed]:
-    """List what of lower epochs was delivered, and not by this primary before it broadcast."""
+    """Return the deliveries of earlier epochs that this primary missed before it broadcast."""
     begun = replica.log[: min(_inherited(replica), replica.applied)]
     return [
         each
@@ -181,13 +181,13 @@ def _broadcast_too_early(names: Names, replica: ZabReplica, past: Past) -> Expla
 
 @always(Subject.NODE_AND_HISTORY, explain=_broadcast_too_early)
 def primary_integrity(replica: ZabReplica, past: Past) -> bool:
-    """A primary delivers all that is delivered of lower epochs, before it broadcasts."""
+    """Before it broadcasts, a primary delivers every transaction delivered from earlier epochs."""
     return not _has_broadcast(replica) or (
         replica.applied >= _inherited(replica) and not _missed(replica, past)
     )
 
 
-# --- what it rests on -----------------------------------------------------------------------------
+# --- supporting invariants ------------------------------------------------------------------------
 
 
 def _last_common(one: ZabReplica, other: ZabReplica) -> int:
@@ -225,15 +225,15 @@ def joined_was_promised(replica: ZabReplica) -> bool:
     return replica.term <= replica.promised
 
 
-def _unpromised(names: Names, before: ZabReplica, after: ZabReplica) -> Explanation:
+def _promise_decreased(names: Names, before: ZabReplica, after: ZabReplica) -> Explanation:
     return Explanation(
         f"{names[0]} had promised epoch {before.promised}, and now {after.promised}."
     )
 
 
-@step(Subject.NODE, explain=_unpromised)
+@step(Subject.NODE, explain=_promise_decreased)
 def monotone_promise(before: ZabReplica | None, after: ZabReplica | None) -> bool:
-    """The epoch that a node has promised never goes back while it runs."""
+    """A node's promised epoch never decreases between crashes."""
     return before is None or after is None or before.promised <= after.promised
 
 
@@ -259,7 +259,7 @@ SAFETY = (
 )
 
 
-# --- what must be possible ------------------------------------------------------------------------
+# --- reachability and liveness --------------------------------------------------------------------
 
 
 @reachable(Subject.HISTORY)
@@ -276,7 +276,7 @@ def history_carried_over(replica: ZabReplica) -> bool:
 
 @always_eventually(Subject.NODES)
 def an_epoch_begins(replicas: tuple[ZabReplica | None, ...]) -> bool:
-    """A majority has joined an epoch, whose primary has delivered all that precedes it."""
+    """A majority has joined an epoch whose primary has committed its entire history."""
     joined = Counter(each.term for each in replicas if each)
     return any(
         each
@@ -287,4 +287,4 @@ def an_epoch_begins(replicas: tuple[ZabReplica | None, ...]) -> bool:
     )
 
 
-LATER = (delivered_in_a_later_epoch, history_carried_over)  # where there are two epochs
+LATER = (delivered_in_a_later_epoch, history_carried_over)  # reachable with two epochs

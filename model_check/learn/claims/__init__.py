@@ -1,8 +1,8 @@
-"""What is said about consensus, with a verdict and the command that shows it.
+"""Common claims about consensus, each with a verdict and a command that demonstrates it.
 
-The claims are in the TOML files of this folder, one for each topic. Their evidence is like an
-experiment: ``run`` shows that the verdict is right, and ``unlike``, which differs from it in what
-matters, that it could have been wrong.
+The claims are in this package's TOML files, one per topic. Each is a controlled experiment: ``run``
+demonstrates the verdict, and ``control``, which differs in the relevant respect, shows that the
+outcome could have been different.
 """
 
 from enum import StrEnum
@@ -27,30 +27,30 @@ class ClaimVerdict(StrEnum):
 
 
 class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A sentence that many repeat."""
+    """A common statement about consensus, with its verdict and evidence."""
 
     number: int
-    """Never changes, and is never used again."""
+    """A stable identifier, never reused."""
     statement: str
     verdict: ClaimVerdict
     why: str
-    """The reason; of what is true if, first the condition; of what is false, what is right."""
+    """The reason. It starts with the condition of a "true if", or corrects a false claim."""
     tutorial: str = ""
-    """Where the tutorial says so; empty if it does not."""
+    """Where the tutorial makes the claim, if it does."""
     source: str = ""
     """Where to read more."""
     run: str
     """The evidence: a command, without ``paxiom``."""
     shows: str
-    """What the evidence prints, among others."""
+    """A substring of the output of ``run``."""
     control: str = ""
-    """A command that differs from it in what matters; empty if the evidence has both."""
+    """The control experiment; empty if the output of ``run`` includes it."""
     control_output: str
-    """What that shows."""
+    """A substring of the control's output."""
 
     @property
     def scope(self) -> str:
-        """How far the evidence reaches."""
+        """The cases that the evidence covers."""
         if self.shows.startswith(("HOLDS", "UNREACHED")):
             return EVERY
         return SCOPES.get(self.run.removeprefix("learn ").split()[0], "a run")
@@ -63,14 +63,14 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
 
 class Topic(Struct, frozen=True, forbid_unknown_fields=True):
-    """Claims about one thing."""
+    """The claims on one subject."""
 
     title: str
     claims: tuple[Claim, ...]
 
 
 class ClaimError(UserError):
-    """A file of claims is wrong, or there is no such claim."""
+    """A claims file is malformed, or no claim matches."""
 
 
 def read(path: Path) -> Topic:
@@ -89,7 +89,7 @@ def topics() -> tuple[Topic, ...]:
 
 
 def find(words: str) -> tuple[Topic, ...]:
-    """Return the claims with these words in the sentence, in the reason or in where it is said."""
+    """Return the claims whose statement, reason or tutorial reference contains ``words``."""
     wanted = words.casefold()
     found = []
     for topic in topics():
@@ -99,7 +99,7 @@ def find(words: str) -> tuple[Topic, ...]:
             found.append(Topic(topic.title, claims))
     if not found:
         raise ClaimError(
-            f"no claim says {words!r}: try another word; paxiom learn claims lists all"
+            f"no claim mentions {words!r}: try another word; paxiom learn claims lists all"
         )
     return tuple(found)
 

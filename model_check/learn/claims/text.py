@@ -13,14 +13,14 @@ def topics_lines(topics: Iterable[Topic], width: int) -> Iterator[Text]:
     for topic in topics:
         yield Text(topic.title, HEAD)
         for claim in topic.claims:
-            yield from _said(claim, width)
+            yield from _statement_lines(claim, width)
         yield Text()
     yield from hang("", "paxiom learn claims NUMBER runs the evidence.", width)
 
 
 def claim_lines(claim: Claim, width: int) -> Iterator[Text]:
     """Show a claim and its evidence."""
-    yield from _said(claim, width)
+    yield from _statement_lines(claim, width)
     yield Text()
     facts = {
         "tutorial": claim.tutorial,
@@ -33,6 +33,6 @@ def claim_lines(claim: Claim, width: int) -> Iterator[Text]:
             yield from row(label, text, width)
 
 
-def _said(claim: Claim, width: int) -> Iterator[Text]:
+def _statement_lines(claim: Claim, width: int) -> Iterator[Text]:
     yield from hang(Text(f"{claim.number:>5}  ", HEAD), claim.statement, width)
     yield from hang(" " * 7, Text(claim.answer, DIM), width)

@@ -1,1 +1,1 @@
-"""Protocols side by side: delays, messages, and how many nodes may stop."""
+"""Protocols side by side: message delays, message counts and fault tolerance."""

@@ -1,11 +1,11 @@
-"""How many nodes may stop so that the others can still decide, by exploring.
+"""Check by state-space search how many crash-stop failures a protocol tolerates.
 
-From every state that a search reaches within bounds, with at most f nodes stopped at any moment, a
-run to a decision is tried: messages in flight are delayed, or lost, and the running nodes stand for
-leader, time out and receive requests in turn. No bound limits that run.
+From every state reachable within the bounds with at most f crashed nodes, the check tries to
+construct an execution that decides: messages in flight are delayed or lost, and the remaining nodes
+take turns to campaign, time out and receive requests. The bounds do not apply to that execution.
 
-Messages in flight may be delayed where channels keep no order. Where they do, as in Zab, they must
-be lost: channels may be closed and opened again, so the model lets any message be lost.
+Unordered channels may delay messages in flight. FIFO channels, as in Zab, must lose them instead;
+since connections can be closed and reopened, the model allows any message to be lost.
 """
 
 from collections.abc import Hashable, Iterator, Sequence
@@ -32,14 +32,14 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.targets.search import SearchOptions, search
 from paxiom.spec.property import Property, Subject, always
 
-TURNS = 2  # of each node: the first may only bring it up to date
-MAX_STATES = 20_000  # after a state from which no run decided
+TURNS = 2  # per node; the first turn may only bring it up to date
+MAX_STATES = 20_000  # limit of the search that confirms that a state is stuck
 
 
 class ToleranceRecord(Struct, frozen=True, kw_only=True):
-    """Whether the running nodes can always decide, within bounds.
+    """Whether the correct nodes can always decide, within bounds.
 
-    If the nodes that fail may lie, whether the others keep the properties of the protocol.
+    For Byzantine faults: whether the protocol's safety properties hold.
     """
 
     nodes: int
@@ -47,11 +47,11 @@ class ToleranceRecord(Struct, frozen=True, kw_only=True):
     is_byzantine: bool
     bounds: list[str]
     verdict: Verdict
-    expected: Verdict  # from runs in which these nodes are down from the start
+    expected: Verdict  # measured with the faulty nodes down from the start
     stopped: str | None
     states: int
     symmetry: int
-    steps: int | None  # to a state from which no run decides
+    steps: int | None  # length of the counterexample
 
 
 def explore_tolerance(
@@ -61,7 +61,7 @@ def explore_tolerance(
     how: SearchOptions,
     watch: Watch,
 ) -> dict[str, list[ToleranceRecord]]:
-    """Explore how many stops each protocol survives, for 1 to ``faults`` of them, until Ctrl-C.
+    """Check each protocol's tolerance of 1 to ``faults`` failures; stop early on Ctrl-C.
 
     ``rounds`` is the number of ballots, terms or views.
     """
@@ -77,7 +77,7 @@ def explore_tolerance(
 def _models(
     protocols: Sequence[ProtocolRecord], faults: int, rounds: int
 ) -> Iterator[tuple[str, Model]]:
-    """Yield the fewest nodes for a number of stops, also with one more stop, and one node fewer."""
+    """Yield, for each f, the minimal cluster, one with f + 1 faults, and one a node short."""
     for protocol in protocols:
         make = PROTOCOLS[protocol.name].model
         for most, fewest in enumerate(protocol.nodes_for_faults[:faults], 1):
@@ -98,7 +98,7 @@ def check_tolerance(
     """
     nodes, stops = len(model.nodes), model.faults.crash_stops or model.faults.byzantine
     if not entry.is_byzantine:
-        model = _asking_for_decisions(entry, model)
+        model = _with_decision_property(entry, model)
     result = search(model, how, watch)
     verdict, stopped = result.verdict, result.stopped
     if (
@@ -106,7 +106,7 @@ def check_tolerance(
         and not entry.is_byzantine
         and not _is_stuck(entry, model, result.violation.trace)
     ):
-        verdict, stopped = Verdict.INCOMPLETE, "a run to a decision was neither found nor excluded"
+        verdict, stopped = Verdict.INCOMPLETE, "a deciding execution was neither found nor excluded"
     return ToleranceRecord(
         nodes=nodes,
         stops=stops,
@@ -121,7 +121,7 @@ def check_tolerance(
     )
 
 
-def _asking_for_decisions(entry: ComparedProtocol, model: Model) -> Model:
+def _with_decision_property(entry: ComparedProtocol, model: Model) -> Model:
     """Return a model whose only property is that the running nodes can decide."""
     return replace(
         model,
@@ -132,7 +132,7 @@ def _asking_for_decisions(entry: ComparedProtocol, model: Model) -> Model:
 
 
 def _is_stuck(entry: ComparedProtocol, model: Model, trace: Trace) -> bool:
-    """Whether nothing is decided in any state that follows the trace, within bounds."""
+    """Whether no decision is reachable from the end of ``trace``, within bounds."""
     last = trace.steps[-1].target if trace.steps else trace.initial
     assert last is not None, "a state is violated, not a step"
     undecided = replace(model, monitor=Decisions(entry.done), properties=(nothing_is_decided,))
@@ -142,7 +142,7 @@ def _is_stuck(entry: ComparedProtocol, model: Model, trace: Trace) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Decisions(Monitor):
-    """Records whether an effect that announces a decision was carried out."""
+    """Records whether a node has emitted the effect that announces a decision."""
 
     announces: type[Effect]
 
@@ -180,7 +180,7 @@ def _can_decide(entry: ComparedProtocol, nodes: Nodes) -> Property:
 
 
 def _decides(entry: ComparedProtocol, rounds: Lockstep) -> bool:
-    """Send a request to all nodes; and again after each has tried to lead, or a timer has fired."""
+    """Try to reach a decision: submit requests, retrying after each campaign or timeout."""
     up = tuple(rounds.states)
 
     def request() -> bool:

@@ -1,4 +1,4 @@
-"""Measure the protocols: what a value and a new leader cost, and how many nodes may stop."""
+"""Measure each protocol's fault tolerance, and the cost of a decision and of an election."""
 
 import re
 from collections.abc import Callable, Iterable, Mapping
@@ -9,7 +9,7 @@ from msgspec import Struct
 from paxiom.model_check.learn.comparison.protocols import PROTOCOLS, ComparedProtocol
 from paxiom.model_check.learn.comparison.rounds import Measurement
 
-SIZES = range(3, 16)  # nodes that figures are measured for
+SIZES = range(3, 16)  # cluster sizes to measure
 MAX_FAULTS = 3
 
 
@@ -27,13 +27,13 @@ class ProtocolRecord(Struct, frozen=True, kw_only=True):
     fault: str
     nodes_for_faults: list[int | None]  # the fewest nodes for 1, 2 and 3 faults
     value: Cost
-    leader: Cost | None  # of electing one, if there is any
-    change: Cost | None  # from a lost leader to the next value
+    leader: Cost | None  # an election, if the protocol has leaders
+    change: Cost | None  # failover: from a leader's crash to the next decision
     concepts: Mapping[str, str]
 
 
 def polynomial(points: Mapping[int, int]) -> str:
-    """Write the quadratic polynomial through all points as in "n²+3n-7"; "irregular" if none is."""
+    """Format the quadratic through all points, as in "n²+3n-7", or return "irregular"."""
     numbers, counts = list(points), list(points.values())
     factors = np.polyfit(numbers, counts, 2).round(6)
     if not np.allclose(np.polyval(factors, numbers), counts):

@@ -31,7 +31,7 @@ from paxiom.model_check.protocols.zab.model import zab as zab_model
 
 Nodes = tuple[NodeId, ...]
 Timers = Mapping[NodeId, Any]
-# Channels that keep their order, and lose their messages when they are closed and opened again.
+# FIFO connections that lose their messages when they are reopened.
 CLOSING = Network(delivery=Delivery.FIFO, lossy=True)
 
 
@@ -43,17 +43,17 @@ class ComparedProtocol:
     """A protocol to be measured, and to be explored if it has a ``model``.
 
     ``leading`` returns the timers that running nodes must fire for one of them to become leader.
-    ``first_leads`` is set if the first node leads from the start, and ``unasked`` if it then needs
-    no request to propose a value.
+    ``first_leads`` is set if the first node leads from the start, and ``unasked`` if it proposes a
+    value without a client request.
     """
 
     make: Callable[[Nodes], Protocol[Any, Any]]
-    done: type[Effect]  # shows a decision at the node that took the request
+    done: type[Effect]  # announces a decision where the request arrived
     ask: Callable[[int], Any] = lambda number: Value(f"v{number}")  # the request of a client
     leading: Callable[[NodeId, Nodes], Timers] | None = None
     first_leads: bool = False
     unasked: bool = False
-    model: Callable[[int, int, Faults], Model] | None = None  # of nodes, and ballots or terms
+    model: Callable[[int, int, Faults], Model] | None = None  # (nodes, rounds, faults)
     fault: str = "crash"
     concepts: Mapping[str, str]
 
@@ -73,9 +73,10 @@ class ComparedProtocol:
         return rounds.request(node_ids(count)[0], self.ask(1), self.done)
 
     def change(self, count: int) -> Measurement:
-        """Stop the leader after a value; the second node becomes leader and decides another one.
+        """Measure failover: crash the leader, elect the second node, and decide another value.
 
-        Counted from when the others notice. The request comes as soon as the second node leads.
+        Counting starts when the failure is detected. The request arrives as soon as the new leader
+        is elected.
         """
         assert self.leading is not None, "there is no leader to be lost"
         first, second, *_ = names = node_ids(count)
@@ -88,7 +89,7 @@ class ComparedProtocol:
     def tolerated_faults(self, count: int) -> int:
         """Return the largest number of nodes that may be down while the others still decide.
 
-        Of those that may be Byzantine, no more than the protocol is designed for.
+        For a Byzantine protocol, the result is capped at the number it is designed to tolerate.
         """
         decided = [self.value(count, down).delays is not None for down in range(count)]
         most = decided.index(False) - 1 if False in decided else count - 1

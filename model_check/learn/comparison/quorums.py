@@ -1,6 +1,6 @@
-"""Quorum systems side by side: whether quorums intersect, and how many nodes may stop.
+"""Quorum systems side by side: intersection and fault tolerance.
 
-All figures are counted, by trying every set of nodes; none comes from a formula.
+All figures come from enumerating every set of nodes, not from formulas.
 """
 
 from collections.abc import Callable, Mapping
@@ -21,11 +21,11 @@ from paxiom.impl.quorum import (
 )
 
 Nodes = tuple[NodeId, ...]
-MAX_NODES = 9  # nodes, beyond which trying every set takes long
+MAX_NODES = 9  # enumerating all sets of more nodes is slow
 
 
 def _grid(nodes: Nodes) -> tuple[Nodes, ...] | None:
-    """Arrange nodes in a grid as near to a square as possible; None if only a line is possible."""
+    """Arrange nodes in the squarest grid; None if their number is 1 or a prime."""
     count = len(nodes)
     rows = max((n for n in range(2, count) if n * n <= count and not count % n), default=None)
     if rows is None:

@@ -21,19 +21,19 @@ READ = "read"
 
 @dataclass(frozen=True, kw_only=True)
 class ReadMethod:
-    """A way to read: from the node ``at`` this position, the first of which leads."""
+    """A way to serve reads; ``at`` is the index of the serving node, and node 0 leads."""
 
     make: Callable[..., Raft]
     done: type[Effect] = Reply
     at: int = 0
 
     def measure(self, count: int) -> tuple[Measurement, int]:
-        """Make the second of two reads; return also how many nodes write to their disks."""
+        """Return the cost of the second of two reads, and how many nodes write to disk."""
         names = node_ids(count)
         rounds = Lockstep.booted(self.make(nodes=names, quorum=majority(names)))
         rounds.fire({names[0]: Timer.ELECTION}, names[0], Lead)
         rounds.read(names[self.at], READ, self.done)
-        rounds.fire({names[0]: Timer.HEARTBEAT}, None, Apply)  # tells others what is committed
+        rounds.fire({names[0]: Timer.HEARTBEAT}, None, Apply)  # spreads the commit index
         before = _disks(rounds)
         measurement = rounds.read(names[self.at], READ, self.done)
         return measurement, sum(before[node] != disk for node, disk in _disks(rounds).items())
@@ -48,7 +48,7 @@ READ_METHODS = {
 
 
 class ReadRecord(Struct, frozen=True, kw_only=True):
-    """What ``paxiom learn compare`` measures of a way to read; ``disks`` is a polynomial in n, too."""
+    """The measured cost of a read method; ``disks`` is a polynomial in n."""
 
     name: str
     read: Cost

@@ -1,7 +1,7 @@
-"""Measure message delays and message counts by running a protocol in rounds.
+"""Measure message delays and message counts by running a protocol in synchronous rounds.
 
-Every message arrives in the round after the one in which it was sent, and none is lost. What a node
-sends to itself arrives at once and is not counted. Timers fire only on request, so results repeat.
+Every message arrives in the round after it was sent, and none is lost. A node's messages to itself
+arrive at once and are not counted. Timers fire only on request, so results are deterministic.
 """
 
 from collections.abc import Collection, Hashable, Mapping
@@ -31,7 +31,7 @@ class Measurement:
 
 
 class Lockstep:
-    """A run of a protocol, in rounds. A node without a state has stopped."""
+    """A synchronous execution of a protocol. A node without a state has crashed."""
 
     def __init__(self, protocol: Protocol[Any, Any], states: Mapping[NodeId, Any]) -> None:
         self.protocol, self.states = protocol, dict(states)
@@ -43,12 +43,12 @@ class Lockstep:
         return cls(protocol, {node: protocol.start(node).state for node in up})
 
     def boot(self, at: NodeId, awaited: type[Effect]) -> Measurement:
-        """Carry out the first steps of all nodes, and run until no message is in flight."""
+        """Execute every node's first step, and run until no message is in flight."""
         begun = [(node, self.protocol.start(node)) for node in self.states]
         return self._run(begun, at, awaited)
 
     def stop(self, node: NodeId) -> None:
-        """Stop a node for good."""
+        """Crash a node permanently."""
         del self.states[node]
 
     def fire(
@@ -70,13 +70,13 @@ class Lockstep:
     ) -> Measurement:
         """Send a request to a node, and run until no message is in flight.
 
-        The effect is awaited ``at`` another node, or where the request went.
+        The effect is awaited at the node ``at``, which defaults to ``node``.
         """
         step = self.protocol.request(self.states[node], command)
         return self._run([(node, step)], at or node, awaited) if step else Measurement(None, 0)
 
     def read(self, node: NodeId, command: Hashable, awaited: type[Effect]) -> Measurement:
-        """Send a request that only reads to a node, and run until no message is in flight."""
+        """Send a read-only request to a node, and run until no message is in flight."""
         assert isinstance(self.protocol, LogProtocol)
         step = self.protocol.read(self.states[node], command)
         return self._run([(node, step)], node, awaited) if step else Measurement(None, 0)
@@ -88,7 +88,7 @@ class Lockstep:
         flight: list[tuple[NodeId, NodeId, Hashable]] = []
         seen: list[tuple[NodeId, Effect]] = []
         for node, step in begun:
-            sent, done = self._carry_out(node, step)
+            sent, done = self._execute(node, step)
             flight, seen = flight + sent, seen + done
         delays = 0 if self._shows(seen, at, awaited) else None
         rounds = messages = 0
@@ -96,7 +96,7 @@ class Lockstep:
             rounds, messages, arriving, flight = rounds + 1, messages + len(flight), flight, []
             for source, to, message in arriving:
                 answer = self._receive(source, to, message)
-                more, seen = self._carry_out(to, answer) if answer else ([], [])
+                more, seen = self._execute(to, answer) if answer else ([], [])
                 flight += more
                 if delays is None and self._shows(seen, at, awaited):
                     delays = rounds
@@ -107,10 +107,10 @@ class Lockstep:
             return None
         return self.protocol.receive(self.states[to], source, message)
 
-    def _carry_out(
+    def _execute(
         self, node: NodeId, step: Step[Any]
     ) -> tuple[list[tuple[NodeId, NodeId, Hashable]], list[tuple[NodeId, Effect]]]:
-        """Return messages to other nodes and all effects, also those of messages to itself."""
+        """Execute a step and its messages to self; return outgoing messages and all effects."""
         waiting, flight, seen = [step], [], []
         while waiting:
             step = waiting.pop(0)

@@ -12,38 +12,36 @@ from paxiom.model_check.learn.comparison.reads import ReadRecord
 from paxiom.model_check.view.text.layout import HEAD, count, hang, table
 
 MEASURED = (
-    f"Measured with {SIZES[0]} to {SIZES[-1]} nodes, a message taking one delay. Delays: until the "
-    "node that took the request learns the decision; a client waits two more, for its request and "
-    "the reply. Messages: until none is in flight. Nodes: the fewest that decide a value when 1, 2 "
-    "or 3 of them are down from the start, and not when one more is; whether a decision stays "
-    "decided is for paxiom check to say. Byzantine nodes: the fewest for which the protocol is "
-    "designed, if they decide while those are down."
+    f"Measured with {SIZES[0]} to {SIZES[-1]} nodes. Delays: message delays until the node that "
+    "took the request learns the decision; a client waits two more, for its request and the "
+    "reply. Messages: all that are sent. Nodes: the smallest cluster that decides a value with 1, "
+    "2 or 3 nodes down from the start; use paxiom check for safety. For Byzantine faults: the "
+    "smallest cluster that the protocol is designed for and that decides with those nodes down."
 )
 LEADERS = (
-    "Counted from when a node stands for leader, or the others notice that the leader is gone; "
-    "timeouts are up to the operator. Viewstamped Replication begins with a leader."
+    "Counted from when a node campaigns or the leader's failure is detected, so timeouts are not "
+    "included. Viewstamped Replication begins with a leader."
 )
 READS = (
-    "Delays: until the node that took the request can answer; a follower may have to wait for the "
-    "next heartbeat, if it does not know what is committed. Disks: the nodes that write. Leases "
-    "need clocks that do not drift too far."
+    "Delays: until the node that took the request can respond; a follower may also have to wait "
+    "for a heartbeat to learn the commit index. Disks: the nodes that write. Leases assume "
+    "bounded clock drift."
 )
 EXPLORED = (
-    "A run to a decision was tried from every state visited, with at most that many nodes stopped. "
-    "Nodes do not restart, and no message is lost, except that Zab's channels may be closed, which "
-    "loses their messages. Where nodes may be Byzantine, the properties of the protocol were "
-    "checked with that many of them. Bounds: {}."
+    "From every state visited, with at most that many crash-stop failures, an execution that "
+    "decides was sought. No message is lost, except when one of Zab's connections closes. For "
+    "Byzantine faults, the protocol's safety properties were checked instead. Bounds: {}."
 )
 QUORUMS = (
-    "1/2: reads survive one stop, writes two. x: some quorums do not intersect as required. -: no "
-    "such system. Byzantine: f of 3f+1 nodes may lie, and any two quorums share more than f. "
+    "1/2: reads tolerate one crash, writes two. x: some quorums do not intersect as required. -: no "
+    "such system. Byzantine: f of 3f+1 nodes may be faulty, and any two quorums share more than f. "
     "Read quorums are compared only with write quorums, as the two phases of Paxos require; "
     "Raft's election quorums must also intersect each other."
 )
 
 
 def protocols_lines(protocols: Sequence[ProtocolRecord], width: int) -> Iterator[Text]:
-    """Print what was measured, and what the protocols call the same things."""
+    """Yield the tables of measurements and of each protocol's terminology."""
     yield from table(
         ("protocol", "faults", "nodes for 1, 2, 3", "delays", "messages"),
         [
@@ -79,7 +77,7 @@ def _cells(cost: Cost) -> tuple[str, str]:
 
 
 def reads_lines(reads: Sequence[ReadRecord], width: int) -> Iterator[Text]:
-    """Print what a read costs."""
+    """Yield the table of read costs."""
     yield from table(
         ("a read in Raft", "delays", "messages", "disks"),
         [(each.name, *_cells(each.read), each.disks) for each in reads],
@@ -91,7 +89,7 @@ def reads_lines(reads: Sequence[ReadRecord], width: int) -> Iterator[Text]:
 def tolerance_lines(
     explored: Mapping[str, Sequence[ToleranceRecord]], width: int
 ) -> Iterator[Text]:
-    """Print a line for each search, red if it contradicts what was measured."""
+    """Yield a line for each search, in red if it contradicts the measurements."""
     found = [(name, each) for name, searches in explored.items() for each in searches]
     yield from table(
         ("explored", "nodes", "faults", "found"),
@@ -104,21 +102,21 @@ def tolerance_lines(
 
 
 def _outcome(search: ToleranceRecord) -> str:
-    visited = count(search.states, "orbit" if search.symmetry > 1 else "state")
+    visited = count(search.states, "distinct state" if search.symmetry > 1 else "state")
     if search.verdict is Verdict.INCOMPLETE:
         return f"unknown: {search.stopped} ({visited})"
     if search.steps is None:
         return f"{'safe in' if search.is_byzantine else 'a decision can follow from'} each of {visited}"
-    found = "unsafe" if search.is_byzantine else "no run to a decision was found"
+    found = "unsafe" if search.is_byzantine else "no deciding execution was found"
     return f"{found} after {count(search.steps, 'step')}"
 
 
 def quorums_lines(
     systems: Mapping[str, Sequence[QuorumRecord | None]], width: int
 ) -> Iterator[Text]:
-    """Print a table of quorum systems by number of nodes, and quorums that do not intersect."""
+    """Yield a table of quorum systems by cluster size, and quorums that do not intersect."""
     sizes = range(1, max(map(len, systems.values())) + 1)
-    yield Text("How many nodes may stop, whichever they are", HEAD)
+    yield Text("Crashes tolerated, in the worst case", HEAD)
     heads = ("nodes", *map(str, sizes))
     yield from table(heads, [(name, *map(_survived, facts)) for name, facts in systems.items()])
     yield Text()

@@ -12,7 +12,7 @@ to a decision.
 
 from paxiom.impl.ben_or import VALUES
 from paxiom.model_check.explore.liveness.graph import path
-from paxiom.model_check.learn.flp.text import description, says
+from paxiom.model_check.learn.flp.text import description, last_sent
 from paxiom.model_check.learn.flp.valency import ValencyMap
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.view.page.page import page
@@ -35,7 +35,7 @@ def map_data(found: ValencyMap) -> dict[str, Json]:
             "can": " or ".join(found.possible[state]),
             "depth": len(path(found.graph.reached, state)),
             "nodes": [
-                f"round {each.state.round}: {says(each.state)}"
+                f"round {each.state.round}: {last_sent(each.state)}"
                 for each in found.global_states[state].locals
             ],
             "steps": [
@@ -51,7 +51,7 @@ def map_data(found: ValencyMap) -> dict[str, Json]:
 
 
 def _ahead(found: ValencyMap) -> dict[int, int]:
-    """Return the place of the step to take next in each state."""
+    """Return the index of the suggested next step in each state."""
     steps, run = found.graph.steps, found.nondeciding_lasso()
     loop = run.cycle if run and run.cycle else ()
     ahead = {state: [each for _, each in steps[state]].index(kind) for state, kind in loop}

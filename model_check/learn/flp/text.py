@@ -1,4 +1,4 @@
-"""What ``paxiom learn flp`` prints, and sentences about the steps of Ben-Or's protocol."""
+"""The output of ``paxiom learn flp``, and descriptions of Ben-Or's steps."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -14,8 +14,8 @@ from paxiom.model_check.view.text.layout import HEAD, row, rows, table
 VERBS = {Awaited.REPORTS: "reports", Awaited.PROPOSALS: "proposes"}
 
 
-def says(node: Node) -> str:
-    """Say what a node has sent last."""
+def last_sent(node: Node) -> str:
+    """Describe the last message that a node sent."""
     (own,) = (value for sender, value in node.heard if sender == node.id)
     return f"{VERBS[node.awaits]} {own or 'nothing'}"
 
@@ -30,12 +30,12 @@ def description(found: ValencyMap, state: int, kind: Any, to: int) -> str:
     (node,) = (
         each.state for each in found.global_states[to].locals if each.state.id == mover(kind)
     )
-    does = f"decides {node.decided}" if node.decided else says(node)
+    does = f"decides {node.decided}" if node.decided else last_sent(node)
     return f"{node.id} hears that {kind[0]} {verb} {message.value or 'nothing'}, and {does}"
 
 
 def flp_lines(maps: list[ValencyMap], with_coin: ValencyMap, width: int) -> Iterator[Text]:
-    """Print the theorem on an example; ``maps`` has one for each choice of inputs."""
+    """Illustrate the theorem; ``maps`` has one entry for each choice of inputs."""
     yield Text("Ben-Or's protocol without its coin, among n1, n2 and n3", HEAD)
     yield Text()
     yield from table(
@@ -47,7 +47,7 @@ def flp_lines(maps: list[ValencyMap], with_coin: ValencyMap, width: int) -> Iter
     )
     for each in maps:
         if run := each.nondeciding_lasso():
-            yield from _endless_lines(each, run, width)
+            yield from _lasso_lines(each, run, width)
     yield Text()
     yield Text("With the coin", HEAD)
     facts = {
@@ -59,26 +59,26 @@ def flp_lines(maps: list[ValencyMap], with_coin: ValencyMap, width: int) -> Iter
     yield from rows(facts.items(), width)
 
 
-def _endless_lines(found: ValencyMap, run: Behaviour, width: int) -> Iterator[Text]:
-    """Print a run that never decides, and why there is always one."""
+def _lasso_lines(found: ValencyMap, run: Behaviour, width: int) -> Iterator[Text]:
+    """Yield a fair behaviour that never decides, and the reason why one always exists."""
     steps = run.stem + (run.cycle or ())
     ends = [*(state for state, _ in steps[1:]), run.end]
     yield Text()
-    yield Text("Every message arrives, and nobody ever decides", HEAD)
-    begins = (f"{each.state.id} {says(each.state)}" for each in found.global_states[0].locals)
+    yield Text("Every message is delivered, and no node ever decides", HEAD)
+    begins = (f"{each.state.id} {last_sent(each.state)}" for each in found.global_states[0].locals)
     yield from row("start", ", ".join(begins), width)
     for number, ((state, kind), to) in enumerate(zip(steps, ends, strict=True), start=1):
         yield from row(str(number), description(found, state, kind, to), width)
-    yield from row("again", f"from step {len(run.stem) + 1} on, a round later", width)
+    yield from row("cycle", f"from step {len(run.stem) + 1} on, a round later", width)
     yield Text()
-    yield Text("Why there is always such a run", HEAD)
+    yield Text("Why such a behaviour always exists", HEAD)
     kept = found.bivalent.intersection(*map(found.stays_bivalent, found.nodes))
     stuck = frozenset[int]().union(*map(found.stuck_without, found.nodes))
     facts = {
         "two suffice": f"in {len(found.undecided - stuck):,} of {len(found.undecided):,} states: "
-        "if one node is silent, the others can decide, so nobody may wait for all",
-        "open": f"{len(found.bivalent):,} states, from which either value can be decided",
-        "kept open": f"{len(kept):,} of them: whichever node must move next, others can go first, "
+        "if one node is silent, the others can decide, so no node may wait for all",
+        "bivalent": f"{len(found.bivalent):,} states, from which either value can be decided",
+        "stay bivalent": f"{len(kept):,} of them: whichever node must move next, others can go first, "
         "so that either value can still be decided after its step",
     }
     yield from rows(facts.items(), width)

@@ -1,13 +1,14 @@
-"""Why no deterministic protocol always decides, shown on Ben-Or's without its coin.
+"""The FLP valency argument, computed on Ben-Or's protocol without its coin.
 
 Source: Fischer, Lynch and Paterson, "Impossibility of Distributed Consensus with One Faulty
-Process", JACM 1985 (cited as FLP). A state is *bivalent* if both decisions can still follow. Some
-initial state is bivalent (lemma 2), and from a bivalent state, any message can be delivered so that
-the state after it is bivalent again (lemma 3). So every message can arrive, and nobody decides.
+Process", JACM 1985 (cited as FLP). A state is *bivalent* if both decisions are still reachable.
+Some initial state is bivalent (lemma 2), and from a bivalent state, any message can be delivered so
+that the state after it is bivalent again (lemma 3). Hence some behaviour delivers every message and
+never decides.
 
-There are three nodes, and runs are followed up to the first decision. Without the coin, no other
-bound is needed. With it, two nodes may toss for ever while the third is silent, so runs are not
-followed where a node is more than one round ahead.
+There are three nodes, and behaviours are explored up to the first decision. Without the coin, no
+other bound is needed. With it, two nodes may toss forever while the third is silent, so states in
+which a node is more than one round ahead are pruned.
 """
 
 from collections.abc import Sequence
@@ -29,14 +30,14 @@ from paxiom.model_check.semantics.global_state import GlobalState, initial_state
 
 Inputs = tuple[Value, ...]
 ZERO, ONE = VALUES
-INPUTS = [(ZERO,) * (3 - ones) + (ONE,) * ones for ones in range(4)]  # up to the order of nodes
+INPUTS = [(ZERO,) * (3 - ones) + (ONE,) * ones for ones in range(4)]  # up to symmetry
 
 
 @dataclass(frozen=True)
 class ValencyMap:
-    """All states that can follow ``inputs``, up to the first decision, and the steps between them.
+    """The state graph reachable from ``inputs``, up to the first decision.
 
-    The first state is the initial one.
+    State 0 is the initial state.
     """
 
     inputs: Inputs
@@ -61,12 +62,12 @@ class ValencyMap:
 
     @property
     def pruned(self) -> frozenset[int]:
-        """The states that were not followed, because a node is too far ahead."""
+        """The states that were not expanded because a node is too far ahead."""
         return self.graph.beyond - self.decided
 
     @cached_property
     def undecided(self) -> frozenset[int]:
-        """The other states whose steps are known."""
+        """The expanded states in which no node has decided."""
         return frozenset(range(len(self.global_states))) - self.decided - self.graph.beyond
 
     @cached_property
@@ -89,10 +90,10 @@ class ValencyMap:
         return frozenset(state for state in self.undecided if self.possible[state] == VALUES)
 
     def stays_bivalent(self, node: NodeId) -> frozenset[int]:
-        """Return the bivalent states after which ``node`` can move into another one.
+        """Return the bivalent states from which a step of ``node`` can preserve bivalence.
 
-        Other nodes may move first. That delivers any message that ``node`` could receive at once
-        (FLP, lemma 3): either the node moves because of it, or it comes later and changes nothing.
+        Other nodes may move first. This covers every message that ``node`` could receive (FLP,
+        lemma 3): either the message triggers the step, or it arrives later and has no effect.
         """
         before = {
             state
@@ -111,17 +112,17 @@ class ValencyMap:
         return replace(self.graph, steps=steps, initial=tuple(range(len(steps))))
 
     def nondeciding_lasso(self) -> Behaviour | None:
-        """Return a shortest fair run that never decides, if there is one."""
+        """Return a shortest fair lasso that never decides, if there is one."""
         return graphs.leads_to(self.graph, self.undecided, self.decided).run
 
     @cached_property
     def can_decide(self) -> frozenset[int]:
-        """The undecided states from which a decision can follow."""
+        """The undecided states from which a decision is reachable."""
         return self.undecided & graphs.leading_to(self.graph, self.decided)
 
     @cached_property
     def will_decide(self) -> frozenset[int]:
-        """Those from which every fair schedule leads to a decision, with probability 1."""
+        """The undecided states from which every fair scheduler decides with probability 1."""
         endless = set[int]().union(*fair_end_components(self.graph, self.undecided))
         return self.undecided - graphs.leading_to(self.graph, endless)
 
@@ -133,11 +134,11 @@ def mover(kind: Any) -> NodeId:
 
 
 def fair_end_components(graph: Graph, region: AbstractSet[int]) -> list[set[int]]:
-    """Return the components of ``region`` that fair schedules need never leave.
+    """Return the fair end components of ``region``: the SCCs a fair scheduler can stay in.
 
-    A schedule chooses who tosses a coin, but not what it shows. So a toss that may lead out of its
-    component is no way to stay there: such tosses are taken away until there are none. If nothing
-    is left, every fair schedule leaves the region with probability 1.
+    The scheduler chooses who tosses a coin, but not the outcome. A toss that may leave its SCC
+    therefore cannot be used to stay in it, and such tosses are removed until a fixed point is
+    reached. If no SCC remains, every fair scheduler leaves the region with probability 1.
     """
     outside = len(graph.steps)
     while True:
@@ -160,7 +161,7 @@ def fair_end_components(graph: Graph, region: AbstractSet[int]) -> list[set[int]
 
 
 def is_toss(kind: Any) -> bool:
-    """Whether a step of this kind is the toss of a coin, whose outcome nobody chooses."""
+    """Whether a step of this kind is a coin toss."""
     return isinstance(kind[1], Fire)
 
 
@@ -168,7 +169,7 @@ def is_toss(kind: Any) -> bool:
 
 
 def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, apart: int = 2) -> ValencyMap:
-    """Visit all states up to the first decision in which no node is more than ``apart`` ahead."""
+    """Explore up to the first decision, with nodes at most ``apart`` rounds apart."""
     model = until_decided(protocol, apart=apart)
     start = initial_state(model)
     for position, value in enumerate(inputs):
@@ -182,7 +183,7 @@ def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, apart: int =
 
 
 def until_decided(protocol: type[BenOr], *, apart: int) -> Model:
-    """Return three nodes that go from round to round until one decides."""
+    """Return a model of three nodes with unbounded rounds that ends at the first decision."""
     return replace(
         ben_or(protocol=protocol),
         symmetry=(),
@@ -192,7 +193,7 @@ def until_decided(protocol: type[BenOr], *, apart: int) -> Model:
 
 
 def is_late(node: Node, message: Report | Proposal) -> bool:
-    """Whether ``node`` will always ignore ``message``, if it does so now: it is past its step."""
+    """Whether ``message`` is stale: ``node`` is past the phase that awaits it."""
     return message.round < node.round or (
         message.round == node.round and node.awaits is not Awaited.REPORTS
     )

@@ -1,8 +1,8 @@
-"""What traitors can achieve among the Byzantine generals: every strategy of theirs is tried.
+"""Exhaustive search of the traitors' strategies in the Byzantine generals problem.
 
-With oral messages there are too many to try one by one: 2^30 if two of seven are traitors. But each
-lieutenant relays his order in an exchange of its own, and these exchanges are independent. So their
-possible results are computed separately, and then combined.
+With oral messages there are too many strategies to enumerate: 2^30 for two traitors among seven
+generals. But each lieutenant relays the order in an independent recursive instance of OM, so the
+possible outcomes of each instance are computed separately and then combined.
 """
 
 from collections.abc import Iterator
@@ -14,14 +14,14 @@ from msgspec import Struct
 from paxiom.impl.byzantine.generals import Generals, Held, Letter, Order, Post, oral, signed
 from paxiom.impl.names import NodeId, node_ids
 
-MAX_GENERALS = 10  # generals: with three traitors that takes half a minute
-Said = tuple[Generals, NodeId, Order]  # through whom, to whom, what
-Together = tuple[Order, ...]  # what each loyal lieutenant ends up with
-Lies = tuple[Any, ...]  # a Said, or lies in lies: most are never looked at
+MAX_GENERALS = 10  # with three traitors, this takes half a minute
+Relay = tuple[Generals, NodeId, Order]  # relay chain, recipient, order
+Outcome = tuple[Order, ...]  # the order that each loyal lieutenant obeys
+Lies = tuple[Any, ...]  # a tree of Relay, flattened only for a counterexample
 
 
 class Lie(Struct, frozen=True):
-    """What a traitor says: an order, and from whom he claims to have it, the last one first."""
+    """A traitor's message: an order and its claimed relay chain, latest first."""
 
     by: str
     to: str
@@ -30,7 +30,7 @@ class Lie(Struct, frozen=True):
 
 
 class Betrayal(Struct, frozen=True):
-    """Traitors who get loyal lieutenants to break a condition."""
+    """A strategy of the traitors that violates an interactive consistency condition."""
 
     traitors: list[str]
     order: Order | None  # of a loyal commander
@@ -39,7 +39,7 @@ class Betrayal(Struct, frozen=True):
 
     @property
     def breaks(self) -> str:
-        """Say which condition is broken."""
+        """The violated condition."""
         if self.order:
             return "a loyal lieutenant does not obey the loyal commander (IC2)"
         return "loyal lieutenants obey different orders (IC1)"
@@ -48,7 +48,7 @@ class Betrayal(Struct, frozen=True):
 def betrayal(count: int, traitors: int, rounds: int, *, letters: bool) -> Betrayal | None:
     """Return a way for ``traitors`` among ``count`` generals to succeed, if there is any.
 
-    Lieutenants are alike, so it is enough to ask whether the commander is a traitor.
+    Lieutenants are symmetric, so there are only two cases: a loyal commander and a traitorous one.
     """
     generals = node_ids(count)
     commander, lieutenants = generals[0], generals[1:]
@@ -80,17 +80,17 @@ def _lie(chain: Generals, to: NodeId, order: Order) -> Lie:
 
 def _oral_outcomes(
     rounds: int, generals: Generals, order: Order, traitors: Generals
-) -> Iterator[tuple[Together, tuple[Said, ...]]]:
-    """Yield all that the loyal lieutenants can end up with, and what traitors say to that end."""
+) -> Iterator[tuple[Outcome, tuple[Relay, ...]]]:
+    """Yield each possible outcome of OM, with the traitors' messages that produce it."""
     found = _commanded(rounds, generals[:1], generals[1:], order, traitors)
     for together, said in found.items():
         yield together, tuple(_untrue(rounds, generals, order, said))
 
 
-def _untrue(rounds: int, generals: Generals, order: Order, said: Lies) -> Iterator[Said]:
-    """Leave out what traitors say as a loyal general would; a commander's orders all stay."""
+def _untrue(rounds: int, generals: Generals, order: Order, said: Lies) -> Iterator[Relay]:
+    """Keep only the messages that deviate from the protocol, and the commander's orders."""
     script = {(chain, to): order for chain, to, order in _flat(said)}
-    lies: list[Said] = []
+    lies: list[Relay] = []
 
     def tell(chain: Generals, to: NodeId, order: Order) -> Order:
         says = script.get((chain, to), order)
@@ -104,19 +104,19 @@ def _untrue(rounds: int, generals: Generals, order: Order, said: Lies) -> Iterat
 
 def _commanded(
     rounds: int, chain: Generals, lieutenants: Generals, order: Order, traitors: Generals
-) -> dict[Together, Lies]:
-    """Return all that loyal lieutenants can end up with when the last of ``chain`` commands."""
+) -> dict[Outcome, Lies]:
+    """Return the possible outcomes of the OM instance that ``chain[-1]`` commands."""
     loyal = [each for each in lieutenants if each not in traitors]
     lying = chain[-1] in traitors
     choices = product(Order, repeat=len(loyal)) if lying else [(order,) * len(loyal)]
-    known: dict[tuple[NodeId, Order], dict[Together, Lies]] = {}
-    found: dict[Together, Lies] = {}
+    known: dict[tuple[NodeId, Order], dict[Outcome, Lies]] = {}
+    found: dict[Outcome, Lies] = {}
     for told in choices:
         lies: Lies = tuple((chain, *each) for each in zip(loyal, told, strict=True) if lying)
         if rounds == 0:
             found.setdefault(told, lies)
             continue
-        attacks = {tuple(int(each is Order.ATTACK) for each in told): lies}  # that each heard of
+        attacks = {tuple(int(each is Order.ATTACK) for each in told): lies}  # votes per lieutenant
         for other in lieutenants:
             heard = told[loyal.index(other)] if other in loyal else Order.RETREAT
             if (other, heard) not in known:
@@ -133,7 +133,7 @@ def _commanded(
 
 def _added(
     attacks: dict[tuple[int, ...], Lies],
-    relayed: dict[Together, Lies],
+    relayed: dict[Outcome, Lies],
     loyal: list[NodeId],
     by: NodeId,
 ) -> dict[tuple[int, ...], Lies]:
@@ -150,7 +150,7 @@ def _added(
     return found
 
 
-def _flat(lies: Lies) -> Iterator[Said]:
+def _flat(lies: Lies) -> Iterator[Relay]:
     for each in lies:
         if each and isinstance(each[-1], Order):
             yield each
@@ -160,8 +160,8 @@ def _flat(lies: Lies) -> Iterator[Said]:
 
 def _signed_outcomes(
     rounds: int, generals: Generals, order: Order, traitors: Generals
-) -> Iterator[tuple[Together, tuple[Said, ...]]]:
-    """Yield what each choice of letters leads to: each may be sent or not, to each lieutenant."""
+) -> Iterator[tuple[Outcome, tuple[Relay, ...]]]:
+    """Yield the outcome of SM for every choice of signed messages that the traitors send."""
     script: list[bool] = []
     while True:
         forger = _Forger(generals, traitors, script)
@@ -175,17 +175,17 @@ def _signed_outcomes(
 
 
 class _Forger:
-    """The traitors, who know each other's letters and keys, and act by a script."""
+    """Colluding traitors, who share their messages and keys and follow a script of choices."""
 
     def __init__(self, generals: Generals, traitors: Generals, script: list[bool]) -> None:
         self.traitors, self.script, self.place = traitors, script, 0
-        self.said: list[Said] = []
+        self.said: list[Relay] = []
         self.letters: set[Letter] = set()
         if generals[0] in traitors:
             self.letters = {(each, generals[:1]) for each in Order}
 
     def forge(self, signatures: int, post: Post, held: Held) -> Post:
-        """Send letters with so many signatures to lieutenants who do not know the order yet."""
+        """Send orders with ``signatures`` signatures to lieutenants who lack them."""
         self.letters.update(letter for to, letter in post if to in self.traitors)
         self.letters |= {
             (order, (*names, by))
@@ -204,7 +204,7 @@ class _Forger:
         return sent
 
     def _decide(self) -> bool:
-        """Return what the script says; it goes on with no."""
+        """Return the script's next choice, extending the script with False if needed."""
         if self.place == len(self.script):
             self.script.append(False)
         self.place += 1
@@ -214,15 +214,15 @@ class _Forger:
 # --- three generals ----------------------------------------------------------------------------
 
 
-def indistinguishable() -> tuple[list[Said], list[Said]]:
-    """Return all that three generals say in two runs that n2 cannot tell apart (LSP §2).
+def indistinguishable() -> tuple[list[Relay], list[Relay]]:
+    """Return the messages of two executions that are indistinguishable to n2 (LSP §2).
 
-    First n3 lies about the order of n1; then n1 lies to n3, who passes it on.
+    In the first, n3 misreports n1's order. In the second, n1 equivocates and n3 relays faithfully.
     """
     n1, n2, n3 = node_ids(3)
     lies = ((n1, n3), n2), ((n1,), n3)
 
-    def run(lie: tuple[Generals, NodeId]) -> list[Said]:
+    def run(lie: tuple[Generals, NodeId]) -> list[Relay]:
         said = []
 
         def tell(chain: Generals, to: NodeId, order: Order) -> Order:

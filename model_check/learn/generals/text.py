@@ -9,14 +9,14 @@ from paxiom.model_check.learn.generals.strategies import Betrayal, Lie, indistin
 from paxiom.model_check.view.text.layout import BAD, HEAD, hang, rows, table
 
 WHY = (
-    "No rule helps three generals. n2 hears the same in both runs. In the first he must attack, "
-    "since n1 is loyal, so he attacks in the second, too. There n3 was told to retreat, and for "
-    "the same reason he retreats."
+    "No algorithm works for three generals. n2 receives the same messages in both executions. In "
+    "the first he must attack, since n1 is loyal, so he attacks in the second, too. There n3 was "
+    "ordered to retreat, and by the same argument he retreats."
 )
 
 
 def generals_lines(question: str, found: Betrayal | None, width: int) -> Iterator[Text]:
-    """Print whether traitors can succeed, and how."""
+    """Yield the verdict and, if the traitors succeed, their strategy."""
     if found is None:
         yield from hang(
             Text("HOLDS  ", "bold green"), f"{question}: whatever the traitors do", width
@@ -41,10 +41,10 @@ def _sentence(lie: Lie) -> str:
 
 
 def indistinguishable_lines(width: int) -> Iterator[Text]:
-    """Print two runs of three generals side by side."""
+    """Yield two executions with three generals side by side."""
     first, second = indistinguishable()
     yield Text()
-    yield Text("Two runs that n2 cannot tell apart", HEAD)
+    yield Text("Two executions that are indistinguishable to n2", HEAD)
     heads = ("", "n3 is the traitor", "n1 is the traitor")
     yield from table(
         heads,

@@ -43,7 +43,7 @@ def test_a_claim_whose_evidence_is_incomplete_is_not_settled(paxiom: Run) -> Non
 
 def test_an_unknown_claim_is_rejected(paxiom: Run) -> None:
     assert "there is no claim 999" in refused(paxiom("learn", "claims", "999"))
-    assert "no claim says 'blockchain'" in refused(paxiom("learn", "claims", "blockchain"))
+    assert "no claim mentions 'blockchain'" in refused(paxiom("learn", "claims", "blockchain"))
 
 
 def test_evidence_that_needs_the_checkout_reports_it(paxiom: Run) -> None:

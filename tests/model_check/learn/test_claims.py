@@ -114,7 +114,7 @@ def test_each_part_of_the_tutorial_has_a_claim(what: str, numbers: set[str]) -> 
 
 def test_a_claim_without_a_verdict_is_refused_by_file_and_row(tmp_path: Path) -> None:
     path = tmp_path / "wrong.toml"
-    path.write_text('title = "Wrong"\n[[claims]]\nnumber = 1\nsays = "Never."\n')
+    path.write_text('title = "Wrong"\n[[claims]]\nnumber = 1\nstatement = "Never."\n')
 
     with pytest.raises(ClaimError, match=r"wrong.toml: .* `verdict` - at `\$.claims\[0\]`"):
         read(path)

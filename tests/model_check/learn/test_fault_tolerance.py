@@ -124,7 +124,7 @@ def test_a_run_that_was_not_found_is_not_excluded(monkeypatch: pytest.MonkeyPatc
     found = explored(PROTOCOLS["Multi-Paxos"], 3, 0)
 
     assert (found.verdict, found.steps) == (INCOMPLETE, 0)
-    assert found.stopped == "a run to a decision was neither found nor excluded"
+    assert found.stopped == "a deciding execution was neither found nor excluded"
 
 
 # --- the command -------------------------------------------------------------------------------
@@ -139,7 +139,7 @@ def test_the_command_explores_on_request(paxiom: Run) -> None:
 
     assert text.code == 0
     assert "a decision can follow" in text.out
-    assert "no run to a decision was found after 2 steps" in text.out
+    assert "no deciding execution was found after 2 steps" in text.out
     assert "unsafe after 5 steps" in text.out
     assert list(found) == EXPLORED
     assert [(each["nodes"], each["stops"], each["verdict"]) for each in found["Raft"]] == [

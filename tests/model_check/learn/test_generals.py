@@ -106,7 +106,7 @@ def test_the_command_shows_the_lies_and_both_runs(paxiom: Run) -> None:
 
     assert ran.code == 1
     assert "n3 tells n2 that n1 said retreat" in ran.out
-    assert "Two runs that n2 cannot tell apart" in ran.out
+    assert "Two executions that are indistinguishable to n2" in ran.out
     assert paxiom("learn", "generals", "--generals", "4").code == 0
     assert json.loads(paxiom("learn", "generals", "--signed", "--json").out)["betrayal"] is None
 

@@ -93,7 +93,7 @@ def test_a_client_makes_one_call_at_a_time() -> None:
 
 @pytest.mark.parametrize("calls", [Calls(), Calls().invoke("p", Read()).respond("p", 0)])
 def test_only_an_open_call_can_return(calls: Calls) -> None:
-    with pytest.raises(ValueError, match="p, which has no open call"):
+    with pytest.raises(ValueError, match="p, which has no pending call"):
         calls.respond("p", None)
 
 
@@ -103,7 +103,7 @@ def test_a_violation_lists_calls_in_temporal_order() -> None:
     told = linearizable(Register()).explain
     assert told is not None
     assert told(calls).description == (
-        "No order of the calls explains what they returned: p's write 1 returned None; "
+        "The history is not linearizable: p's write 1 returned None; "
         "q's read returned 1; p's read returned None."
     )
 
@@ -113,7 +113,7 @@ def test_a_violation_lists_what_had_returned_before_a_call() -> None:
     told = linearizable(Register()).explain
     assert told is not None
     assert told(calls.invoke("q", Read()).respond("q", None)).description == (
-        "No order of the calls explains what they returned: p's write 1 returned None; "
+        "The history is not linearizable: p's write 1 returned None; "
         "q's read, after 1 of p's had returned, returned None; "
         "r's write 2, after 1 of p's had returned, has not returned."
     )

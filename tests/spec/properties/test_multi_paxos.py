@@ -92,7 +92,7 @@ BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
     (
         state_machine_safety,
         (PAST.apply(1, None, 2),),
-        "At index 1 were applied: a and a no-op.",
+        "Applied at index 1: a and a no-op.",
     ),
 ]
 NAMES = {Subject.NODE: ("n1",), Subject.NODE_AND_HISTORY: ("n1",), Subject.PAIR: ("n1", "n2")}

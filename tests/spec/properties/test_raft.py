@@ -120,7 +120,7 @@ At index 1 entry a of term 1 is committed since term 1,
   but n1, leader of term 2, has nothing there.
 At index 1 entry a of term 1 is committed since term 1,
   but n1, leader of term 2, has entry b of term 2 there.
-At index 1 were applied: entry a of term 1 and entry b of term 2.
+Applied at index 1: entry a of term 1 and entry b of term 2.
 At index 1 entry a of term 1 is committed, but of 3 nodes only n1 has it there.
 At index 1 entry a of term 1 is committed, but of 2 nodes only n1 has it there.
 Applied: entry b of term 2 at index 2. Requested: a.
