@@ -182,7 +182,7 @@ def _machine_differs(names: Names, replica: MultiPaxosMachine) -> Explanation:
 
 @always(Subject.NODE, explain=_machine_differs)
 def machine_has_applied(replica: MultiPaxosMachine) -> bool:
-    """A state machine holds exactly the decided commands up to its node's applied slot."""
+    """A state machine holds exactly the decided commands up to the applied slot."""
     decided = dict(replica.decided)
     return replica.machine == tuple(decided.get(slot) for slot in range(1, replica.applied + 1))
 

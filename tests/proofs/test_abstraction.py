@@ -49,14 +49,14 @@ def test_it_is_proved_in_epr(name: str, cross_check: bool) -> None:  # noqa: FBT
 
 
 def refuted(system: System, seen: Abstraction) -> list[str]:
-    """Which actions are no steps; of nothing is it unknown."""
+    """Return the actions that do not refine; no result may be unknown."""
     made = proofs(system, seen)
     assert {each.outcome for each in made} <= {ProofOutcome.PROVED, ProofOutcome.REFUTED}
     return [each.obligation.action for each in made if each.outcome is ProofOutcome.REFUTED]
 
 
 def chosen_where(said: Callable[[FlexiblePaxos, Value], Formula]) -> Abstraction:
-    """Take for chosen what is not."""
+    """Return a refinement mapping with a wrong definition of ``chosen``."""
     paxos, one = FlexiblePaxos(), Consensus()
     chosen = one.chosen.becomes(lambda v: said(paxos, v))
     mapping = consensus(paxos)
@@ -108,7 +108,7 @@ def test_a_decision_without_a_quorum_is_not_a_choice() -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("place", [0, 1, 2], ids=["no quorum", "out of order", "anything"])
 def test_every_guard_of_commit_is_needed_for_refinement(place: int) -> None:
-    """Two of which no safety of the spec needs."""
+    """Including two that the spec's own safety properties do not need."""
     system = ViewChange().system
     commit = without_guard(system.actions["commit"], place)
     careless = replace(system, actions={**system.actions, "commit": commit})
@@ -116,7 +116,7 @@ def test_every_guard_of_commit_is_needed_for_refinement(place: int) -> None:
     assert refuted(careless, ABSTRACTIONS["view-change"]()) == ["commit"]
 
 
-def test_an_undefined_relation_is_refused() -> None:
+def test_an_undefined_relation_is_rejected() -> None:
     with pytest.raises(
         LogicError, match=r"Consensus: define the relations \['chosen', 'proposed'\]"
     ):
@@ -135,7 +135,7 @@ SIZES = {
 
 
 def abstract_state(scope: Scope, seen: Abstraction, state: State) -> State:
-    """Say where the relations of the other spec hold, by evaluation."""
+    """Evaluate the refinement mapping in a state."""
     found = []
     for each in seen.relations:
         holds = scope.compiled(each.body, each.variables)
@@ -147,7 +147,7 @@ def abstract_state(scope: Scope, seen: Abstraction, state: State) -> State:
 @pytest.mark.thorough(after=3)
 @pytest.mark.parametrize("name", SIZES)
 def test_each_step_in_a_small_scope_is_an_abstract_or_stuttering_step(name: str) -> None:
-    """What is proved, seen by the evaluator: in every state, or the first thousands."""
+    """Cross-check the proof by evaluation, in every state or the first few thousand."""
     scope, seen = instance(SPECS[name]().system, **SIZES[name]), ABSTRACTIONS[name]()
     sizes = {sort: scope.sizes[seen.sorts.get(sort, sort)] for sort in seen.abstract.sorts}
     above = Scope(seen.abstract, sizes, {}, {})

@@ -26,7 +26,7 @@ Named = set[tuple[str, str]]
 
 
 def require_exactly(omissions: list[Omission], *, needed: Named, unneeded: Named) -> None:
-    """Without what is needed there is a counterexample to induction; without the rest, none."""
+    """Omitting a needed formula must give a counterexample to induction, and others none."""
     assert {each.answer for each in omissions} == {SatResult.SAT, SatResult.UNSAT}
     assert [each for each in omissions if not each.as_declared] == []
     assert {(each.kind, each.name) for each in omissions if each.answer is SatResult.SAT} == needed
@@ -70,16 +70,16 @@ def test_paxos_needs_all_guards_but_those_declared_unneeded(spec: type[Spec]) ->
 @pytest.mark.thorough
 def test_promises_that_carry_votes_need_all_guards_but_those_declared_unneeded() -> None:
     needed = {
-        ("guard", "promise[2]"),  # who has voted says so
+        ("guard", "promise[2]"),  # a node that has voted reports it
         ("guard", "report[2]"),  # what is reported is a vote
         ("guard", "report[3]"),  # the highest
         ("guard", "propose[0]"),  # one proposal a round
         ("guard", "propose[1]"),  # a quorum has promised
-        ("guard", "propose[2]"),  # one of it reports the value
+        ("guard", "propose[2]"),  # a member reports the value
         ("guard", "propose[3]"),  # and none a higher vote
         ("guard", "propose_any[0]"),
         ("guard", "propose_any[1]"),
-        ("guard", "propose_any[2]"),  # none of it reports anything
+        ("guard", "propose_any[2]"),  # no member reports a vote
         ("guard", "cast[0]"),  # votes are for what was proposed
         ("guard", "cast[1]"),  # no vote in a round left
         ("axiom", "Round is ordered"),
@@ -111,7 +111,7 @@ def test_view_change_needs_all_guards_but_those_declared_unneeded() -> None:
         ("guard", "join[1]"),  # not in a view that was left
         ("guard", "append[0]"),  # the primary has that log
         ("guard", "append[2]"),  # at its end
-        ("guard", "acknowledge[0]"),  # who has the log
+        ("guard", "acknowledge[0]"),  # the replica has joined the view
         ("guard", "acknowledge[1]"),  # not in a view that was left
         ("guard", "acknowledge[2]"),  # what is there
         ("guard", "acknowledge[3]"),  # in order
@@ -150,10 +150,10 @@ def test_pbft_needs_all_guards_but_those_declared_unneeded() -> None:
     needed = {
         ("guard", "send_prepare[2]"),  # one value a view and slot
         ("guard", "send_prepare[3]"),  # a quorum has left all lower views
-        ("guard", "send_prepare[4]"),  # what that quorum reports binds
+        ("guard", "send_prepare[4]"),  # the quorum's reports determine the value
         ("guard", "send_commit[1]"),  # not in a view that was left: its reports no longer change
         ("guard", "send_commit[2]"),  # a quorum has prepared
-        ("guard", "decide[1]"),  # a quorum has said commit
+        ("guard", "decide[1]"),  # a quorum has sent COMMIT
         ("axiom", "View is ordered"),
         ("axiom", "quorums share an honest node"),
         ("invariant", "one prepare per view"),
@@ -179,8 +179,8 @@ def test_hotstuff_needs_all_guards_but_those_declared_unneeded() -> None:
         ("guard", "send_prepare[3]"),  # what the node is locked on
         ("guard", "send_precommit[2]"),  # a quorum has prepared
         ("guard", "send_commit[1]"),  # no lock in a view that was left
-        ("guard", "send_commit[2]"),  # a quorum has said pre-commit
-        ("guard", "decide[0]"),  # a quorum has said commit
+        ("guard", "send_commit[2]"),  # a quorum has sent PRE-COMMIT
+        ("guard", "decide[0]"),  # a quorum has sent COMMIT
         *(("axiom", name) for name in system.axioms),
         *(("invariant", name) for name in system.invariants),
     }
@@ -204,7 +204,7 @@ def test_raft_needs_all_guards_but_those_declared_unneeded() -> None:
     unneeded = {
         ("guard", "grant[0]"),  # not in a term that was left
         ("guard", "store[1]"),  # not the leader of the term
-        ("guard", "apply[0]"),  # what is in one's own log
+        ("guard", "apply[0]"),  # only entries of the server's own log
     }
     safety = {("safety", name) for name in system.safety}  # no other proof uses it
     needed = guards - unneeded

@@ -1,4 +1,4 @@
-"""Formulas as Z3 and cvc5 have them, against what they mean in finite structures."""
+"""The translation to Z3 and cvc5, compared with evaluation in finite structures."""
 
 from itertools import combinations
 from typing import Any
@@ -34,9 +34,9 @@ SOON = SolverLimits(resources=1_000_000)  # the formulas that Z3 can answer take
 
 
 def by_z3(case: Case, lowers: type[Lowering] = Lowering) -> bool:
-    """Ask Z3, in the structure pinned down in its own terms.
+    """Evaluate with Z3, given the diagram of the structure.
 
-    Some formulas are outside EPR, as "for all x, g(g(x)) = g(x)": Z3 may make terms without end.
+    Some formulas, such as "for all x, g(g(x)) = g(x)", are outside EPR, so Z3 may not terminate.
     """
     scope, system = case.scope, case.scope.system
     lowering = lowers(system)
@@ -82,7 +82,7 @@ def test_z3_evaluator_and_definition_agree(case: Case) -> None:
 
 
 def diagram(case: Case) -> tuple[Terms, tuple[Formula, ...]]:
-    """Say all there is to say of a structure: of which elements, and what is true of them."""
+    """Return the diagram of a structure: formulas that determine it up to isomorphism."""
     scope, system = case.scope, case.scope.system
     elements = {
         sort: [sort(f"{sort.__name__}{at}") for at in range(size)]
@@ -126,7 +126,7 @@ class Bool(Sort):
 
 
 class Worded(Spec):
-    """Its symbols are words of SMT-LIB."""
+    """A spec whose symbols are SMT-LIB keywords."""
 
     true: Relation[()]
     match: Relation[Bool]
@@ -171,7 +171,7 @@ def test_a_smallest_structure_is_found(case: Case) -> None:
 
 
 class Swapped(Lowering):
-    """Takes "and" for "or"."""
+    """Confuses "and" and "or"."""
 
     def _formula(self, formula: Formula, known: dict[int, Any], depth: int) -> Any:
         match formula:
@@ -182,14 +182,14 @@ class Swapped(Lowering):
 
 
 class Capturing(Lowering):
-    """Calls the variables of inner and outer quantifiers the same."""
+    """Gives inner and outer bound variables the same names."""
 
     def _formula(self, formula: Formula, known: dict[int, Any], depth: int) -> Any:
         return super()._formula(formula, known, 0 * depth)
 
 
 class Reversed(Lowering):
-    """Takes an implication the other way round."""
+    """Reverses implications."""
 
     def _formula(self, formula: Formula, known: dict[int, Any], depth: int) -> Any:
         match formula:
@@ -200,7 +200,7 @@ class Reversed(Lowering):
 
 
 class Some(Lowering):
-    """Takes "all" for "some" under a denial, where it is easily overlooked."""
+    """Confuses the quantifiers under a negation, where that is easily overlooked."""
 
     def _formula(self, formula: Formula, known: dict[int, Any], depth: int) -> Any:
         match formula:
@@ -211,7 +211,7 @@ class Some(Lowering):
 
 
 class Turned(Lowering):
-    """Gives a relation its terms in the opposite order, where the sorts allow it."""
+    """Reverses the arguments of a relation, where the sorts allow it."""
 
     def _formula(self, formula: Formula, known: dict[int, Any], depth: int) -> Any:
         match formula:
@@ -222,7 +222,7 @@ class Turned(Lowering):
 
 
 class Outer(Lowering):
-    """Lets a variable that is bound again mean what it meant outside."""
+    """Ignores the shadowing of a variable."""
 
     def _formula(self, formula: Formula, known: dict[int, Any], depth: int) -> Any:
         match formula:

@@ -95,7 +95,7 @@ def test_a_missing_guard_gives_a_smallest_counterexample_to_induction() -> None:
 
 
 def told_of(proof: Proof) -> list[tuple[str, str]]:
-    """Say what must be said when one member, whichever Z3 has chosen, takes it from the other."""
+    """Return the expected report, for whichever member Z3 chose to take the lock."""
     assert proof.counterexample is not None
     (taker,) = proof.counterexample.row
     text = "∀ m: Member, other: Member. holds(m) ∧ holds(other) → m = other"
@@ -110,7 +110,7 @@ def told_of(proof: Proof) -> list[tuple[str, str]]:
 
 
 @pytest.mark.thorough
-def test_voting_in_a_round_left_falls_by_the_invariant_that_promises_protect() -> None:
+def test_voting_below_a_promise_breaks_the_invariant() -> None:
     (proof,) = failing(EagerPaxos())
 
     assert proof.obligation.name == "cast: proposal is safe"

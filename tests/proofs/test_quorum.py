@@ -14,7 +14,7 @@ from support import quorums_by_hand as by_hand
 WEIGHTED = "weighted majorities intersect"
 SLOW_BY_HAND = ("fast Byzantine quorums", 0)
 LOOSER = [
-    # The least counterexample has 7 nodes: by hand, all choices of 3 sets of 6 are gone through.
+    # The smallest counterexample has 7 nodes; the oracle enumerates all triples of sets of 6.
     pytest.param(name, place, marks=[pytest.mark.slow] * ((name, place) == SLOW_BY_HAND))
     for name, each in THEOREMS.items()
     for place in range(len(each.hypotheses))
@@ -29,7 +29,7 @@ def instances(statement: Statement, n: int) -> Iterator[Instance]:
 def counterexamples(
     statement: Statement, rule: by_hand.Rule, n: int, slack: tuple[int, ...]
 ) -> Iterator[Instance]:
-    """What plain Python says of n nodes, where rules may be missed by so much."""
+    """Find counterexamples with n nodes in plain Python, with optionally weakened hypotheses."""
     for each in instances(statement, n):
         hypotheses, goal = rule(n, each.sets, each.numbers)
         near = all(excess + by >= 0 for excess, by in zip(hypotheses, slack, strict=True))
@@ -72,7 +72,7 @@ def test_a_statement_agrees_with_its_independent_definition(name: str) -> None:
             assert each.satisfies(statement.goals) == (goal >= 0)
             applied += min(hypotheses) >= 0
 
-    assert applied  # no theorem about nothing
+    assert applied  # the theorem is not vacuous
 
 
 @pytest.mark.parametrize("name", by_hand.THEOREMS)

@@ -1,4 +1,4 @@
-"""What the theorems say of the axioms of specs, and of the quorums that are implemented."""
+"""The quorum theorems apply to the specs' axioms and to the implemented quorum systems."""
 
 from collections.abc import Iterator, Mapping
 from inspect import getmembers, isclass
@@ -56,12 +56,12 @@ def subsets(n: int) -> Sets:
 
 
 def kinds(system: System) -> list[Rigid[object]]:
-    """The relations that say who is in a quorum: of Paxos one, of its flexible form two."""
+    """Return the quorum membership relations: one for Paxos, two for Flexible Paxos."""
     return [system.rigid[name] for name in ("promises", "votes") if name in system.rigid]
 
 
 def axioms_hold(system: System, n: int, quorums: tuple[Sets, Sets]) -> bool:
-    """Whether all axioms do where these are the quorums, of phase 1 and of phase 2."""
+    """Whether all axioms hold for these phase 1 and phase 2 quorums."""
     chosen = dict(zip(kinds(system), quorums, strict=False))
     sizes = dict.fromkeys(system.sorts, 1) | {kinds(system)[0].sorts[0]: n}
     sizes |= {kind.sorts[1]: len(sets) for kind, sets in chosen.items()}
@@ -102,7 +102,7 @@ def test_the_axiom_says_what_the_theorem_concludes(name: str) -> None:
 
 
 def test_no_quorum_system_is_left_out_here() -> None:
-    """Those below are all that paxiom.impl.quorum has."""
+    """The tests below cover every quorum system of paxiom.impl.quorum."""
     systems = {
         name
         for name, each in getmembers(quorum, isclass)
@@ -113,7 +113,7 @@ def test_no_quorum_system_is_left_out_here() -> None:
 
 
 def quorums_of(implemented: QuorumSystem, members: tuple[NodeId, ...]) -> Sets:
-    """All its quorums, where nodes are their places from 1."""
+    """Return all quorums, with nodes numbered from 1."""
     n = len(members)
     return [s for s in subsets(n) if implemented.is_quorum({members[node - 1] for node in s})]
 
@@ -121,7 +121,7 @@ def quorums_of(implemented: QuorumSystem, members: tuple[NodeId, ...]) -> Sets:
 @pytest.mark.parametrize("n", range(1, 7))
 @pytest.mark.parametrize("name", ["paxos", "multi-paxos"])
 def test_thresholds_are_those_of_the_theorem(name: str, n: int) -> None:
-    """And where the theorem is silent, the sizes too small together, the axiom is false."""
+    """If the sizes are too small for the theorem, the axiom is false."""
     system, members = SYSTEMS[name], node_ids(n)
     theorem = theorem_for(system)
     for q1, q2 in product(range(1, n + 1), repeat=2):
@@ -137,7 +137,7 @@ def test_thresholds_are_those_of_the_theorem(name: str, n: int) -> None:
 
 
 def both_kinds(pair: QuorumPair) -> Iterator[dict[str, frozenset[int]]]:
-    """A and B: one quorum of each kind, nodes as their places from 1."""
+    """Yield each pair A, B with one quorum of each kind, with nodes numbered from 1."""
     first, second = (quorums_of(each, pair.members) for each in (pair.first, pair.second))
     assert first
     assert second
@@ -145,7 +145,7 @@ def both_kinds(pair: QuorumPair) -> Iterator[dict[str, frozenset[int]]]:
 
 
 def follows(name: str, made: Instance) -> None:
-    """A case of a theorem: its hypotheses hold, and so do its goals."""
+    """Check that an instance satisfies a theorem's hypotheses and goals."""
     assert made.satisfies(THEOREMS[name].given)
     assert made.satisfies(THEOREMS[name].goals)
 
@@ -179,7 +179,7 @@ GRIDS = [(1, 3), (2, 2), (2, 3), (3, 2)]
 
 @pytest.mark.parametrize(("rows", "wide"), GRIDS)
 def test_a_row_and_a_column_are_those_of_the_theorem(rows: int, wide: int) -> None:
-    """In each quorum of phase 1 a row, in each of phase 2 a column."""
+    """Each phase 1 quorum contains a row, and each phase 2 quorum a column."""
     members = node_ids(rows * wide)
     pair = row_and_column(tuple(members[at * wide : (at + 1) * wide] for at in range(rows)))
     for sets in both_kinds(pair):
@@ -191,7 +191,7 @@ def test_a_row_and_a_column_are_those_of_the_theorem(rows: int, wide: int) -> No
 
 @pytest.mark.parametrize(("rows", "wide"), GRIDS)
 def test_a_cover_and_a_column_are_those_of_the_theorem(rows: int, wide: int) -> None:
-    """In each read a node of each column, in each write a whole one."""
+    """Each read quorum has a node of every column, and each write quorum a full column."""
     members = node_ids(rows * wide)
     pair = grid_protocol(tuple(members[at * wide : (at + 1) * wide] for at in range(rows)))
     assert isinstance(pair.second, Joint)
@@ -215,7 +215,7 @@ def test_byzantine_quorums_are_those_of_the_theorem(n: int) -> None:
     ("n", "witnesses"), [(n, w) for n in range(3, 7) for w in (1, 2) if 2 * w < n]
 )
 def test_quorums_with_witnesses_are_those_of_the_theorem(n: int, witnesses: int) -> None:
-    """And where the theorem is silent of the smallest majorities, two of them share no data."""
+    """Where the theorem does not apply to minimal majorities, two of them share no data node."""
     members = node_ids(n)
     pair = with_witnesses(members[witnesses:], members[:witnesses])
     theorem, places = THEOREMS["witnesses: quorums share data"], range(1, n + 1)
@@ -229,8 +229,8 @@ def test_quorums_with_witnesses_are_those_of_the_theorem(n: int, witnesses: int)
 
 
 @pytest.mark.parametrize("n", range(1, 8))
-def test_what_may_stop_is_what_the_theorems_say(n: int) -> None:
-    """Of n = 2f+1 and 2f+2 nodes f, and never half; of n > 3f nodes f liars that say nothing."""
+def test_fault_tolerance_matches_the_theorems(n: int) -> None:
+    """2f+1 or 2f+2 nodes tolerate f crashes; more than 3f tolerate f silent Byzantine nodes."""
     members = node_ids(n)
     available, even = THEOREMS["crash availability"], THEOREMS["even clusters"]
     for f in range(n + 1):

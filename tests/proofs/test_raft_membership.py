@@ -1,4 +1,4 @@
-"""Raft is safe while its members change, for any number of servers, terms and changes."""
+"""Raft with membership changes is safe for any number of servers, terms and changes."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What keeps proofs from being about nothing."""
+"""The checks against vacuous proofs."""
 
 import pytest
 
@@ -76,7 +76,7 @@ def test_an_action_that_the_invariants_never_allow_is_detected() -> None:
 
 
 class TrivialLock(Lock):
-    """There is but one member; and who holds the lock takes it."""
+    """A lock with one member, which only its holder takes."""
 
     @axiom
     def one_member(self, m: Member, other: Member) -> Formula:
@@ -98,7 +98,7 @@ def test_trivial_safety_and_stuttering_actions_are_detected() -> None:
 
 
 class HandedOver(Lock):
-    """Runs of a lock, one of which cannot be."""
+    """A lock with scenarios, one of which is impossible."""
 
     @reachable("take", "give_back", "take")
     def handed_over(self, m: Member) -> Formula:
@@ -123,9 +123,9 @@ def test_actions_without_a_scenario_are_listed() -> None:
     assert untaken(Lock().system) == ["take", "give_back"]
 
 
-def test_a_scenario_with_an_unknown_action_is_refused() -> None:
+def test_a_scenario_with_an_unknown_action_is_rejected() -> None:
     class Misspelt(FlexiblePaxos):
-        """A scenario with a slip."""
+        """A scenario with a misspelt action."""
 
         @reachable("prepare", "promisse")
         def promised_once(self, r: Round) -> Formula:

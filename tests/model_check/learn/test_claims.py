@@ -17,11 +17,11 @@ from support.command import Run
 
 CLAIMS = [claim for topic in topics() for claim in topic.claims]
 
-TOLD: dict[str, str] = {}  # many claims share a command: each runs once
+OUTPUTS: dict[str, str] = {}  # many claims share a command: each runs once
 
 
 def searched(claim: Claim) -> dict[str, str]:
-    """What the tests of the zoo search for: a bug, and the same bounds with the rule."""
+    """Return the outputs that the zoo's tests already check: a mutant's, and its control's."""
     found = {}
     for command in (claim.run, claim.control):
         if command.startswith("bugs "):
@@ -34,19 +34,19 @@ def searched(claim: Claim) -> dict[str, str]:
     return found
 
 
-def told(paxiom: Run, command: str) -> str:
-    """What a command prints, in one line."""
-    if command not in TOLD:
+def output_of(paxiom: Run, command: str) -> str:
+    """Return a command's output on one line."""
+    if command not in OUTPUTS:
         ran = paxiom(*command.replace("examples/", f"{SOURCE}/examples/").split())
         assert ran.code in {0, 1}, f"not settled: {ran.err}"
-        TOLD[command] = " ".join(ran.out.split())
-    return TOLD[command]
+        OUTPUTS[command] = " ".join(ran.out.split())
+    return OUTPUTS[command]
 
 
 def assert_shown(paxiom: Run, claim: Claim, known: Mapping[str, str]) -> None:
-    """The evidence shows what it should, and what differs from it does not."""
-    shown = known.get(claim.run) or told(paxiom, claim.run)
-    control = known.get(claim.control) or told(paxiom, claim.control) if claim.control else ""
+    """Check the expected output of the evidence, and that the control differs."""
+    shown = known.get(claim.run) or output_of(paxiom, claim.run)
+    control = known.get(claim.control) or output_of(paxiom, claim.control) if claim.control else ""
 
     assert claim.shows in shown
     assert claim.shows not in control
@@ -58,14 +58,14 @@ def assert_shown(paxiom: Run, claim: Claim, known: Mapping[str, str]) -> None:
 def test_the_evidence_shows_the_verdict_and_could_have_shown_the_opposite(
     paxiom: Run, claim: Claim
 ) -> None:
-    """Searches that tests of the zoo make are not made again."""
+    """Searches covered by the zoo's tests are not repeated."""
     assert_shown(paxiom, claim, searched(claim))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: str(claim.number))
 def test_the_command_itself_shows_it(paxiom: Run, claim: Claim) -> None:
-    """With the searches of the zoo."""
+    """Including the searches that the zoo's tests cover."""
     assert_shown(paxiom, claim, {})
 
 
@@ -112,7 +112,7 @@ def test_each_part_of_the_tutorial_has_a_claim(what: str, numbers: set[str]) -> 
     assert {number for each in named for number in each} == numbers
 
 
-def test_a_claim_without_a_verdict_is_refused_by_file_and_row(tmp_path: Path) -> None:
+def test_a_claim_without_a_verdict_is_rejected_by_file_and_row(tmp_path: Path) -> None:
     path = tmp_path / "wrong.toml"
     path.write_text('title = "Wrong"\n[[claims]]\nnumber = 1\nstatement = "Never."\n')
 

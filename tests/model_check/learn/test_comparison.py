@@ -1,4 +1,4 @@
-"""Delays and messages, measured; expected figures are counted by hand from the papers' figures."""
+"""Measured delays and message counts, against values derived by hand from the papers."""
 
 import json
 from collections.abc import Callable, Mapping
@@ -17,9 +17,9 @@ from support.command import Run
 
 pytestmark = pytest.mark.thorough
 
-# Of a value: delays, and messages among n nodes, without those to oneself. Paxos: two round trips.
-# Multi-Paxos, Zab: one, and a message about the decision. Raft, VR: one; the next message has it.
-# PBFT: a proposal, then twice from all to all; with request and reply, five delays for a client.
+# Per decision: delays, and messages among n nodes, excluding those to self. Paxos: two round trips.
+# Multi-Paxos, Zab: one, plus a commit message. Raft, VR: one; the commit is piggybacked.
+# PBFT: a proposal, then two all-to-all phases; with request and reply, five delays for a client.
 # HotStuff: four round trips, of which the first leads to the proposal and the last only informs.
 VALUE: Mapping[str, tuple[int, Callable[[int], int]]] = {
     "Paxos": (4, lambda n: 4 * (n - 1)),
@@ -32,10 +32,10 @@ VALUE: Mapping[str, tuple[int, Callable[[int], int]]] = {
     "HotStuff": (7, lambda n: 8 * (n - 1)),
 }
 
-# When the leader is gone: delays, and messages, to the n - 2 others that run or to all n - 1.
+# Failover: delays, and messages, sent to the n - 2 surviving peers or to all n - 1.
 # Multi-Paxos: phase 1, then a value and its decision. Raft: votes, the no-op, the value.
-# VR: each gives up and says so to all; with three nodes, the first word makes a quorum. Then the
-# logs, the new view and what each has of it, and the value.
+# VR: each broadcasts START-VIEW-CHANGE; with three nodes, the first makes a quorum. Then the
+# logs, START-VIEW and its acknowledgements, and the value.
 # Zab: six messages with each follower until it has joined, and three for the value.
 CHANGE: Mapping[str, tuple[Callable[[int], int], Callable[[int], int]]] = {
     "Multi-Paxos": (lambda _: 4, lambda n: 3 * (n - 1) + 2 * (n - 2)),
@@ -74,7 +74,7 @@ def test_a_leader_takes_a_round_trip(name: str) -> None:
 
 
 def test_a_leader_of_zab_takes_two_round_trips_and_a_half() -> None:
-    """Which epochs were promised, the new one and the histories, the history and who has it."""
+    """CEPOCH; NEWEPOCH and ACK-E; NEWLEADER and ACK-LD."""
     assert PROTOCOLS["Zab"].led(5)[1] == Measurement(5, 6 * 4)
 
 
@@ -100,7 +100,7 @@ def test_a_client_of_pbft_waits_for_five_delays(size: int) -> None:
 
 @pytest.mark.parametrize("count", SIZES)
 def test_what_a_read_costs(count: int) -> None:
-    """An entry of the log, a question to all, the same for a follower that asks first, nothing."""
+    """A log entry; a heartbeat round; the same after a follower's request; nothing."""
     others = count - 1
 
     assert {name: way.measure(count) for name, way in READ_METHODS.items()} == {
@@ -118,13 +118,13 @@ def test_every_protocol_has_expected_figures() -> None:
 
 @pytest.mark.parametrize("name", ["Paxos", "Multi-Paxos", "Raft", "Viewstamped Replication", "Zab"])
 @pytest.mark.parametrize("faults", [1, 2, 3])
-def test_2f_plus_1_nodes_survive_f_stops(name: str, faults: int) -> None:
+def test_2f_plus_1_nodes_survive_f_crashes(name: str, faults: int) -> None:
     """And 2f do not."""
     assert PROTOCOLS[name].tolerated_faults(2 * faults + 1) == faults
     assert PROTOCOLS[name].tolerated_faults(2 * faults) == faults - 1
 
 
-def test_small_phase_2_quorums_survive_one_stop() -> None:
+def test_small_phase_2_quorums_survive_one_crash() -> None:
     """All but one must promise, however many there are."""
     assert [
         PROTOCOLS["Flexible Multi-Paxos, n-1 and 2"].tolerated_faults(n) for n in (3, 5, 7)

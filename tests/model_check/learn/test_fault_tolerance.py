@@ -1,4 +1,4 @@
-"""How many nodes may stop, by exploring, and that a protocol that tolerates fewer is noticed."""
+"""Fault tolerance by state-space search, including protocols that tolerate too little."""
 
 import json
 from dataclasses import replace
@@ -44,7 +44,7 @@ def survives(name: str, nodes: int, stops: int, rounds: int = 1) -> bool:
 
 
 @pytest.mark.parametrize("name", CRASHING)
-def test_three_nodes_are_the_fewest_for_one_stop(name: str) -> None:
+def test_three_nodes_are_the_fewest_for_one_crash(name: str) -> None:
     assert survives(name, 3, 1)
     assert not survives(name, 3, 2)
     assert not survives(name, 2, 1)
@@ -52,7 +52,7 @@ def test_three_nodes_are_the_fewest_for_one_stop(name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["Multi-Paxos", "Viewstamped Replication"])
-def test_five_nodes_are_the_fewest_for_two_stops(name: str) -> None:
+def test_five_nodes_are_the_fewest_for_two_crashes(name: str) -> None:
     assert survives(name, 5, 2)
     assert not survives(name, 5, 3)
     assert not survives(name, 4, 2)
@@ -60,7 +60,7 @@ def test_five_nodes_are_the_fewest_for_two_stops(name: str) -> None:
 
 @pytest.mark.parametrize("name", [name for name in EXPLORED if PROTOCOLS[name].is_byzantine])
 @pytest.mark.slow
-def test_four_nodes_are_the_fewest_for_one_liar(name: str) -> None:
+def test_four_nodes_are_the_fewest_for_one_byzantine_fault(name: str) -> None:
     assert survives(name, 4, 1)
     assert not survives(name, 4, 2)
     assert not survives(name, 3, 1)
@@ -68,7 +68,7 @@ def test_four_nodes_are_the_fewest_for_one_liar(name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CRASHING)
-def test_three_nodes_survive_one_stop_with_two_ballots_terms_or_views(name: str) -> None:
+def test_three_nodes_survive_one_crash_with_two_ballots_terms_or_views(name: str) -> None:
     assert survives(name, 3, 1, rounds=2)
 
 
@@ -84,7 +84,7 @@ def test_the_reference_agrees(name: str) -> None:
 # --- protocols that tolerate fewer stops -------------------------------------------------------
 
 
-def test_a_view_change_that_keeps_its_primary_survives_no_stop() -> None:
+def test_a_view_change_that_keeps_its_primary_survives_no_crash() -> None:
     class Tyrant(ViewstampedReplication):
         def primary(self, view: int) -> NodeId:
             return self.nodes[0]
@@ -104,7 +104,7 @@ def test_a_view_change_that_keeps_its_primary_survives_no_stop() -> None:
     assert explored(entry, 3, 0).verdict is HOLDS
 
 
-def test_quorums_of_all_survive_no_stop() -> None:
+def test_quorums_of_all_survive_no_crash() -> None:
     def make(nodes: tuple[NodeId, ...]) -> Raft:
         return Raft(nodes=nodes, quorum=Threshold(nodes, len(nodes)))
 
@@ -119,7 +119,7 @@ def test_quorums_of_all_survive_no_stop() -> None:
 
 
 def test_a_run_that_was_not_found_is_not_excluded(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Here no run is tried in which a node times out."""
+    """No execution is tried here in which a node times out."""
     monkeypatch.setattr("paxiom.model_check.learn.comparison.fault_tolerance.TURNS", 0)
     found = explored(PROTOCOLS["Multi-Paxos"], 3, 0)
 

@@ -33,7 +33,7 @@ def found() -> ValencyMap:
 
 
 def decisions_after(found: ValencyMap, state: int) -> set[str]:
-    """Follow every run from a state, by the definition of valency."""
+    """Return the decisions reachable from a state, by the definition of valency."""
     seen, waiting, decided = {state}, [state], set[str]()
     while waiting:
         here = waiting.pop()
@@ -45,7 +45,7 @@ def decisions_after(found: ValencyMap, state: int) -> set[str]:
 
 
 @pytest.mark.thorough
-def test_valency_is_what_runs_decide(found: ValencyMap) -> None:
+def test_valency_matches_its_definition(found: ValencyMap) -> None:
     assert found.pruned == frozenset()
     for state in range(len(found.global_states)):
         assert set(found.possible[state]) == decisions_after(found, state)
@@ -67,7 +67,7 @@ def test_both_values_stay_possible_whoever_must_move(found: ValencyMap) -> None:
         assert found.stays_bivalent(node) == found.bivalent
 
 
-def test_without_the_coin_a_fair_run_never_decides(found: ValencyMap) -> None:
+def test_without_the_coin_a_fair_lasso_never_decides(found: ValencyMap) -> None:
     """Each node ends a round, which takes it two steps."""
     run = found.nondeciding_lasso()
 
@@ -79,8 +79,8 @@ def test_without_the_coin_a_fair_run_never_decides(found: ValencyMap) -> None:
     assert not found.will_decide & found.bivalent
 
 
-def test_the_protocol_takes_that_run(found: ValencyMap) -> None:
-    """Three laps with its handlers alone. What is left over comes late, and is ignored."""
+def test_the_protocol_follows_that_lasso(found: ValencyMap) -> None:
+    """Replay the cycle three times through the handlers; leftover messages are stale."""
     run = found.nondeciding_lasso()
     assert run is not None
     protocol = WithoutCoin(nodes=(N1, N2, N3), stops=1)
@@ -115,7 +115,7 @@ def test_the_protocol_takes_that_run(found: ValencyMap) -> None:
 
 
 @pytest.mark.thorough
-def test_with_the_coin_no_schedule_prevents_a_decision_for_ever() -> None:
+def test_with_the_coin_no_schedule_prevents_a_decision_forever() -> None:
     found = explore((ZERO, ONE, ONE), BenOr, apart=1)
 
     assert found.nondeciding_lasso() is not None
@@ -129,7 +129,7 @@ class WaitsForAll(WithoutCoin):
         return len(node.heard) == len(self.nodes)
 
 
-def test_a_protocol_that_waits_for_all_escapes_and_does_not_tolerate_a_stop() -> None:
+def test_a_protocol_that_waits_for_all_escapes_and_does_not_tolerate_a_crash() -> None:
     found = explore((ZERO, ONE, ONE), WaitsForAll)
 
     assert found.bivalent == frozenset()
@@ -158,7 +158,7 @@ def first_difference(model: Model, seed: int, steps: int = 40) -> int | None:
 
 
 @pytest.mark.thorough
-def test_a_message_is_gone_only_if_nobody_waits_for_it() -> None:
+def test_only_stale_messages_are_dropped() -> None:
     model = replace(until_decided(BenOr, apart=1), bounds=())
     assert model.rounds
 

@@ -16,7 +16,7 @@ from support.command import Run, refused
 def outcomes_one_by_one(
     rounds: int, names: Generals, order: Order, traitors: Generals
 ) -> Iterator[tuple[Order, ...]]:
-    """Carry out every strategy: any order wherever a traitor speaks to a loyal general."""
+    """Enumerate every strategy: any order in any message from a traitor to a loyal general."""
     places: list[tuple[Generals, NodeId]] = []
 
     def listen(chain: Generals, to: NodeId, said: Order) -> Order:
@@ -50,7 +50,7 @@ def outcomes_one_by_one(
     ],
 )
 @pytest.mark.parametrize("order", Order)
-def test_all_strategies_together_are_all_strategies_one_by_one(
+def test_composed_outcomes_match_enumeration(
     count: int, rounds: int, traitors: list[int], order: Order
 ) -> None:
     names = node_ids(count)
@@ -93,7 +93,7 @@ def test_traitors_succeed_only_where_the_paper_says(
         assert set(found.obeyed.values()) - {found.order}
 
 
-def test_one_of_three_generals_hears_the_same_in_two_runs() -> None:
+def test_one_of_three_generals_cannot_distinguish_two_executions() -> None:
     runs = indistinguishable()
     heard = [[each for each in run if each[1] == "n2"] for run in runs]
 
@@ -112,5 +112,5 @@ def test_the_command_shows_the_lies_and_both_runs(paxiom: Run) -> None:
 
 
 @pytest.mark.parametrize("words", [("--traitors", "4"), ("--generals", "11"), ("--rounds", "-1")])
-def test_impossible_numbers_are_refused(paxiom: Run, words: tuple[str, str]) -> None:
+def test_impossible_numbers_are_rejected(paxiom: Run, words: tuple[str, str]) -> None:
     assert words[0] in refused(paxiom("learn", "generals", *words))

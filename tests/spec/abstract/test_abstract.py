@@ -1,7 +1,7 @@
-"""Specs in small scopes: every inductive formula in every reachable state, and what a guard buys.
+"""Model-check the specs in small scopes, with and without their guards.
 
-The proofs are for any size. This is the same said by another judge, the finite evaluator, which
-also tells a guard that is needed from one that only the induction needs.
+This cross-checks the proofs with the finite evaluator. It also distinguishes guards that safety
+needs from those that only the induction needs.
 """
 
 from collections.abc import Callable
@@ -24,7 +24,7 @@ from support.broken_specs import without_guard
 
 
 def members(nodes: int, size: int) -> Rows:
-    """Every set of this size is a quorum: which node is in which."""
+    """Return the membership relation in which every set of this size is a quorum."""
     quorums = list(combinations(range(nodes), size))
     return frozenset((node, number) for number, own in enumerate(quorums) for node in own)
 

@@ -1,4 +1,4 @@
-"""The language of specs: what it refuses, and how formulas look."""
+"""The spec language: what it rejects, and how it prints formulas."""
 
 from collections.abc import Callable
 from typing import ClassVar
@@ -47,7 +47,7 @@ VOTE: Relation[Node, Round] = Relation("vote", (Node, Round))
         lambda: 1 if UP(M) else 2,  # type: ignore[redundant-expr]
     ],
 )
-def test_python_connectives_are_refused(write: Callable[[], object]) -> None:
+def test_python_connectives_are_rejected(write: Callable[[], object]) -> None:
     with pytest.raises(LogicError, match="write a & b"):
         write()
 
@@ -70,12 +70,12 @@ def test_formulas_cannot_be_compared() -> None:
         (lambda: when().then(UP.add(M), UP.remove(M)), "two updates of up"),
     ],
 )
-def test_terms_of_the_wrong_sort_are_refused(write: Callable[[], object], message: str) -> None:
+def test_terms_of_the_wrong_sort_are_rejected(write: Callable[[], object], message: str) -> None:
     with pytest.raises(LogicError, match=message):
         write()
 
 
-def test_an_unbound_variable_is_refused() -> None:
+def test_an_unbound_variable_is_rejected() -> None:
     class Loose(Spec):
         up: Relation[Node]
 
@@ -88,13 +88,13 @@ def test_an_unbound_variable_is_refused() -> None:
 
 
 class Stranger(Sort):
-    """What no spec here is about."""
+    """A sort that no spec here declares."""
 
 
 FIRST: Function[Node] = Function("first", (), Node)
 
 
-def test_undeclared_symbols_are_refused() -> None:
+def test_undeclared_symbols_are_rejected() -> None:
     class OfStrangers(Spec):
         up: Relation[Node]
 

@@ -1,4 +1,4 @@
-"""The language on random formulas, against the definition of what they mean."""
+"""Random formulas, compared with a reference semantics."""
 
 from dataclasses import replace
 
@@ -41,8 +41,8 @@ def test_the_text_of_a_formula_has_its_meaning(case: Case) -> None:
 # --- rewriting ---------------------------------------------------------------------------------
 
 
-def after_is_said_before(case: Case, changed: dict[str, Update]) -> bool:
-    """Whether what is said of the state after an action is said rightly of the state before."""
+def weakest_precondition_holds(case: Case, changed: dict[str, Update]) -> bool:
+    """Whether ``Action.after`` computes the weakest precondition."""
     action = Action((), changed, "change", parameters=case.parameters)
     after = GroundAction(case.scope, action).apply(case.state, case.values)
     before = replace(case, formula=action.after(case.formula))
@@ -54,7 +54,7 @@ def after_is_said_before(case: Case, changed: dict[str, Update]) -> bool:
 def test_after_is_the_weakest_precondition(data: st.DataObject) -> None:
     case = data.draw(cases())
 
-    assert after_is_said_before(case, data.draw(updates(case)))
+    assert weakest_precondition_holds(case, data.draw(updates(case)))
 
 
 @pytest.mark.thorough
@@ -79,7 +79,7 @@ def test_an_action_changes_relations_as_its_updates_are_defined(data: st.DataObj
 
 
 def substitution_holds(case: Case, meant: dict[Sort, Sort]) -> bool:
-    """Whether terms put for variables mean what the variables then stand for."""
+    """Whether substituting terms for variables preserves the meaning."""
     numbers = dict(zip(map(id, case.parameters), case.values, strict=True))
     values = tuple(value_of(meant.get(each, each), case.scope, numbers) for each in case.parameters)
     put = replace(case, formula=rewritten(case.formula, terms=meant))
@@ -105,7 +105,7 @@ def test_substitution_avoids_capture(
 
 
 class Capturing(rewriting._Rewriting):  # noqa: SLF001 - broken on purpose
-    """Leaves bound variables as they are."""
+    """Does not rename bound variables."""
 
     def formula(self, formula: Formula) -> Formula:
         match formula:
@@ -118,7 +118,7 @@ class Capturing(rewriting._Rewriting):  # noqa: SLF001 - broken on purpose
 
 
 class Forgetful(rewriting._Rewriting):  # noqa: SLF001
-    """Puts terms for bound variables too."""
+    """Substitutes bound variables too."""
 
     def formula(self, formula: Formula) -> Formula:
         match formula:

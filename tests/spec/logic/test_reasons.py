@@ -1,4 +1,4 @@
-"""Reasons: true of the state, and enough for the formula to be as it is."""
+"""Reasons are true in the state, and determine the formula's value."""
 
 from itertools import product
 
@@ -15,7 +15,7 @@ class Rung(Ordered):
 
 
 class Ladder(Spec):
-    """Marks and links, all states of which are looked at."""
+    """Marks and links; the tests enumerate all states."""
 
     marked: Relation[Rung]
     linked: Relation[Rung, Rung]
@@ -59,7 +59,7 @@ def states() -> list[State]:
 @pytest.mark.thorough
 @pytest.mark.parametrize("formula", FORMULAS.values(), ids=FORMULAS)
 def test_reasons_are_true_and_sufficient(formula: Formula) -> None:
-    """Wherever they are true, the formula is as it is here; and it is not always the same."""
+    """The formula has the same value in every state where its reasons hold, and is not constant."""
     values = set()
     for state in states():
         here = Reasons(SCOPE, state)

@@ -1,4 +1,4 @@
-"""Specs whose mistakes would make the wrong thing proved, and are refused."""
+"""Malformed specs, which would prove the wrong thing, are rejected."""
 
 from typing import Any
 
@@ -69,7 +69,7 @@ def test_the_base_of_the_mistakes_is_well_formed() -> None:
 # --- what actions change is no axiom -------------------------------------------------------------
 
 
-def test_an_axiom_on_changing_relations_is_refused() -> None:
+def test_an_axiom_on_changing_relations_is_rejected() -> None:
     class Directly(Losing):
         @axiom
         def nothing_is_lost(self, n: Thing) -> Formula:
@@ -122,7 +122,7 @@ def another(name: str) -> Any:
     return type(name, (Sort,), {"__doc__": "Another thing."})
 
 
-def test_two_sorts_of_one_name_are_refused() -> None:
+def test_two_sorts_of_one_name_are_rejected() -> None:
     other = another("Thing")
 
     class Doubled(Losing):
@@ -132,7 +132,7 @@ def test_two_sorts_of_one_name_are_refused() -> None:
         _ = Doubled().system
 
 
-def test_a_relation_of_the_same_name_with_other_sorts_is_refused() -> None:
+def test_a_relation_of_the_same_name_with_other_sorts_is_rejected() -> None:
     class Mixed(Losing):
         @safety
         def never_both(self, m: Thing, n: Thing) -> Formula:
@@ -143,7 +143,7 @@ def test_a_relation_of_the_same_name_with_other_sorts_is_refused() -> None:
         _ = Mixed().system
 
 
-def test_names_that_solvers_would_misread_are_refused() -> None:
+def test_names_that_solvers_would_misread_are_rejected() -> None:
     odd = another("a|b")
 
     class Odd(Losing):
@@ -165,7 +165,7 @@ def test_an_axiom_cannot_replace_an_order() -> None:
         _ = Disordered().system
 
 
-def test_two_updates_of_a_relation_are_refused() -> None:
+def test_two_updates_of_a_relation_are_rejected() -> None:
     class AtFirst(Losing):
         def initial(self) -> tuple[Update, ...]:
             return self.lost.becomes(self.kept), self.lost.becomes(lambda n: ~self.kept(n))
@@ -188,7 +188,7 @@ def test_a_symbol_and_a_method_cannot_share_a_name() -> None:
         Hidden()
 
 
-def test_a_replaced_or_wrapped_method_is_refused() -> None:
+def test_a_replaced_or_wrapped_method_is_rejected() -> None:
     class Copied(Losing):
         @safety
         def never(self, n: Thing) -> Formula:
@@ -223,7 +223,7 @@ def test_a_method_has_one_role() -> None:
                 return self.kept(n)
 
 
-def test_a_relation_on_python_types_is_refused() -> None:
+def test_a_relation_on_python_types_is_rejected() -> None:
     class Counted(Losing):
         count: Relation[int]
 
@@ -243,7 +243,7 @@ def test_an_override_keeps_the_role_of_the_original() -> None:
 
 
 def test_an_override_cannot_change_the_role() -> None:
-    """Else safety could become an axiom, which is assumed."""
+    """Otherwise a safety property could become an axiom, and be assumed."""
 
     class Demoted(Losing):
         @invariant
@@ -299,7 +299,7 @@ def test_of_two_bases_neither_hides_the_other() -> None:
 # --- proofs of nothing ---------------------------------------------------------------------------
 
 
-def test_an_unused_parameter_is_refused() -> None:
+def test_an_unused_parameter_is_rejected() -> None:
     class Slip(Losing):
         @safety
         def at_most_one(self, m: Thing, n: Thing) -> Formula:

@@ -22,7 +22,7 @@ def test_a_run_that_decides_once_satisfies_everything(state_property, history) -
     assert state_property(history)
 
 
-def test_agreement_is_broken_by_two_nodes_that_decide_differently() -> None:
+def test_agreement_is_violated_by_two_nodes_that_decide_differently() -> None:
     history = PROPOSED.decide("n1", "a").decide("n2", "b")
 
     assert not agreement(history)
@@ -30,7 +30,7 @@ def test_agreement_is_broken_by_two_nodes_that_decide_differently() -> None:
     assert integrity(history)
 
 
-def test_validity_is_broken_by_a_decision_that_nobody_proposed() -> None:
+def test_validity_is_violated_by_a_decision_that_nobody_proposed() -> None:
     history = PROPOSED.decide("n1", "c")
 
     assert not validity(history)
@@ -38,7 +38,7 @@ def test_validity_is_broken_by_a_decision_that_nobody_proposed() -> None:
     assert integrity(history)
 
 
-def test_integrity_is_broken_by_a_node_that_decides_twice() -> None:
+def test_integrity_is_violated_by_a_node_that_decides_twice() -> None:
     history = PROPOSED.decide("n1", "a").decide("n1", "b")
 
     assert not integrity(history)
@@ -120,7 +120,7 @@ def test_each_property_has_the_right_kind_and_subject(found, kind: Kind) -> None
 # --- declaring properties ----------------------------------------------------------------------
 
 
-def test_a_property_takes_name_and_sentence_from_its_function() -> None:
+def test_a_property_takes_name_and_description_from_its_function() -> None:
     @always(Subject.NODES)
     def nobody_is_down(nodes: tuple[object, ...]) -> bool:
         """No node
@@ -136,7 +136,7 @@ def test_a_property_takes_name_and_sentence_from_its_function() -> None:
     assert not nobody_is_down((1, None))
 
 
-def test_a_property_without_a_sentence_is_refused() -> None:
+def test_a_property_without_a_description_is_rejected() -> None:
     def mute(history: object) -> bool:
         return bool(history)
 
@@ -151,7 +151,7 @@ def test_a_property_without_a_sentence_is_refused() -> None:
         (step, Subject.ALL, "Subject.NODE .* or Subject.HISTORY"),
     ],
 )
-def test_a_kind_of_property_over_the_wrong_subject_is_refused(declare, subject, advice) -> None:  # type: ignore[no-untyped-def]  # noqa: ANN001
+def test_a_kind_of_property_over_the_wrong_subject_is_rejected(declare, subject, advice) -> None:  # type: ignore[no-untyped-def]  # noqa: ANN001
     def changes(before: object, after: object) -> bool:
         """It changes."""
         return before != after

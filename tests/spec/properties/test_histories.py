@@ -91,8 +91,10 @@ def test_an_unknown_result_may_be_any(
 
 
 @given(tables, events)
-def test_calls_that_are_not_explained_cannot_be(table: Table, drawn: list[tuple[str, int]]) -> None:
-    """Whichever state they begin in; and all that had returned earlier can be explained."""
+def test_the_reported_calls_are_not_linearizable(
+    table: Table, drawn: list[tuple[str, int]]
+) -> None:
+    """From any initial state; and the history before the offending return is linearizable."""
     calls = recorded(drawn)
 
     found = check_linearizability(calls, table).violation
@@ -112,7 +114,7 @@ def test_calls_that_are_not_explained_cannot_be(table: Table, drawn: list[tuple[
 
 
 @given(tables, events, events)
-def test_keys_are_judged_apart(
+def test_keys_are_checked_independently(
     table: Table, one: list[tuple[str, int]], other: list[tuple[str, int]]
 ) -> None:
     first, second = recorded(one), [replace(call, key="other") for call in recorded(other)]

@@ -48,7 +48,7 @@ def test_a_read_concurrent_with_a_write_may_return_either_value(value: int) -> N
 
 
 def test_a_read_may_see_a_write_that_never_returns_but_no_later_read_may_miss_it() -> None:
-    """Herlihy and Wing: a history may be completed with responses to calls that are open."""
+    """Herlihy and Wing: a history may be completed with responses to pending calls."""
     seen = Calls().invoke("p", Write(1)).invoke("q", Read()).respond("q", 1)
 
     assert holds(seen)
@@ -92,7 +92,7 @@ def test_a_client_makes_one_call_at_a_time() -> None:
 
 
 @pytest.mark.parametrize("calls", [Calls(), Calls().invoke("p", Read()).respond("p", 0)])
-def test_only_an_open_call_can_return(calls: Calls) -> None:
+def test_only_a_pending_call_can_return(calls: Calls) -> None:
     with pytest.raises(ValueError, match="p, which has no pending call"):
         calls.respond("p", None)
 
@@ -119,7 +119,7 @@ def test_a_violation_lists_what_had_returned_before_a_call() -> None:
     )
 
 
-def test_it_is_a_property_of_every_state() -> None:
+def test_it_is_an_invariant() -> None:
     assert holds.kind is Kind.ALWAYS
     assert holds.description.startswith("Every call takes effect at one moment")
 
@@ -172,7 +172,7 @@ def linearizable_by_definition(calls: Calls, events: tuple[tuple[str, int], ...]
 
 
 def explains(order: list[Call]) -> bool:
-    """Whether a register that starts at 0 answers so."""
+    """Whether a register that starts at 0 gives these responses."""
     value: object = 0
     for call in order:
         if isinstance(call.operation, Write):

@@ -1,4 +1,4 @@
-"""Multi-Paxos's properties: each says yes to what it allows, and no to the least that breaks it."""
+"""Multi-Paxos's properties, each with a satisfying state and a minimal violation."""
 
 import pytest
 
@@ -109,7 +109,7 @@ def test_states_that_satisfy_a_property(prop: Property, observed: tuple[object, 
 def test_states_that_violate_a_property(
     prop: Property, observed: tuple[object, ...], why: str
 ) -> None:
-    """And what it says of it, with the names of the witnesses."""
+    """The explanation names the nodes involved."""
     names = NAMES.get(prop.subject)
 
     assert not prop(*observed)

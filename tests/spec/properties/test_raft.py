@@ -1,4 +1,4 @@
-"""Raft's properties: each says yes to what it allows, and no to the least that breaks it."""
+"""Raft's properties, each with a satisfying state and a minimal violation."""
 
 import pytest
 
@@ -105,7 +105,7 @@ def test_states_that_violate_a_property(prop: Property, observed: tuple[object, 
     assert not prop(*observed)
 
 
-# What each case of BROKEN that is a matter of safety is said to have found, in its order.
+# The expected explanation of each safety case in BROKEN, in order.
 FOUND = (
     """
 n1 applied index 3 when index 2 was next.
@@ -153,7 +153,7 @@ def test_a_violation_names_its_witnesses(
 
 
 def asked_about(case: tuple[Property, tuple[object, ...]]) -> int:
-    """Count the nodes whose observations a question is about."""
+    """Count the nodes whose observations a property takes."""
     prop, observed = case
     if prop.subject is Subject.ALL:
         assert isinstance(observed[0], tuple)

@@ -1,4 +1,4 @@
-"""What views add to a log's properties: each says yes to the least it allows, and no to less."""
+"""VR's own properties, each with satisfying and violating states."""
 
 from paxiom.spec.properties.replicated_log import LogHistory, leader_completeness
 from paxiom.spec.properties.vr import (
@@ -17,7 +17,7 @@ def node(view: int, *log: str, normal: int | None = None, primary: bool = False)
 PAST = LogHistory().propose("a").apply(1, "a", 0)
 
 
-def test_logs_of_one_view_continue_each_other() -> None:
+def test_logs_of_one_view_are_prefixes_of_each_other() -> None:
     assert one_log_in_a_view(node(1, "a", "b"), node(1, "a"))
     assert one_log_in_a_view(node(1), node(1, "a"))
 
