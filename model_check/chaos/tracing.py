@@ -119,7 +119,7 @@ def trace_of(cluster: Cluster, recorder: Recorder, moments: Sequence[Moment]) ->
         Subject.HISTORY, explain=lambda _: Explanation(" ".join(recorder.explained(found).split()))
     )
     def linearizability(history: tuple[Recorded, ...]) -> bool:
-        """Every call takes effect at one moment between its invocation and its response."""
+        """Every call takes effect atomically between its invocation and its response."""
         return check_linearizability(history, recorder.service).violation is None
 
     model = Model(

@@ -176,7 +176,8 @@ class MultiPaxosMachine(MultiPaxosReplica):
 
 def _machine_differs(names: Names, replica: MultiPaxosMachine) -> Explanation:
     return Explanation(
-        f"{names[0]} has applied {replica.applied} slots, and its state machine has {replica.machine}."
+        f"{names[0]} has applied {replica.applied} slots, and its state machine has "
+        f"{replica.machine}."
     )
 
 

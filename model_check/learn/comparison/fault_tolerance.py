@@ -42,8 +42,7 @@ class ToleranceRecord(Struct, frozen=True, kw_only=True):
     For Byzantine faults: whether the protocol's safety properties hold.
     """
 
-    nodes: int
-    stops: int
+    nodes: int    faults: int
     is_byzantine: bool
     bounds: list[str]
     verdict: Verdict
@@ -82,8 +81,8 @@ def _models(
         make = PROTOCOLS[protocol.name].model
         for most, fewest in enumerate(protocol.nodes_for_faults[:faults], 1):
             if make and fewest:
-                for nodes, stops in ((fewest, most), (fewest, most + 1), (fewest - 1, most)):
-                    yield protocol.name, make(nodes, rounds, PROTOCOLS[protocol.name].faults(stops))
+                for nodes, failures in ((fewest, most), (fewest, most + 1), (fewest - 1, most)):
+                    yield protocol.name, make(nodes, rounds, PROTOCOLS[protocol.name].faults(failures))
 
 
 def check_tolerance(
@@ -96,7 +95,7 @@ def check_tolerance(
 
     If nodes may be Byzantine, search for a violation of its own properties.
     """
-    nodes, stops = len(model.nodes), model.faults.crash_stops or model.faults.byzantine
+    nodes, failures = len(model.nodes), model.faults.crash_stops or model.faults.byzantine
     if not entry.is_byzantine:
         model = _with_decision_property(entry, model)
     result = search(model, how, watch)
@@ -109,11 +108,11 @@ def check_tolerance(
         verdict, stopped = Verdict.INCOMPLETE, "a deciding execution was neither found nor excluded"
     return ToleranceRecord(
         nodes=nodes,
-        stops=stops,
+        faults=failures,
         is_byzantine=entry.is_byzantine,
         bounds=[bound.name for bound in model.bounds],
         verdict=verdict,
-        expected=Verdict.HOLDS if stops <= entry.tolerated_faults(nodes) else Verdict.VIOLATED,
+        expected=Verdict.HOLDS if failures <= entry.tolerated_faults(nodes) else Verdict.VIOLATED,
         stopped=stopped,
         states=result.states,
         symmetry=result.symmetry,

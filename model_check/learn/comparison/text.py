@@ -33,8 +33,8 @@ EXPLORED = (
     "Byzantine faults, the protocol's safety properties were checked instead. Bounds: {}."
 )
 QUORUMS = (
-    "1/2: reads tolerate one crash, writes two. x: some quorums do not intersect as required. -: no "
-    "such system. Byzantine: f of 3f+1 nodes may be faulty, and any two quorums share more than f. "
+    "1/2: reads tolerate one crash, writes two. x: some quorums do not intersect as required. "
+    "-: no such system. Byzantine: f of 3f+1 nodes may be faulty, and two quorums share over f. "
     "Read quorums are compared only with write quorums, as the two phases of Paxos require; "
     "Raft's election quorums must also intersect each other."
 )
@@ -93,7 +93,7 @@ def tolerance_lines(
     found = [(name, each) for name, searches in explored.items() for each in searches]
     yield from table(
         ("explored", "nodes", "faults", "found"),
-        [(name, f"{each.nodes}", f"{each.stops}", _outcome(each)) for name, each in found],
+        [(name, f"{each.nodes}", f"{each.faults}", _outcome(each)) for name, each in found],
         [each.verdict is each.expected for _, each in found],
     )
     yield Text()
@@ -106,7 +106,8 @@ def _outcome(search: ToleranceRecord) -> str:
     if search.verdict is Verdict.INCOMPLETE:
         return f"unknown: {search.stopped} ({visited})"
     if search.steps is None:
-        return f"{'safe in' if search.is_byzantine else 'a decision can follow from'} each of {visited}"
+        found = "safe in" if search.is_byzantine else "a decision can follow from"
+        return f"{found} each of {visited}"
     found = "unsafe" if search.is_byzantine else "no deciding execution was found"
     return f"{found} after {count(search.steps, 'step')}"
 

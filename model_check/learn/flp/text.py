@@ -78,7 +78,7 @@ def _lasso_lines(found: ValencyMap, run: Behaviour, width: int) -> Iterator[Text
         "two suffice": f"in {len(found.undecided - stuck):,} of {len(found.undecided):,} states: "
         "if one node is silent, the others can decide, so no node may wait for all",
         "bivalent": f"{len(found.bivalent):,} states, from which either value can be decided",
-        "stay bivalent": f"{len(kept):,} of them: whichever node must move next, others can go first, "
-        "so that either value can still be decided after its step",
+        "stay bivalent": f"{len(kept):,} of them: whichever node must move next, others can go "
+        "first, so that either value can still be decided after its step",
     }
     yield from rows(facts.items(), width)

@@ -39,7 +39,7 @@ def test_the_trace_continues_after_gst() -> None:
     ("words", "code", "told"),
     [
         ([], 0, ""),
-        (["--nodes=4"], 1, "two leaders: NEVER\none side goes on: NEVER\n"),
+        (["--nodes=4"], 1, "two leaders: NEVER\nmajority side commits: NEVER\n"),
     ],
 )
 def test_unreached_properties_are_reported(

@@ -142,7 +142,7 @@ def test_the_command_explores_on_request(paxiom: Run) -> None:
     assert "no deciding execution was found after 2 steps" in text.out
     assert "unsafe after 5 steps" in text.out
     assert list(found) == EXPLORED
-    assert [(each["nodes"], each["stops"], each["verdict"]) for each in found["Raft"]] == [
+    assert [(each["nodes"], each["faults"], each["verdict"]) for each in found["Raft"]] == [
         (3, 1, "HOLDS"),
         (3, 2, "VIOLATED"),
         (2, 1, "VIOLATED"),

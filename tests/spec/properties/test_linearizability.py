@@ -121,7 +121,7 @@ def test_a_violation_lists_what_had_returned_before_a_call() -> None:
 
 def test_it_is_an_invariant() -> None:
     assert holds.kind is Kind.ALWAYS
-    assert holds.description.startswith("Every call takes effect at one moment")
+    assert holds.description.startswith("Every call takes effect atomically")
 
 
 # --- against brute force -----------------------------------------------------------------------
