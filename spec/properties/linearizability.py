@@ -25,7 +25,7 @@ class Returned:
 
 
 @dataclass(frozen=True, slots=True)
-class Call:
+class ClientCall:
     """One operation of a client; ``result`` is None until it returns.
 
     ``before`` counts, for each other client, the calls that had returned when this one was made.
@@ -40,7 +40,7 @@ class Call:
 class Calls:
     """The calls of each client, in order; only a client's last call may be pending."""
 
-    of: frozenset[tuple[Hashable, tuple[Call, ...]]] = frozenset()
+    of: frozenset[tuple[Hashable, tuple[ClientCall, ...]]] = frozenset()
 
     def invoke(self, client: Hashable, operation: Hashable) -> "Calls":
         """Record that ``client`` calls ``operation``."""
@@ -54,7 +54,7 @@ class Calls:
             if other != client
         }
         before = frozenset((other, count) for other, count in returned if count)
-        calls[client] = (*own, Call(operation, before))
+        calls[client] = (*own, ClientCall(operation, before))
         return replace(self, of=frozenset(calls.items()))
 
     def respond(self, client: Hashable, value: Hashable) -> "Calls":
@@ -109,14 +109,14 @@ class Register:
         return (operation.value, None) if isinstance(operation, Write) else (state, state)
 
 
-def linearization(calls: Calls, specification: SequentialObject) -> tuple[Call, ...] | None:
+def linearization(calls: Calls, specification: SequentialObject) -> tuple[ClientCall, ...] | None:
     """Return a linearization of ``calls``, or None if there is none.
 
     ``done`` counts, per client, the calls linearized so far.
     """
     clients = sorted(calls.of, key=lambda client: str(client[0]))
     returned = [sum(call.result is not None for call in own) for _, own in clients]
-    pending: list[tuple[tuple[Call, ...], tuple[int, ...], Hashable]] = [
+    pending: list[tuple[tuple[ClientCall, ...], tuple[int, ...], Hashable]] = [
         ((), (0,) * len(clients), specification.initial)
     ]
     seen: set[Hashable] = set()
@@ -136,8 +136,8 @@ def linearization(calls: Calls, specification: SequentialObject) -> tuple[Call, 
 
 
 def _allowed_next(
-    clients: Sequence[tuple[Hashable, tuple[Call, ...]]], done: tuple[int, ...]
-) -> list[tuple[int, Call]]:
+    clients: Sequence[tuple[Hashable, tuple[ClientCall, ...]]], done: tuple[int, ...]
+) -> list[tuple[int, ClientCall]]:
     """Return the calls that real-time order allows next, pending calls first."""
     taken = {client: count for (client, _), count in zip(clients, done, strict=True)}
     following = [
@@ -148,7 +148,7 @@ def _allowed_next(
     return sorted(following, key=lambda each: each[1].result is not None)
 
 
-def _describe(client: Hashable, call: Call) -> str:
+def _describe(client: Hashable, call: ClientCall) -> str:
     counts = sorted((str(other), number) for other, number in call.before)
     earlier = [f"{number} of {other}'s" for other, number in counts]
     after = f", after {' and '.join(earlier)} had returned," if earlier else ""
@@ -197,12 +197,12 @@ def linearizable(specification: SequentialObject) -> Property:
     return linearizability
 
 
-def _read(own: Sequence[Call]) -> set[Hashable]:
+def _read(own: Sequence[ClientCall]) -> set[Hashable]:
     found = [call.result for call in own if call.operation == Read()]
     return {result.value for result in found if result and result.value is not None}
 
 
-def _written(own: Sequence[Call]) -> set[Hashable]:
+def _written(own: Sequence[ClientCall]) -> set[Hashable]:
     return {call.operation.value for call in own if isinstance(call.operation, Write)}
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
-    Committed,
+    CommittedEntry,
     LogHistory,
     Names,
     applied_in_order,
@@ -86,7 +86,7 @@ def log_matching(one: RaftReplica, other: RaftReplica) -> bool:
     return one.log[:last] == other.log[:last]
 
 
-def _command(committed: Committed) -> Hashable:
+def _command(committed: CommittedEntry) -> Hashable:
     assert isinstance(committed.entry, Entry), f"{committed} is not of Raft"
     return committed.entry.command
 

@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field
 
 from paxiom.spec.properties import raft
-from paxiom.spec.properties.replicated_log import Committed, LogHistory, Names, durability, has
+from paxiom.spec.properties.replicated_log import CommittedEntry, LogHistory, Names, durability, has
 from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
 
 Voters = tuple[frozenset[Hashable], ...]  # a majority of each set is needed
@@ -41,7 +41,7 @@ class MemberReplica(raft.RaftReplica):
 
 
 def _could_lead(
-    replicas: tuple[MemberReplica | None, ...], lost: Committed
+    replicas: tuple[MemberReplica | None, ...], lost: CommittedEntry
 ) -> Iterator[MemberReplica]:
     """Yield the nodes that could win an election although they lack the entry ``lost``."""
     up = [each for each in replicas if each]

@@ -24,7 +24,7 @@ from paxiom.spec.property import (
 
 
 @dataclass(frozen=True, slots=True)
-class Committed:
+class CommittedEntry:
     """``entry`` is committed at ``index``; ``term`` is the earliest term it was applied in."""
 
     index: int
@@ -54,7 +54,7 @@ class LogHistory:
 
     leaders: frozenset[tuple[int, Hashable]] = frozenset()  # term, node
     proposed: frozenset[Hashable] = frozenset()
-    committed: frozenset[Committed] = frozenset()
+    committed: frozenset[CommittedEntry] = frozenset()
     misapplied: Misapplied | None = None  # the first entry applied out of order
 
     def lead(self, term: int, node: Hashable) -> "LogHistory":
@@ -69,7 +69,9 @@ class LogHistory:
         """Record an applied entry, keeping the lowest term in which it was applied."""
         same = {each for each in self.committed if (each.index, each.entry) == (index, entry)}
         lowest = min([term, *(each.term for each in same)])
-        return replace(self, committed=self.committed - same | {Committed(index, entry, lowest)})
+        return replace(
+            self, committed=self.committed - same | {CommittedEntry(index, entry, lowest)}
+        )
 
 
 def _conflicting_entries(history: LogHistory) -> Explanation:
@@ -152,7 +154,7 @@ class LogReplica(ABC):
         """Whether it leads its term."""
 
 
-def has(replica: LogReplica, committed: Committed) -> bool:
+def has(replica: LogReplica, committed: CommittedEntry) -> bool:
     """Whether a log holds the entry where it is committed."""
     return replica.log[committed.index - 1 : committed.index] == (committed.entry,)
 
@@ -282,10 +284,10 @@ def leader_completeness(replica: LogReplica, history: LogHistory) -> bool:
 def _not_stored(
     names: Names, replicas: tuple[LogReplica | None, ...], history: LogHistory
 ) -> Explanation:
-    def holders(each: Committed) -> list[str]:
+    def holders(each: CommittedEntry) -> list[str]:
         return [str(n) for n, r in zip(names, replicas, strict=True) if r and has(r, each)]
 
-    def kept(each: Committed) -> int:
+    def kept(each: CommittedEntry) -> int:
         return len(holders(each)) + replicas.count(None)
 
     lost = (each for each in history.committed if 2 * kept(each) <= len(replicas))

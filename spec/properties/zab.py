@@ -14,7 +14,7 @@ from typing import ClassVar
 
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
-    Committed,
+    CommittedEntry,
     Names,
     applied_in_order,
     commit_is_committed,
@@ -82,7 +82,7 @@ class ZabReplica(replication.LogReplica):
 # --- the paper's properties -----------------------------------------------------------------------
 
 
-def _transaction(committed: Committed) -> Transaction:
+def _transaction(committed: CommittedEntry) -> Transaction:
     assert isinstance(committed.entry, Transaction), f"{committed} is not of Zab"
     return committed.entry
 
@@ -93,7 +93,7 @@ def _not_broadcast(past: Past) -> Explanation:
     return Explanation(f"Delivered, and broadcast by no primary: {names}.", (*unexpected,))
 
 
-def _was_broadcast(past: Past, committed: Committed) -> bool:
+def _was_broadcast(past: Past, committed: CommittedEntry) -> bool:
     transaction = _transaction(committed)
     led = {epoch for epoch, _ in past.leaders}
     return transaction.command in past.proposed and transaction.epoch in led
@@ -153,7 +153,7 @@ def _has_broadcast(replica: ZabReplica) -> bool:
     return replica.leads and _inherited(replica) < len(replica.log)
 
 
-def _missed(replica: ZabReplica, past: Past) -> list[Committed]:
+def _missed(replica: ZabReplica, past: Past) -> list[CommittedEntry]:
     """Return the deliveries of earlier epochs that this primary missed before it broadcast."""
     begun = replica.log[: min(_inherited(replica), replica.applied)]
     return [

@@ -42,7 +42,8 @@ class ToleranceRecord(Struct, frozen=True, kw_only=True):
     For Byzantine faults: whether the protocol's safety properties hold.
     """
 
-    nodes: int    faults: int
+    nodes: int
+    faults: int
     is_byzantine: bool
     bounds: list[str]
     verdict: Verdict
@@ -82,7 +83,10 @@ def _models(
         for most, fewest in enumerate(protocol.nodes_for_faults[:faults], 1):
             if make and fewest:
                 for nodes, failures in ((fewest, most), (fewest, most + 1), (fewest - 1, most)):
-                    yield protocol.name, make(nodes, rounds, PROTOCOLS[protocol.name].faults(failures))
+                    yield (
+                        protocol.name,
+                        make(nodes, rounds, PROTOCOLS[protocol.name].faults(failures)),
+                    )
 
 
 def check_tolerance(

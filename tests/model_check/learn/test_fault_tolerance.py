@@ -29,16 +29,16 @@ HOLDS, VIOLATED, INCOMPLETE = Verdict.HOLDS, Verdict.VIOLATED, Verdict.INCOMPLET
 def explored(
     entry: ComparedProtocol,
     nodes: int,
-    stops: int,
+    faults: int,
     rounds: int = 1,
     how: SearchOptions = SearchOptions(),
 ) -> ToleranceRecord:
     assert entry.model is not None
-    return check_tolerance(entry, entry.model(nodes, rounds, entry.faults(stops)), how)
+    return check_tolerance(entry, entry.model(nodes, rounds, entry.faults(faults)), how)
 
 
-def survives(name: str, nodes: int, stops: int, rounds: int = 1) -> bool:
-    found = explored(PROTOCOLS[name], nodes, stops, rounds)
+def survives(name: str, nodes: int, faults: int, rounds: int = 1) -> bool:
+    found = explored(PROTOCOLS[name], nodes, faults, rounds)
     assert found.verdict is found.expected
     return found.verdict is HOLDS
 
@@ -74,14 +74,14 @@ def test_three_nodes_survive_one_crash_with_two_ballots_terms_or_views(name: str
 
 @pytest.mark.parametrize("name", ["Paxos", "Multi-Paxos"])
 def test_the_reference_agrees(name: str) -> None:
-    for nodes, stops in ((3, 1), (3, 2), (2, 1)):
-        engine = explored(PROTOCOLS[name], nodes, stops, how=SearchOptions(reduce=False))
-        reference = explored(PROTOCOLS[name], nodes, stops, how=SearchOptions(reference=True))
+    for nodes, faults in ((3, 1), (3, 2), (2, 1)):
+        engine = explored(PROTOCOLS[name], nodes, faults, how=SearchOptions(reduce=False))
+        reference = explored(PROTOCOLS[name], nodes, faults, how=SearchOptions(reference=True))
 
         assert replace_fields(engine, symmetry=1) == replace_fields(reference, symmetry=1)
 
 
-# --- protocols that tolerate fewer stops -------------------------------------------------------
+# --- protocols that tolerate fewer faults -------------------------------------------------------
 
 
 def test_a_view_change_that_keeps_its_primary_survives_no_crash() -> None:
