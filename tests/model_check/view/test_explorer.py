@@ -173,7 +173,7 @@ def test_the_page_is_served_at_the_secret_address(server: Server) -> None:
 
 
 @pytest.mark.parametrize(
-    "name", ["/", "/run", "//run", "/{token}", "/{token}x/run", "/{token}/../run", "/{token}/none"]
+    "name", ["/", "/trace", "//trace", "/{token}", "/{token}x/trace", "/{token}/../trace", "/{token}/none"]
 )
 @pytest.mark.parametrize("method", ["GET", "POST"])
 def test_other_addresses_are_not_found(server: Server, name: str, method: str) -> None:
@@ -204,7 +204,7 @@ def test_requests_from_other_pages_are_rejected(server: Server, headers: dict[st
 
 @pytest.mark.parametrize("method", ["PUT", "DELETE", "OPTIONS", "HEAD", "PATCH", "TRACE"])
 def test_other_methods_are_rejected(server: Server, method: str) -> None:
-    assert request(server, f"/{server.token}/run", {"path": []}, method=method)[0] == 501
+    assert request(server, f"/{server.token}/trace", {"path": []}, method=method)[0] == 501
 
 
 @pytest.mark.parametrize(
@@ -217,13 +217,13 @@ def test_other_methods_are_rejected(server: Server, method: str) -> None:
     ],
 )
 def test_a_malformed_request_is_rejected(server: Server, content: object, reason: str) -> None:
-    status, _, answer = request(server, f"/{server.token}/run", content)
+    status, _, answer = request(server, f"/{server.token}/trace", content)
 
     assert (status, json.loads(answer)) == (400, {"error": reason})
 
 
 def test_a_request_that_is_too_long_or_not_json_is_rejected(server: Server) -> None:
-    name = f"/{server.token}/run"
+    name = f"/{server.token}/trace"
 
     assert b"at most 200,000 bytes" in request(server, name, body=b" " * 200_001)[2]
     assert b"JSON object" in request(server, name, body=b"[" * 100_000)[2]

@@ -87,7 +87,10 @@ def test_the_counts_of_a_model_that_holds_are_a_notice(paxiom: Run, on_github: P
     assert ran.code == 0
     assert kind == "notice"
     assert pairs == {"title": "paxos --nodes 2 --ballots 1: HOLDS"}
-    assert message.startswith(f"{expected.states:,} states, {expected.transitions:,} transitions")
+    assert message.startswith(
+        f"{expected.states:,} distinct states, depth {expected.depth}, "
+        f"{expected.transitions:,} transitions"
+    )
     assert r"\| agreement" not in on_github.read_text()
     assert (
         "| agreement | holds | No two nodes decide different values\\. |" in on_github.read_text()
@@ -126,7 +129,7 @@ def test_a_file_is_named_from_the_checkout(
     assert pairs["file"] == "below/mine.py"
     assert pairs["title"] == "mine.py: INCOMPLETE"
     assert "stopped: reached 9 states" in message
-    assert "Not known: agreement, validity" in message
+    assert "Unknown: agreement, validity" in message
 
 
 @pytest.mark.parametrize("command", ["check", "prove", "verify"])
