@@ -77,7 +77,7 @@ def non_linearizable_lines(
         return text if len(text) <= LONG else f"{text[: LONG // 3]} ... {text[-LONG // 2 :]}"
 
     key = "" if found.impossible.key is None else f" on {shown(found.impossible.key)}"
-    yield Text(f"No order of these calls{key} explains what they returned", HEAD)
+    yield Text(f"These calls{key} are not linearizable", HEAD)
     facts = [("before", f"the value is {' or '.join(sorted(map(shown, found.states)))}")]
     lost = []
     for call in found.calls:

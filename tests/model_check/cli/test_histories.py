@@ -23,7 +23,7 @@ def test_a_violation_is_explained(paxiom: Run) -> None:
         ran.out
         == """VIOLATED  stale.log: 3 operations read, 0 skipped
 
-No order of these calls explains what they returned
+These calls are not linearizable
   before        the value is 1
   lines 5-6     process 1: read returns nil, which is impossible
   any time      or never, as they did not return: write 3 (line 3)

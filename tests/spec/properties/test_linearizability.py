@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from paxiom.spec.properties.linearizability import (
-    Call,
     Calls,
+    ClientCall,
     Read,
     Register,
     Returned,
@@ -171,7 +171,7 @@ def linearizable_by_definition(calls: Calls, events: tuple[tuple[str, int], ...]
     return False
 
 
-def explains(order: list[Call]) -> bool:
+def explains(order: list[ClientCall]) -> bool:
     """Whether a register that starts at 0 gives these responses."""
     value: object = 0
     for call in order:
