@@ -170,7 +170,7 @@ def test_a_users_model_is_shrunk_along_its_options(paxiom: Run, run_of: Find) ->
     assert told.code == 0, told.err
     for axis, was in {"terms": 3, "max_log": 2}.items():
         assert re.search(rf"^  {axis} +{was} -> {bug.found_at[axis]} ", told.out, re.MULTILINE)
-    assert "No smaller value of any one of these shows it" in told.out
+    assert "Lowering any one bound hides the violation" in told.out
     assert len(small.steps) == bug.length
     assert small.origin is not None
     assert small.origin.options["nodes"] == bug.found_at["nodes"]
@@ -208,7 +208,7 @@ def test_a_model_without_options_only_loses_steps(paxiom: Run, run_of: Find) -> 
     run_of("mine.py:fixed")
     told = paxiom("trace", "shrink", "run", "mine.py:fixed", "-q")
 
-    assert "only steps were left out" in told.out
+    assert "only the trace was shortened" in told.out
     assert f"is violated after {zoo.bug('R05').length} steps" in told.out
 
 

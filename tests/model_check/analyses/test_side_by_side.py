@@ -74,4 +74,4 @@ def test_a_trace_never_diverges_from_itself() -> None:
 
     assert second.departs_at is None
     assert second.document.steps == first.steps
-    assert described(first, second) == "With the rule in place, the run is the same."
+    assert described(first, second) == "With the rule in place, the trace is the same."
