@@ -156,8 +156,19 @@ def majority(members: Nodes) -> Threshold:
 class QuorumPair:
     """Two quorum systems: the intersection of one quorum of each must be a quorum of ``shared``.
 
-    ``first`` is for phase 1, or for reads; ``second`` is for phase 2, or for writes. Only
+    Only
     :meth:`require_intersection` checks the intersection, so that a pair may be wrong on purpose.
+
+    Attributes:
+        first: The quorums of phase 1, or of reads.
+        second: The quorums of phase 2, or of writes.
+        shared: The intersection of a first and a second quorum must be a quorum of this system.
+
+    Example:
+        >>> from paxiom import flexible, node_ids
+        >>> flexible(node_ids(4), 2, 2).mismatch() is None  # two disjoint quorums exist
+        False
+
     """
 
     first: QuorumSystem
@@ -191,7 +202,18 @@ class QuorumPair:
 
 
 def majorities(members: Nodes) -> QuorumPair:
-    """Return majorities for both phases (Thomas 1979)."""
+    """Return majorities for both phases (Thomas 1979).
+
+    Args:
+        members: The nodes that may be in a quorum.
+
+    Example:
+        >>> from paxiom import majorities, node_ids
+        >>> nodes = node_ids(3)
+        >>> majorities(nodes).first.is_quorum(frozenset(nodes[:2]))
+        True
+
+    """
     return QuorumPair(majority(members), majority(members), Threshold(members, 1))
 
 
@@ -200,6 +222,17 @@ def flexible(members: Nodes, first: int, second: int) -> QuorumPair:
 
     They intersect if ``first + second`` exceeds the number of members. That is enough for Paxos,
     where each ballot has one proposer. Raft's election quorums must also intersect each other.
+
+    Args:
+        members: The nodes that may be in a quorum.
+        first: The size of a phase 1 quorum.
+        second: The size of a phase 2 quorum.
+
+    Example:
+        >>> from paxiom import flexible, node_ids
+        >>> flexible(node_ids(4), first=3, second=2).mismatch() is None
+        True
+
     """
     return QuorumPair(Threshold(members, first), Threshold(members, second), Threshold(members, 1))
 

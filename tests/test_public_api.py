@@ -26,7 +26,7 @@ def test_dir_lists_the_exported_names() -> None:
 
 
 def test_every_built_in_model_is_exported() -> None:
-    assert set(paxiom.protocols.__all__) == {name.replace("-", "_") for name in MODELS}
+    assert set(dir(paxiom.protocols)) == {name.replace("-", "_") for name in MODELS}
 
 
 def test_equal_names_in_two_modules_stay_distinct() -> None:

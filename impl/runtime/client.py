@@ -353,10 +353,12 @@ def connect(
     Raises:
         RefusedError: An address or the certificates are invalid.
 
-    Example::
+    Example:
+        >>> from paxiom import connect
+        >>> def increment(service) -> int:
+        ...     with connect(service, "127.0.0.1:7001", "127.0.0.1:7002") as client:
+        ...         return client.call(1)
 
-        with connect(KeyValueStore, "127.0.0.1:7001") as store:
-            store.call(Put("x", "1"))
     """
     made = service() if isinstance(service, type) else service
     known = Certificates(Path(certificates)) if certificates else None

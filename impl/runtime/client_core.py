@@ -36,7 +36,17 @@ Done = Callable[[Any, Exception | None], object]  # called with a result or an e
 
 
 class UnknownOutcome(Exception):  # noqa: N818 - nothing need be wrong
-    """No answer came in time: the operation may have been executed, or may be yet."""
+    """The call timed out. The operation may have been executed, or may still be.
+
+    Example:
+        >>> from paxiom import UnknownOutcome
+        >>> def put(client, operation):
+        ...     try:
+        ...         return client.call(operation)
+        ...     except UnknownOutcome:
+        ...         return "unknown"  # calling again could execute it twice
+
+    """
 
 
 class Transport(Protocol):

@@ -47,6 +47,13 @@ class Violation:
         description: The property's description, or the exception that the handler raised.
         trace: The counterexample. For a safety property and an exhaustive search, it is a shortest
             one. For a liveness property, it is a lasso.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import raft_elections
+        >>> check(raft_elections(nodes=2)).violation.name
+        'somebody leads'
+
     """
 
     name: str

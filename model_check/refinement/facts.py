@@ -14,7 +14,21 @@ from paxiom.spec.property import Explanation, Kind, Property, Subject
 
 
 class Fact(NamedTuple):
-    """A tuple of one of the spec's relations: ``relation`` holds for ``terms``."""
+    """A tuple of one of the spec's relations: ``relation`` holds for ``terms``.
+
+    The history of a refinement's monitor is a frozenset of facts, which is a state of the spec.
+
+    Attributes:
+        relation: The name of the relation.
+        terms: One element of each of its sorts.
+
+    Example:
+        >>> from paxiom import NodeId
+        >>> from paxiom.logic import Fact
+        >>> Fact("leader", (NodeId("n1"),))
+        Fact(relation='leader', terms=(n1,))
+
+    """
 
     relation: str
     terms: tuple[Hashable, ...]

@@ -76,11 +76,36 @@ class NoInstanceError(ModelError):
 
 
 class Refinement:
-    """A refinement mapping from the facts that a monitor records to the states of a spec.
+    """A refinement mapping (Abadi and Lamport, 1991) from a monitor's facts to a spec's states.
 
-    ``elements`` lists the elements of each sort, in ascending order if the sort is ordered. One
-    step of the implementation may map to up to ``steps`` actions. None of them may undo another,
-    except in the relations named in ``passing``, which may take intermediate values.
+    Args:
+        system: The ``system`` of a :class:`~paxiom.logic.Spec`.
+        elements: The elements of each sort, in ascending order if the sort is ordered.
+        rigid: The tuples of each rigid relation, as indexes into ``elements``.
+        functions: The table of each function, from indexes to an index.
+        steps: The maximum number of spec actions that one step of the implementation may map to.
+            None of them may undo another.
+        passing: Relations exempt from that rule, which may take intermediate values.
+
+    Raises:
+        ModelError: If these elements, relations and functions violate an axiom of the spec.
+
+    Example:
+        >>> from paxiom import node_ids
+        >>> from paxiom.logic import Refinement
+        >>> from paxiom.logic import Relation, Sort, Spec, action, forall, implies, safety, when
+        >>> class Node(Sort): ...
+        >>> class Election(Spec):
+        ...     leader: Relation[Node]
+        ...     @action
+        ...     def win(self, n: Node):
+        ...         return when(forall(Node, lambda m: ~self.leader(m))).then(self.leader.add(n))
+        ...     @safety
+        ...     def one_leader(self, m: Node, n: Node):
+        ...         return implies(self.leader(m) & self.leader(n), m == n)
+        >>> Refinement(Election().system, {Node: node_ids(2)}, rigid={}, functions={}).steps
+        1
+
     """
 
     def __init__(
@@ -315,8 +340,40 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
     ``paxiom verify`` checks the original properties in a second search, which avoids the product of
     two history variables.
 
+    Args:
+        model: The model of the implementation.
+        monitor: Records a frozenset of :class:`Fact`, the spec's state.
+        refinement: The spec and the finite instance of it to check against.
+
     Raises:
         ModelError: The nodes do not start in an initial state of the spec.
+
+    Example:
+        >>> from paxiom import Emitted, Lead, Monitor, check
+        >>> from paxiom.logic import Fact, Refinement, refined
+        >>> from paxiom.protocols import raft
+        >>> from paxiom.logic import Relation, Sort, Spec, action, forall, implies, safety, when
+        >>> class Node(Sort): ...
+        >>> class Election(Spec):
+        ...     leader: Relation[Node]
+        ...     @action
+        ...     def win(self, n: Node):
+        ...         return when(forall(Node, lambda m: ~self.leader(m))).then(self.leader.add(n))
+        ...     @safety
+        ...     def one_leader(self, m: Node, n: Node):
+        ...         return implies(self.leader(m) & self.leader(n), m == n)
+        >>> class Leaders(Monitor):
+        ...     def initial(self):
+        ...         return frozenset()
+        ...     def watches(self, event):
+        ...         return isinstance(event, Emitted) and isinstance(event.effect, Lead)
+        ...     def record(self, history, event):
+        ...         return history | {Fact("leader", (event.node,))}
+        >>> model = raft(nodes=2, terms=1)
+        >>> mapping = Refinement(Election().system, {Node: model.nodes}, rigid={}, functions={})
+        >>> check(refined(model, Leaders(), mapping)).violation is None
+        True
+
     """
     made = replace(
         model,

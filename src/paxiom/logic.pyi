@@ -29,7 +29,6 @@ from .spec.logic.system import (
 # Refinement
 from .model_check.refinement.facts import Fact as Fact
 from .model_check.refinement.refinement import Refinement as Refinement, refined as refined
-from .model_check.refinement.spec_model import spec_model as spec_model
 
 # Proofs
 from .proofs.obligations import obligations as obligations

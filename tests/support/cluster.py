@@ -12,7 +12,7 @@ class Cluster:
     """All nodes of a protocol, and what they have done, in order."""
 
     def __init__(self, protocol: Protocol[Any, Any]) -> None:
-        self.protocol = protocol
+        self.protocol: Any = protocol
         self.nodes: dict[NodeId, Any] = {}
         self.effects: list[tuple[NodeId, Effect]] = []
         self.is_lost: Callable[[Send], bool] | None = None

@@ -72,10 +72,13 @@ async def serve(
         RefusedError: The node cannot start. If it fails later, the reason is logged at once, and
             raised by ``wait`` and at the end of the block.
 
-    Example::
+    Example:
+        >>> from paxiom import serve
+        >>> async def main(service) -> None:
+        ...     peers = {"n1": "127.0.0.1:7001"}
+        ...     async with serve(service, name="n1", peers=peers, data="n1") as node:
+        ...         await node.wait()
 
-        async with serve(Counter, name="n1", peers={"n1": "127.0.0.1:7001"}, data="n1") as node:
-            await node.wait()
     """
     made = service() if isinstance(service, type) else service
     if name not in peers:

@@ -79,18 +79,38 @@ def simulate(
     max_seconds: float | None = None,
     on_progress: Callable[[SearchProgress], None] | None = None,
 ) -> RandomWalkResult:
-    """Run ``walks`` random walks of up to ``depth`` steps each through ``model``.
+    """Run random walks through ``model``, like TLC's simulation mode.
 
-    Each step is drawn from all enabled transitions. Faults, message losses and stuttering steps
-    have ``1 / rarity`` times the weight of other steps, so 1 gives a uniform choice. The simulation
-    ends after the first batch of walks that finds a violation. The counterexample is the shortest
-    violating walk of that batch, after shrinking. ``on_progress`` is called a few times per second.
+    Each step is drawn from all enabled transitions. The simulation ends after the first batch of
+    walks that finds a violation, and shrinks the shortest violating walk of that batch.
 
-    Without a violation the verdict is PASSED, never HOLDS, so the result is always falsy. It is
-    INCOMPLETE if ``max_seconds`` or Ctrl-C ends the walks early, or if none of them satisfies some
-    ``reachable`` property.
+    Args:
+        model: The model, which must have no temporal properties.
+        walks: The number of walks.
+        depth: The maximum number of steps in a walk.
+        seed: The same seed gives the same walks.
+        rarity: Faults, message losses and stuttering steps have ``1 / rarity`` times the weight of
+            other steps; 1 gives a uniform choice.
+        workers: The number of threads; by default, one per core.
+        max_seconds: Stop after this many seconds.
+        on_progress: Called with a progress report a few times per second.
 
-    Raises ValueError for numbers out of range, and ModelError as ``explore`` does.
+    Returns:
+        The result. Without a violation its verdict is PASSED, never HOLDS, so it is always false.
+            The
+        verdict is INCOMPLETE if the walks end early, or if none satisfies some ``reachable``
+            property.
+
+    Raises:
+        ValueError: If a number is out of range.
+        ModelError: If the model is invalid or has temporal properties.
+
+    Example:
+        >>> from paxiom import simulate
+        >>> from paxiom.protocols import paxos
+        >>> simulate(paxos(), walks=1000).verdict.name
+        'PASSED'
+
     """
     reject_temporal(model, "random walks")
     limits = WalkLimits(walks=walks, depth=depth, seed=seed, rarity=rarity, seconds=max_seconds)

@@ -12,7 +12,7 @@ from support.raises import raises
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("name", paxiom.protocols.__all__)
+@pytest.mark.parametrize("name", dir(paxiom.protocols))
 def test_every_built_in_model_can_be_checked(name: str) -> None:
     model = getattr(paxiom.protocols, name)()
 

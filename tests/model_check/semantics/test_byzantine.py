@@ -111,7 +111,7 @@ def test_sending_everything_at_once_covers_every_choice(model: Model) -> None:
     assert isinstance(model.protocol, TableProtocol)
     model = replace(
         model,
-        protocol=replace(model.protocol.quietly_started(), expected_actions=2),
+        protocol=replace(model.protocol.quietly_started(), steps=2),
         network=ANY_TIME,
         faults=Faults(byzantine=1),
         requests=None,

@@ -173,7 +173,8 @@ def test_the_page_is_served_at_the_secret_address(server: Server) -> None:
 
 
 @pytest.mark.parametrize(
-    "name", ["/", "/trace", "//trace", "/{token}", "/{token}x/trace", "/{token}/../trace", "/{token}/none"]
+    "name",
+    ["/", "/trace", "//trace", "/{token}", "/{token}x/trace", "/{token}/../trace", "/{token}/none"],
 )
 @pytest.mark.parametrize("method", ["GET", "POST"])
 def test_other_addresses_are_not_found(server: Server, name: str, method: str) -> None:
