@@ -19,8 +19,9 @@ from paxiom.model_check.semantics.trace import Trace
 
 # The options that are bounds, in the order in which they are lowered: the most expensive first.
 AXES = (
-    *("nodes", "ballots", "terms", "views", "rounds", "max_log", "values", "requests"),
-    *("proposers", "learners", *(fault.plural for fault in FAULTS), "lossy", "drops", "capacity"),
+    *("nodes", "ballots", "terms", "views", "rounds", "max-log", "values", "requests"),
+    *("proposers", "learners", *(fault.plural.replace("_", "-") for fault in FAULTS)),
+    *("lossy", "drops", "capacity"),
 )
 VALUES_MAX = 20  # tried on an axis
 

@@ -206,5 +206,5 @@ class Result:
         return self.display.html(self) if self.display else None
 
     def __bool__(self) -> bool:
-        """Whether the verdict is HOLDS, so that ``assert check(model)`` means what it says."""
+        """Whether the verdict is HOLDS, so that ``assert check(model)`` checks the model."""
         return self.verdict is Verdict.HOLDS

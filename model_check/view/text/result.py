@@ -168,13 +168,13 @@ def _network(network: NetworkSummary) -> str:
 
 
 def _faults(faults: dict[str, int]) -> str:
-    allpending = {each: limit for each in FAULTS if (limit := faults.get(each.plural, 0))}
-    byzantine = allpending.pop(BYZANTINE, 0)
+    allowed = {each: limit for each in FAULTS if (limit := faults.get(each.plural, 0))}
+    byzantine = allowed.pop(BYZANTINE, 0)
     parts = [f"up to {count(byzantine, 'Byzantine node')}"] if byzantine else []
-    if allpending:
+    if allowed:
         limits = (
             count(limit, each.label, each.plural.replace("_", " "))
-            for each, limit in allpending.items()
+            for each, limit in allowed.items()
         )
         parts.append(f"up to {', '.join(limits)}, between steps or between two effects of a step")
     return "; ".join(parts) or "none"

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.analyses.minimise_bounds import Shrinking
+from paxiom.model_check.analyses.minimise_bounds import AXES, Shrinking
 from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.analyses.saved_model import family_of
 from paxiom.model_check.explore import reference
@@ -17,8 +17,10 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Fault, Faults, Model, Network
+from paxiom.model_check.model.options import options_of
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.targets.models import built_in
 from paxiom.model_check.targets.search import SearchOptions, empty_result
 from paxiom.model_check.traces.files import parse
 from paxiom.model_check.traces.format import Origin
@@ -130,7 +132,7 @@ def test_the_bounds_of_the_zoo_cannot_be_lowered(number: str) -> None:
     assert len(done.violation.trace) == bug.length
     for axis in ("nodes", "terms", "ballots", "max_log", "crashes"):
         if axis in bug.found_at:
-            assert found[axis] == bug.found_at[axis]
+            assert found[axis.replace("_", "-")] == bug.found_at[axis]
 
 
 @pytest.mark.thorough
@@ -143,6 +145,12 @@ def test_an_incomplete_search_proves_nothing(weak: tuple[Origin, Shrinking]) -> 
     assert not done.is_shortest
     tried = [each.verdict for values in done.tried.values() for each in values]
     assert Verdict.INCOMPLETE in tried
+
+
+def test_every_axis_is_an_option_of_a_built_in_model() -> None:
+    names = {option.name for make in built_in().values() for option in options_of(make)}
+
+    assert set(AXES) <= names
 
 
 # --- the command -------------------------------------------------------------------------------
@@ -169,7 +177,8 @@ def test_a_users_model_is_shrunk_along_its_options(paxiom: Run, run_of: Find) ->
 
     assert told.code == 0, told.err
     for axis, was in {"terms": 3, "max_log": 2}.items():
-        assert re.search(rf"^  {axis} +{was} -> {bug.found_at[axis]} ", told.out, re.MULTILINE)
+        name = axis.replace("_", "-")
+        assert re.search(rf"^  {name} +{was} -> {bug.found_at[axis]} ", told.out, re.MULTILINE)
     assert "Lowering any one bound hides the violation" in told.out
     assert len(small.steps) == bug.length
     assert small.origin is not None
