@@ -342,7 +342,8 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
 
     Args:
         model: The model of the implementation.
-        monitor: Records a frozenset of :class:`Fact`, the spec's state.
+        monitor: Records a frozenset of :class:`Fact`, the spec's state. It must watch every
+            effect other than ``Send``, ``Persist`` and ``Lead``.
         refinement: The spec and the finite instance of it to check against.
 
     Raises:
@@ -369,7 +370,7 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         ...         return isinstance(event, Emitted) and isinstance(event.effect, Lead)
         ...     def record(self, history, event):
         ...         return history | {Fact("leader", (event.node,))}
-        >>> model = raft(nodes=2, terms=1)
+        >>> model = raft(nodes=2, terms=1, noop=False, requests=0)
         >>> mapping = Refinement(Election().system, {Node: model.nodes}, rigid={}, functions={})
         >>> check(refined(model, Leaders(), mapping)).violation is None
         True

@@ -23,7 +23,7 @@ from support.still_world import StillWorld
 def chaos(directory: Path, seconds: float) -> tuple[Chaos, ChaosResult]:
     service, random = KeyValueStore(), Random(2)  # noqa: S311 - the same calls every time
     running = cluster(service, "kv", node_ids(3))
-    chaos = Chaos(running, ["kv"], directory, seed=2, tell=print)
+    chaos = Chaos(running, ["kv"], directory, seed=2, report=print)
     return chaos, asyncio.run(chaos.run(seconds, calls_of(service, random)))
 
 
