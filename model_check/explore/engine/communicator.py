@@ -1,7 +1,7 @@
-"""A search in several parts, each with some of the shards: what they have to tell each other.
+"""Collective operations between the partitions of a distributed search.
 
-All parts take the same steps in the same order, and exchange what only one of them can know. So
-each has the whole result in the end, the same as that of a search in one part.
+Each partition owns a range of shards. All run the same supersteps in lockstep and exchange their
+local results, so each ends with the same result as an unpartitioned search.
 """
 
 from collections.abc import Sequence
@@ -17,11 +17,11 @@ Item = TypeVar("Item")
 
 
 class PartitionError(OSError):
-    """Another part cannot go on."""
+    """Another partition has failed."""
 
 
 class Communicator:
-    """The parts of a search, as seen from one of them. Here, it is the only one."""
+    """One partition's connection to all partitions. This base class has only one partition."""
 
     def __init__(self, rank: int = 0, count: int = 1) -> None:
         self.rank, self.count = rank, count
@@ -29,34 +29,36 @@ class Communicator:
         self.interrupted = False
 
     def shards(self, rank: int) -> range:
-        """Return the shards of a part."""
+        """Return the shards that partition ``rank`` owns."""
         return range(SHARDS * rank // self.count, SHARDS * (rank + 1) // self.count)
 
-    def swap(self, given: Sequence[Any]) -> Sequence[Any]:
-        """Give one item to each part; return what each part gives to this one."""
-        return given
+    def swap(self, outgoing: Sequence[Any]) -> Sequence[Any]:
+        """Send one item to each partition and receive one from each; subclasses override this."""
+        return outgoing
 
-    def exchange(self, given: Sequence[Item]) -> Sequence[Item]:
-        """Do the same; raise PartitionError if a part has given up."""
-        taken = self.swap(given)
-        for each in taken:
+    def all_to_all(self, outgoing: Sequence[Item]) -> Sequence[Item]:
+        """Like :meth:`swap`, but raise PartitionError if a partition has aborted."""
+        incoming = self.swap(outgoing)
+        for each in incoming:
             if isinstance(each, PartitionError):
                 raise each
-        return taken
+        return incoming
 
     def all_gather(self, item: Item) -> Sequence[Item]:
-        """Tell all parts the same; return what each tells."""
-        return self.exchange([item] * self.count)
+        """Send the same item to all partitions; return the items of all, by rank."""
+        return self.all_to_all([item] * self.count)
 
     def abort(self, error: OSError) -> None:
-        """Tell the others, at whatever they exchange next, that this part cannot go on."""
+        """Make the next collective operation of the other partitions raise PartitionError."""
         if not isinstance(error, PartitionError):
             self.swap([PartitionError(error.errno, error.strerror)] * self.count)
 
-    def trade(self, out: NDArray[np.uint64], filled: NDArray[np.uint64], width: int) -> None:
-        """Exchange the successors that belong to other parts.
+    def exchange_successors(
+        self, out: NDArray[np.uint64], filled: NDArray[np.uint64], width: int
+    ) -> None:
+        """Send successors to the partitions that own them, and receive this partition's.
 
-        ``out`` has a buffer for each origin and target, and ``filled`` the number of states in it.
+        ``out[origin, target]`` is a buffer of ``filled[origin, target]`` states. Both are mutated.
         """
         if self.count == 1:
             return
@@ -64,18 +66,18 @@ class Communicator:
         def between(origins: range, targets: range) -> tuple[slice, slice]:
             return slice(origins.start, origins.stop), slice(targets.start, targets.stop)
 
-        given = list[tuple[NDArray[np.uint64], NDArray[np.uint64]] | None]()
+        outgoing = list[tuple[NDArray[np.uint64], NDArray[np.uint64]] | None]()
         for rank in range(self.count):
             theirs = self.shards(rank)
             if rank == self.rank:
-                given.append(None)
+                outgoing.append(None)
                 continue
             states = [out[at][: int(filled[at]) * width] for at in product(self.own, theirs)]
-            given.append((filled[between(self.own, theirs)].copy(), np.concatenate(states)))
+            outgoing.append((filled[between(self.own, theirs)].copy(), np.concatenate(states)))
             filled[between(self.own, theirs)] = 0
-        for rank, taken in enumerate(self.exchange(given)):
-            if taken:
-                filled[between(self.shards(rank), self.own)], successors = taken
+        for rank, incoming in enumerate(self.all_to_all(outgoing)):
+            if incoming:
+                filled[between(self.shards(rank), self.own)], successors = incoming
                 end = 0
                 for at in product(self.shards(rank), self.own):
                     start, end = end, end + int(filled[at]) * width

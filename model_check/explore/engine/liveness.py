@@ -1,4 +1,4 @@
-"""Properties of whole runs, asked of all states that a search has visited."""
+"""Liveness checking: temporal properties on the state graph of a finished search."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -16,8 +16,8 @@ from paxiom.model_check.explore.engine.state_graph import (
     GOAL,
     OUTSIDE,
     START,
-    Known,
-    Space,
+    StateGraph,
+    StateLabels,
     StoppedError,
 )
 from paxiom.model_check.explore.engine.tracing import global_state_of
@@ -43,170 +43,174 @@ from paxiom.spec.property import Kind, Property
 def check_liveness(
     search: Search, interrupted: Callable[[], str | None]
 ) -> tuple[LivenessResult, Violation | None]:
-    """Judge the properties of whole runs, given all states within the bounds.
+    """Check the temporal properties, once all states within the bounds have been visited.
 
-    If ``interrupted`` returns a reason to stop, ``search`` keeps it, and all but the violations
-    found by then is INCOMPLETE.
+    If ``interrupted`` returns a reason to stop, it is stored in ``search.stopped``, and every
+    property not yet found to be violated is INCOMPLETE.
     """
     unknown = GraphResult(Verdict.INCOMPLETE, 0)
-    answers = dict.fromkeys(search.model.temporal_properties, unknown)
-    judge, lasting = _Judge(search, interrupted), True
+    results = dict.fromkeys(search.model.temporal_properties, unknown)
+    checker, lasting = _LivenessChecker(search, interrupted), True
     try:
-        for prop in answers:
-            answers[prop] = judge.answer(prop)
-        lasting = not judge.count_cut or judge.space.has_fair_runs()
+        for prop in results:
+            results[prop] = checker.check(prop)
+        lasting = not checker.pruned_count or checker.graph.has_fair_behaviours()
     except StoppedError as error:
         search.stopped = str(error)
-    except (MemoryError, OSError):  # the second, if it was for huge pages
+    except (MemoryError, OSError):  # allocating huge pages raises OSError
         search.stopped = "out of memory"
     if search.stopped:
-        for prop, answer in answers.items():
-            answers[prop] = answer if answer.verdict is Verdict.VIOLATED else unknown
-    return concluded(answers.items(), judge.trace, lasting=lasting)
+        for prop, result in results.items():
+            results[prop] = result if result.verdict is Verdict.VIOLATED else unknown
+    return concluded(results.items(), checker.trace, lasting=lasting)
 
 
-class _Judge:
+class _LivenessChecker:
     def __init__(self, search: Search, interrupted: Callable[[], str | None]) -> None:
         tables = search.tables
         self.search, self.model, self.tables = search, search.model, tables
         self.interrupted = interrupted
-        self.count_cut = int(search.pruned.sum())  # steps that bounds cut off
+        self.pruned_count = int(search.pruned.sum())
         self.states = States(self.model)
         self.states.begin(initial_state(self.model))
         self.beyond: list[GlobalState] = []  # states beyond the bounds, numbered from OUTSIDE on
-        self.shown = tables.objects.observation_of[tables.c.local]  # of each component
-        self.cuts = cache(self._cuts)
+        self.observation_of = tables.objects.observation_of[tables.c.local]  # per component
+        self.pruned = cache(self._pruned_steps)
 
     @cached_property
-    def space(self) -> Space:
-        """All states and their steps."""
+    def graph(self) -> StateGraph:
+        """The complete state graph."""
         tables, search = self.tables, self.search
         fairness = {
             tables.objects.kinds[action]: how for action, how in tables.encoder.fairness.items()
         }
-        transitions = search.transitions + self.count_cut
+        transitions = search.transitions + self.pruned_count
         kinds = tables.objects.kinds
-        return Space(tables.c, search.store, kinds, fairness, transitions, self.interrupted)
+        return StateGraph(tables.c, search.store, kinds, fairness, transitions, self.interrupted)
 
     @cached_property
-    def behaviours(self) -> Space:
-        """The steps that follow the choice of the Byzantine nodes."""
-        return self.space.without(corruptions(self.model))
+    def behaviours(self) -> StateGraph:
+        """The graph without the steps that choose the Byzantine nodes."""
+        return self.graph.without(corruptions(self.model))
 
     @cached_property
-    def progress(self) -> Space:
-        """The steps that make progress."""
+    def progress(self) -> StateGraph:
+        """The graph of the steps that make progress."""
         kinds = self.tables.objects.kinds
-        return self.space.without({*kinds} - {kinds[each] for each in self.tables.encoder.progress})
+        return self.graph.without({*kinds} - {kinds[each] for each in self.tables.encoder.progress})
 
     @cached_property
     def terminal(self) -> state_graph.Flags:
         """The states in which no step makes progress."""
-        return ~self.space.enabled(
+        return ~self.graph.enabled(
             {self.tables.objects.kinds[each] for each in self.tables.encoder.progress}
         )
 
-    def _cuts(self, space: Space) -> scc.Cuts:
-        """List the steps that bounds cut off."""
-        tables, c = self.tables, space.c
-        if not self.count_cut:
-            return scc.Cuts(np.zeros(0, np.uint32), np.zeros(0, np.uint32))
+    def _pruned_steps(self, graph: StateGraph) -> scc.PrunedSteps:
+        """List the steps that a bound may prune."""
+        tables, c = self.tables, graph.c
+        if not self.pruned_count:
+            return scc.PrunedSteps(np.zeros(0, np.uint32), np.zeros(0, np.uint32))
         after = np.zeros(4 << len(tables.encoder.targets).bit_length(), np.uint64)
         for key, local in tables.encoder.targets.items():
             maps.put(after, np.uint64(key), np.uint64(local))
         size = int(c.sizes[maps.SIZE_TRANSITIONS]) + 2
-        cuts = scc.Cuts(zeros(c.local.shape[0], np.uint32), zeros(size, np.uint32))
-        scc.list_cuts(c, int(self.model.network.capacity is not None), after, cuts)
-        return cuts
+        pruned = scc.PrunedSteps(zeros(c.local.shape[0], np.uint32), zeros(size, np.uint32))
+        scc.list_pruned(c, int(self.model.network.capacity is not None), after, pruned)
+        return pruned
 
-    def answer(self, prop: Property) -> GraphResult:
-        """Ask about each group of nodes that ``prop`` is about; return the worst answer."""
+    def check(self, prop: Property) -> GraphResult:
+        """Check ``prop`` for each group of nodes in its subject; return the worst result."""
         groups = groups_of(self.model, prop)
-        return worst([self._answer(prop, group) for group in groups])
+        return worst([self._check_group(prop, group) for group in groups])
 
-    def _answer(self, prop: Property, group: tuple[int, ...]) -> GraphResult:
-        known = self._known(prop, group, self.space)
+    def _check_group(self, prop: Property, group: tuple[int, ...]) -> GraphResult:
+        labels = self._label(prop, group, self.graph)
         match prop.kind:
             case Kind.EVENTUALLY:
-                initial, setup = (self.space.initial,), corruptions(self.model)
-                known[[*replace(self.space.graph, initial=initial, setup=setup).starts]] |= START
-                answer = state_graph.leads_to(self.behaviours, known)
+                initial, setup = (self.graph.initial,), corruptions(self.model)
+                labels[[*replace(self.graph.explicit, initial=initial, setup=setup).starts]] |= (
+                    START
+                )
+                result = state_graph.leads_to(self.behaviours, labels)
             case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
-                answer = state_graph.leads_to(self.behaviours, known)
+                result = state_graph.leads_to(self.behaviours, labels)
             case Kind.EVENTUALLY_ALWAYS:
-                answer = state_graph.eventually_always(self.space, known)
+                result = state_graph.eventually_always(self.graph, labels)
             case Kind.STAYS_REACHABLE:
-                known &= state_graph.STARTS_BEYOND  # any step may leave the bounds
-                known |= self._known(prop, group, self.progress)
-                answer = state_graph.stays_reachable(self.progress, known)
+                labels &= state_graph.PRUNED_TO_START  # any step may leave the bounds
+                labels |= self._label(prop, group, self.progress)
+                result = state_graph.stays_reachable(self.progress, labels)
             case _:
-                answer = state_graph.at_terminal_states(self.space, known, self.terminal)
-        if answer.run is not None and answer.run.end == OUTSIDE:
-            return replace(answer, run=self._leaving(answer.run, prop, group))
-        return answer
+                result = state_graph.at_terminal_states(self.graph, labels, self.terminal)
+        if result.run is not None and result.run.end == OUTSIDE:
+            return replace(result, run=self._with_last_step(result.run, prop, group))
+        return result
 
-    def _known(self, prop: Property, group: tuple[int, ...], space: Space) -> Known:
-        """Evaluate a property once for each observation of a group; return what states satisfy."""
+    def _label(self, prop: Property, group: tuple[int, ...], graph: StateGraph) -> StateLabels:
+        """Label all states, evaluating ``prop`` once per distinct observation of ``group``."""
         tables, store = self.tables, self.search.store
         places = [*group, *([tables.history_slot] if prop.subject.reads_history else [])]
         trie = Trie()
         root = trie.new_root()
-        known, asked = np.zeros(space.count, np.uint8), np.empty(len(places), np.uint32)
+        labels, miss = np.zeros(graph.count, np.uint8), np.empty(len(places), np.uint32)
         at = 0
-        while at < space.count:
-            end = min(at + state_graph.AT_ONCE, space.count)
-            at = scc.judge_states(
-                space.c,
+        while at < graph.count:
+            end = min(at + state_graph.POLL_STATES, graph.count)
+            at = scc.label_states(
+                graph.c,
                 store.slots,
                 store.layout,
                 store.width,
-                space.visited.words,
+                graph.visited.words,
                 at,
                 end,
-                scc.Question(
-                    np.array(places, np.uint64), self.shown, trie.pairs, trie.answers, asked
+                scc.Predicate(
+                    np.array(places, np.uint64), self.observation_of, trie.pairs, trie.values, miss
                 ),
-                self.cuts(space),
+                self.pruned(graph),
                 tables.objects.observation_of,
-                known,
+                labels,
                 np.empty(store.slots, np.uint32),
             )
             if at < end:
-                seen = [tables.objects.observations[each] for each in asked.tolist()]
+                seen = [tables.objects.observations[each] for each in miss.tolist()]
                 about = tuple(seen[: len(group)]), seen[-1] if len(seen) > len(group) else None
-                labels = labels_of(prop, *about)
-                answer = GOAL * labels.goal | START * labels.start | EXEMPT * labels.down
-                trie.put([[root, *asked.tolist()]], [answer])
-            elif reason := space.interrupted():
+                truth = labels_of(prop, *about)
+                value = GOAL * truth.goal | START * truth.start | EXEMPT * truth.down
+                trie.put([[root, *miss.tolist()]], [value])
+            elif reason := graph.interrupted():
                 raise StoppedError(reason)
-        return known
+        return labels
 
-    # Runs.
+    # Counterexamples.
 
     def global_state(self, state: int) -> GlobalState:
         """Return a state by its number."""
         if state > OUTSIDE:
             return self.beyond[state - OUTSIDE - 1]
-        return global_state_of(self.tables, self.search.store.ids(self.space.number(state)))
+        return global_state_of(self.tables, self.search.store.ids(self.graph.number(state)))
 
-    def _leaving(self, run: Behaviour, prop: Property, group: tuple[int, ...]) -> Behaviour:
-        """Choose the last step of a run that leaves the bounds while something is owed."""
+    def _with_last_step(
+        self, behaviour: Behaviour, prop: Property, group: tuple[int, ...]
+    ) -> Behaviour:
+        """Choose the last step of a behaviour that leaves the bounds with an obligation pending."""
 
-        def labels(global_state: GlobalState) -> Labels:
+        def labels_at(global_state: GlobalState) -> Labels:
             seen = tuple(observation(self.model, global_state.locals[at]) for at in group)
             return labels_of(prop, seen, global_state.history)
 
-        state = run.stem[-1][0]
+        state = behaviour.stem[-1][0]
         steps = [
             (step, after)
             for step, after in steps_from(self.states, self.global_state(state))
-            if step.pruned_by and (prop.kind is Kind.EVENTUALLY_ALWAYS or not labels(after).goal)
+            if step.pruned_by and (prop.kind is Kind.EVENTUALLY_ALWAYS or not labels_at(after).goal)
         ]
-        step, after = next((each for each in steps if labels(each[1]).start), steps[0])
+        step, after = next((each for each in steps if labels_at(each[1]).start), steps[0])
         self.beyond.append(after)
         last = state, kind_of(self.model, step)
-        return replace(run, stem=(*run.stem[:-1], last), end=OUTSIDE + len(self.beyond))
+        return replace(behaviour, stem=(*behaviour.stem[:-1], last), end=OUTSIDE + len(self.beyond))
 
-    def trace(self, run: Behaviour) -> Trace:
-        """Take the steps of a run through the real handlers."""
-        return trace_of(self.states, self.global_state, run)
+    def trace(self, behaviour: Behaviour) -> Trace:
+        """Replay a behaviour through the real handlers."""
+        return trace_of(self.states, self.global_state, behaviour)

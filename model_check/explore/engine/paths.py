@@ -1,119 +1,123 @@
-"""Paths to states, found without a record of where they came from."""
+"""Reconstruct shortest paths without parent pointers."""
 
 import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.kernel.states import SHARDS
-from paxiom.model_check.explore.engine.kernel.visited import NOTICED
+from paxiom.model_check.explore.engine.kernel.visited import VISIBLE_BIT
 from paxiom.model_check.explore.engine.search import Search
 
-AT_ONCE = 1 << 16  # states that are looked at
-FEW = 1_000  # states: to expand them takes no longer than to look at them
+CHUNK_STATES = 1 << 16  # states filtered at a time
+FILTER_THRESHOLD = 1_000  # up to this many states, expanding is as fast as filtering
 
 Words = NDArray[np.uint64]  # packed states
 
 
 def path_to(search: Search, state: int) -> list[int]:
-    """Return the states on a shortest path from the initial one, after the search.
+    """Return the states on a shortest path from the initial state, after the search.
 
-    The path is not stored: on each level, what may lead to the next state is expanded again.
+    Each predecessor is found by expanding the candidates on an earlier level again.
     """
     counts = search.actions.copy(), search.pruned.copy()
-    path, kinds = [state], search.tables.objects.local_orbits()
+    path, orbits = [state], search.tables.objects.local_orbits()
     while search.store.depth_of(path[-1]):
-        path.append(_before(search, path[-1], kinds))
+        path.append(_predecessor(search, path[-1], orbits))
     search.actions[:], search.pruned[:] = counts
     return path[::-1]
 
 
-def _before(search: Search, state: int, kinds: NDArray[np.int64]) -> int:
-    """Return a state from which one run of steps leads to ``state``."""
-    store, depth, goal = search.store, search.store.depth_of(state), Goal(search, state, kinds)
-    found, tight = [-1] * SHARDS, set[int]()  # the first such state of each shard
+def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
+    """Return a state from which one macro-step leads to ``state``."""
+    store, depth, target = search.store, search.store.depth_of(state), Target(search, state, orbits)
+    found, full = [-1] * SHARDS, set[int]()  # the first predecessor in each shard
 
     def task(shard: int) -> None:
         level = store.shards[shard].level(depth - search.length)
-        every = store.shards[shard].words.reshape(-1, store.width)
-        for begin in range(level.start, level.stop, AT_ONCE):
+        states = store.shards[shard].words.reshape(-1, store.width)
+        for begin in range(level.start, level.stop, CHUNK_STATES):
             if max(found[: shard + 1]) >= 0:
                 return
-            some = every[begin : min(begin + AT_ONCE, level.stop)]
-            near = np.flatnonzero(goal.is_near(some)) if len(some) > FEW else np.arange(len(some))
-            first = goal.first_before(shard, some[near].reshape(-1))
+            chunk = states[begin : min(begin + CHUNK_STATES, level.stop)]
+            candidates = (
+                np.flatnonzero(target.may_precede(chunk))
+                if len(chunk) > FILTER_THRESHOLD
+                else np.arange(len(chunk))
+            )
+            first = target.first_predecessor(shard, chunk[candidates].reshape(-1))
             if first is None:
-                tight.add(shard)
+                full.add(shard)
                 return
-            if first < len(near):
-                found[shard] = begin + int(near[first])
+            if first < len(candidates):
+                found[shard] = begin + int(candidates[first])
 
     for length in range(1, min(search.tables.native.longest, depth) + 1):
         search.length = length
         search.run(task, [*search.communicator.own], store.count)
-        told = search.communicator.all_gather((bool(tight), found))
-        if any(is_tight for is_tight, _ in told):
-            # A state has more steps than were known when it was first expanded.
-            search.widen()
-            return _before(search, state, kinds)
+        gathered = search.communicator.all_gather((bool(full), found))
+        if any(is_full for is_full, _ in gathered):
+            # A state has more successors than were known when it was first expanded.
+            search.grow_buffers()
+            return _predecessor(search, state, orbits)
         for shard in range(SHARDS):
-            first = max(found[shard] for _, found in told)
+            first = max(found[shard] for _, found in gathered)
             if first >= 0:
                 return first * SHARDS + shard
     raise AssertionError(f"no step leads to state {state}")
 
 
-class Goal:
-    """A state, and which others lead there."""
+class Target:
+    """A state whose predecessors are sought."""
 
-    def __init__(self, search: Search, state: int, kinds: NDArray[np.int64]) -> None:
-        """Under symmetry, ``kinds`` are the same for a local state and its images."""
-        self._search, self._store, self._kinds = search, search.store, kinds
+    def __init__(self, search: Search, state: int, orbits: NDArray[np.int64]) -> None:
+        """``orbits`` maps each local state to its orbit under symmetry."""
+        self._search, self._store, self._orbits = search, search.store, orbits
         self._shard, self._words = search.store.pack(search.ids(state))
-        self._wanted = np.unique(self._kinds_in(self._words), return_counts=True)
+        self._wanted = np.unique(self._orbits_in(self._words), return_counts=True)
 
-    def _kinds_in(self, words: Words) -> NDArray[np.int64]:
+    def _orbits_in(self, words: Words) -> NDArray[np.int64]:
         nodes = range(self._search.tables.history_slot)
         places = self._store.components(words, nodes) * self._store.slots + nodes
-        kinds: NDArray[np.int64] = self._kinds[self._search.tables.c.local[places]]
-        return kinds
+        orbits: NDArray[np.int64] = self._orbits[self._search.tables.c.local[places]]
+        return orbits
 
-    def is_near(self, words: Words) -> NDArray[np.bool_]:
-        """Whether states have all local states but one in common with this one.
+    def may_precede(self, words: Words) -> NDArray[np.bool_]:
+        """Return which states differ from the target in at most one local state, up to symmetry.
 
-        Others cannot lead there: what a node does leaves the local states of all others alone.
+        Only those can be predecessors, because a step changes the local state of only one node.
         """
-        here = self._kinds_in(words)
+        here = self._orbits_in(words)
         common = [
-            np.minimum((here == kind).sum(axis=1), count)
-            for kind, count in zip(*self._wanted, strict=True)
+            np.minimum((here == orbit).sum(axis=1), count)
+            for orbit, count in zip(*self._wanted, strict=True)
         ]
-        near: NDArray[np.bool_] = np.sum(common, axis=0) >= here.shape[1] - 1
-        return near
+        candidates: NDArray[np.bool_] = np.sum(common, axis=0) >= here.shape[1] - 1
+        return candidates
 
-    def first_before(self, shard: int, words: Words) -> int | None:
-        """Return the first of some states that leads there; None if there is no room to tell.
+    def first_predecessor(self, shard: int, words: Words) -> int | None:
+        """Return the index of the first predecessor among some packed states, by bisection.
 
-        If none does, return how many there are.
+        Returns the number of states if there is none, and None if the buffers are too small.
         """
         begin, count = 0, len(words) // self._store.width
         while begin < count:
-            is_there, end = self._leads_there(shard, words, begin, count)
+            reaches, end = self._reaches(shard, words, begin, count)
             if end == begin:
                 return None
-            while is_there and end - begin > 1:
+            while reaches and end - begin > 1:
                 middle = (begin + end) // 2
-                is_before, _ = self._leads_there(shard, words, begin, middle)
-                begin, end = (begin, middle) if is_before else (middle, end)
-            if is_there:
+                in_first_half, _ = self._reaches(shard, words, begin, middle)
+                begin, end = (begin, middle) if in_first_half else (middle, end)
+            if reaches:
                 return begin
             begin = end
         return count
 
-    def _leads_there(self, shard: int, words: Words, begin: int, end: int) -> tuple[bool, int]:
-        """Expand some states; say whether one leads there, and how far there was room."""
+    def _reaches(self, shard: int, words: Words, begin: int, end: int) -> tuple[bool, int]:
+        """Expand some states; return whether one reaches the target, and where expansion ended."""
         search, width = self._search, self._store.width
         search.filled[shard], search.work[shard].io[:] = 0, 0
         end = search.take_steps(shard, words, begin, end)
         reached = search.out[shard, self._shard, : int(search.filled[shard, self._shard]) * width]
         same = reached.reshape(-1, width) == self._words
-        same[:, 0] = (reached[::width] & ~NOTICED) == self._words[0]
+        same[:, 0] = (reached[::width] & ~VISIBLE_BIT) == self._words[0]
         return bool(same.all(axis=1).any()), end

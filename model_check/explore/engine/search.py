@@ -1,10 +1,10 @@
-"""Breadth-first search in rounds: expand, insert, fill in missing table entries.
+"""Breadth-first search in supersteps: expand, insert, and compute missing table entries.
 
-In each round, all shards expand what they can, in parallel; then all insert the successors that
-belong to them, in parallel; then Python and the native composition, alone, fill in the missing
-entries. A level ends when nothing is left to expand. The number of shards is fixed and rounds end
-at fixed places, so the result does not depend on the number of workers, nor on whether the search
-has several parts, on as many machines (:mod:`.communicator`).
+In each superstep, all shards expand states in parallel, and then insert their own successors in
+parallel. A single thread then computes the table entries that were missing. A level ends when
+nothing is left to expand. The number of shards is fixed and supersteps end at fixed points, so the
+result depends neither on the number of workers nor on the number of partitions
+(:mod:`.communicator`).
 """
 
 import os
@@ -25,7 +25,7 @@ from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel import search as kernel
 from paxiom.model_check.explore.engine.kernel import states as packed
 from paxiom.model_check.explore.engine.kernel.symmetry import new_scratch
-from paxiom.model_check.explore.engine.kernel.visited import NOTICED
+from paxiom.model_check.explore.engine.kernel.visited import VISIBLE_BIT
 from paxiom.model_check.explore.engine.memory import sparse, zeros
 from paxiom.model_check.explore.engine.store import LINE, Store
 from paxiom.model_check.explore.engine.tables.native import MemoryLimit, TablesFullError
@@ -33,39 +33,39 @@ from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
 
-FIRST_ROOM = 64  # successors from one shard to another in a round
-FEW_STATES = 2_000  # for one round: threads would take longer to start than to finish
-RESTART_THRESHOLD = 2_000  # before the search starts again: it then knows enough not to do so often
+INITIAL_CAPACITY = 64  # successors from one shard to another in a superstep
+PARALLEL_THRESHOLD = 2_000  # states per superstep; for fewer, threads cost more than they save
+RESTART_THRESHOLD = 2_000  # states to visit before a restart, so that restarts are rare
 
 Item = TypeVar("Item")  # a shard, or its number
 
-NO_ROWS, NO_OPERATIONS = np.zeros(0, np.uint32), np.zeros(0, np.uint64)
+NO_INDICES, NO_OPERATIONS = np.zeros(0, np.uint32), np.zeros(0, np.uint64)
 
 
 @dataclass(frozen=True, slots=True)
 class ViolationSite:
-    """A violation: the rank of the property (-1: a handler raised) and where.
+    """Where a property is violated. ``rank`` is its index, or -1 if a handler raised.
 
-    ``state`` is the violating state, or the one before the violating step if ``item`` is given.
+    ``state`` is the violating state or, if ``item`` is given, the source of the violating step.
     """
 
     rank: int
     state: int
-    item: tuple[int, int] | None = None  # slot and row of the step
+    item: tuple[int, int] | None = None  # the step's slot and record
 
 
 @dataclass(frozen=True, slots=True)
-class News:
-    """What all parts of a search must know of what one of them did in a round."""
+class SuperstepReport:
+    """What one partition reports to all others at the end of a superstep."""
 
-    missing_rows: NDArray[np.uint32]
+    unbuilt: NDArray[np.uint32]
     missing_operations: NDArray[np.uint64]
-    unrepresented: NDArray[np.uint32]
-    findings: list[ViolationSite]
+    missing_images: NDArray[np.uint32]
+    violations: list[ViolationSite]
     transitions: int
-    tight: bool  # some state has more successors than the buffers hold
-    shards: list[tuple[int, int, int]]  # of each: states, the next to expand, items left over
-    tables: int  # a digest of what is known of the protocol, which all must have in common
+    buffers_full: bool  # some state has more successors than the buffers hold
+    shards: list[tuple[int, int, int]]  # per shard: states, cursor, length of the deferred list
+    tables: int  # a checksum of the transitions, on which all partitions must agree
 
 
 @dataclass
@@ -79,61 +79,61 @@ class Search:
     workers: int
     communicator: Communicator
     depth: int = -1  # of the level being expanded
-    length: int = 1  # of the runs being taken: those of several steps start from earlier levels
+    length: int = 1  # of the macro-steps being taken; longer ones start from earlier levels
     transitions: int = 0
     restarts: int = 0
-    violations: list[ViolationSite] = field(default_factory=list)  # of all parts
+    violations: list[ViolationSite] = field(default_factory=list)  # of all partitions
     stopped: str | None = None
-    lost_successors: bool = False  # successors that found no room: what is there must not be saved
+    lost_successors: bool = False  # after a failed insertion; no checkpoint may be written
     memory_limit: MemoryLimit | None = None
 
     def __post_init__(self) -> None:
         self._pool = ThreadPoolExecutor(self.workers)
-        self._rows_at_once = FIRST_ROOM
-        self._found: list[ViolationSite] = []  # in this round, in this part
-        self._left = [0] * packed.SHARDS  # items of each shard, to be retried
-        self._seen = [0] * packed.SHARDS  # states to be judged
-        self.restart_threshold = RESTART_THRESHOLD  # states after which it may start again
+        self._capacity = INITIAL_CAPACITY
+        self._found: list[ViolationSite] = []  # in this superstep and partition
+        self._left = [0] * packed.SHARDS  # per shard: length of the deferred list
+        self._visible_counts = [0] * packed.SHARDS  # per shard: states to check
+        self.restart_threshold = RESTART_THRESHOLD  # states before the next restart
         self._digest, self._digested = 0, 0
-        # Called for each shard in each round. Other entries check the types of the same tables.
+        # Skip type dispatch in this hot call; other entry points check the same tables' types.
         self._expand_natively = direct(
             kernel.expand_by_colours if self.tables.native.labels else kernel.expand
         )
         self.actions = np.zeros((packed.SHARDS, 256), np.int64)
         bounds = len(self.model.bounds) + 1
-        # Apart, as two workers that count in one line of the cache would wait for each other.
+        # Padded to avoid false sharing between workers.
         self.pruned = np.zeros((packed.SHARDS, bounds + LINE // 8), np.int64)[:, :bounds]
         self._make_buffers()
 
     def _make_buffers(self) -> None:
-        """Allocate the buffers of successors and the work lists for the current layout."""
-        room, record = self._rows_at_once, self.store.width
+        """Allocate the successor buffers and the work lists for the current layout."""
+        capacity, width = self._capacity, self.store.width
         shards, slots = packed.SHARDS, self.store.slots
-        stride = room * record + 8  # not a power of two: buffers are filled side by side
+        stride = capacity * width + 8  # not a power of two, to avoid cache conflicts
         # Beyond the quota, every buffer can hold all steps of one state, but few ever do.
-        oversized = room > kernel.ROUND_QUOTA
+        oversized = capacity > kernel.SUPERSTEP_QUOTA
         empty: Callable[..., NDArray[Any]] = sparse if oversized else np.empty
         out = (sparse if oversized else zeros)(shards * shards * stride, np.uint64)
         self.out = out.reshape(shards, shards, -1)
         self.filled = np.zeros((shards, shards), np.uint64)
-        self._noticed = empty(2 * shards * shards * room, np.int64).reshape(shards, -1)
+        self._visible = empty(2 * shards * shards * capacity, np.int64).reshape(shards, -1)
         self.work = [
             kernel.Work(
                 io=np.zeros(8, np.int64),
-                todo=empty(12 * room, np.int64),
-                deferred=empty(12 * room, np.int64),
-                missing_operations=empty(4 * room, np.uint64),
-                missing_rows=empty(2 * room, np.uint32),
-                fatal=empty(3 * room, np.int64),
+                todo=empty(12 * capacity, np.int64),
+                deferred=empty(12 * capacity, np.int64),
+                missing_operations=empty(4 * capacity, np.uint64),
+                unbuilt=empty(2 * capacity, np.uint32),
+                violations=empty(3 * capacity, np.int64),
                 actions=self.actions[shard],
-                cuts=self.pruned[shard],
+                pruned=self.pruned[shard],
                 out=self.out[shard].reshape(-1),
                 filled=self.filled[shard],
                 packed=np.empty(self.store.width, np.uint64),
                 ids=np.empty(slots, np.uint32),
-                trial=np.empty(slots, np.uint32),
-                following=np.empty(slots, np.uint32),
-                unrepresented=empty(4 * room * slots, np.uint32),
+                successor=np.empty(slots, np.uint32),
+                canonical=np.empty(slots, np.uint32),
+                missing_images=empty(4 * capacity * slots, np.uint32),
                 symmetry=new_scratch(slots, self.tables.native.labels),
             )
             for shard in range(shards)
@@ -147,15 +147,15 @@ class Search:
         self._fit_layout()
         target, words = self.store.pack(ids)
         if target in self.communicator.own:
-            words[0] |= NOTICED
+            words[0] |= VISIBLE_BIT
             self.out[target, target, : self.store.width] = words
             self.filled[target, target] = 1
         self._insert()
-        self._judge_noticed()
+        self._check_visible()
         self._collect([])
 
     def restart(self) -> None:
-        """Forget all states, but not what is known of the protocol."""
+        """Discard all states and start from the initial one, keeping the handler cache."""
         self.restart_threshold = max(2 * self.store.count, RESTART_THRESHOLD)
         self.restarts += 1
         self.tables.restart()
@@ -169,7 +169,7 @@ class Search:
 
     @property
     def must_restart(self) -> bool:
-        """Whether something was left out that matters, and there is no more to learn before."""
+        """Whether the reduction misspeculated, and the restart is now due."""
         if not self.tables.reduction.misspeculated:
             return False
         learned = self.violations or self.tables.reduction.unreduced_reason
@@ -182,60 +182,60 @@ class Search:
 
     @property
     def deepest(self) -> int:
-        """The number of steps to the farthest state."""
-        farthest = (
+        """The depth of the deepest state."""
+        depths = (
             self.store.depth_of((shard.count - 1) * packed.SHARDS + number)
             for number, shard in enumerate(self.store.shards)
             if shard.count
         )
-        return max(farthest, default=0)
+        return max(depths, default=0)
 
     def next_level(self) -> bool:
-        """Start the next level; False if no state is left to take steps from."""
+        """Start the next level; return False if no state is left to expand."""
         longest = self.tables.native.longest
         if not any(shard.count > [0, *shard.ends][-longest:][0] for shard in self.store.shards):
             return False
-        while self._rows_at_once < min(self.frontier // packed.SHARDS, kernel.ROUND_QUOTA):
-            self.widen()
+        while self._capacity < min(self.frontier // packed.SHARDS, kernel.SUPERSTEP_QUOTA):
+            self.grow_buffers()
         self.depth += 1
         for shard in self.store.shards:
             shard.ends.append(shard.count)
-        self._take_runs_of(1)
+        self._select_length(1)
         return True
 
-    def _take_runs_of(self, length: int) -> None:
-        """Turn to the states from which runs of so many steps lead to the next level."""
+    def _select_length(self, length: int) -> None:
+        """Select the level whose macro-steps of ``length`` steps lead to the next level."""
         self.length = length
         for shard in self.store.shards:
             level = shard.level(self.depth + 1 - length)
             shard.cursor, shard.stop = level.start, level.stop
 
     def level_is_done(self) -> bool:
-        """Whether all steps to the next level are taken."""
+        """Whether all steps to the next level have been taken."""
         while all(self._done(shard) for shard in range(packed.SHARDS)):
             if self.length >= min(self.tables.native.longest, self.depth + 1):
                 return True
-            self._take_runs_of(self.length + 1)
+            self._select_length(self.length + 1)
         return False
 
     def finish_level(self, interrupted: Callable[[], str | None]) -> None:
         """Expand the rest of this level, or stop early if ``interrupted`` returns a reason."""
         while not self.level_is_done():
             busy = [shard for shard in self.communicator.own if not self._done(shard)]
-            self.run(self.expand, busy, self._waiting)
-            self.communicator.trade(self.out, self.filled, self.store.width)
+            self.run(self.expand, busy, self._backlog)
+            self.communicator.exchange_successors(self.out, self.filled, self.store.width)
             self._insert()
             self._collect(busy)
             if not (self.level_is_done() or self.stopped):
                 self.stopped = interrupted()
             if self.stopped or self.must_restart:
                 break
-        self._judge_noticed()
-        self._share_findings()
+        self._check_visible()
+        self._gather_violations()
 
     @property
-    def _waiting(self) -> int:
-        """The number of states to expand, and of rows left over from others."""
+    def _backlog(self) -> int:
+        """The number of states to expand, plus the number of deferred items."""
         states = sum(shard.stop - shard.cursor for shard in self.store.shards)
         return states + sum(self._left) // 3
 
@@ -245,72 +245,73 @@ class Search:
         return place.cursor == place.stop and not self._left[shard]
 
     def run(self, task: Callable[[Item], None], shards: list[Item], states: int) -> None:
-        """Run ``task`` for each of ``shards``, distributed over the workers if that pays."""
+        """Run ``task`` for each shard, in parallel if there are enough ``states`` to process."""
         waiting = iter(shards)  # each free worker takes the next
 
         def work(_: int) -> None:
             for shard in waiting:
                 task(shard)
 
-        if self.workers == 1 or states <= FEW_STATES:
+        if self.workers == 1 or states <= PARALLEL_THRESHOLD:
             work(0)
             return
         for _ in self._pool.map(work, range(self.workers)):
             pass
 
     def expand(self, shard: int) -> None:
-        """Take the steps from states of a shard, as many as there is room for."""
+        """Expand a shard's states until the level ends or a buffer is full."""
         place = self.store.shards[shard]
         place.cursor = self.take_steps(shard, place.words, place.cursor, place.stop)
 
     def take_steps(self, shard: int, words: NDArray[np.uint64], begin: int, end: int) -> int:
-        """Take the steps from packed states, in the buffers of a shard; return how far it got."""
+        """Expand packed states into a shard's buffers; return the first state not expanded."""
         work, tables = self.work[shard], self.tables
         work.io[kernel.IO_CURSOR] = begin
-        length, lost = (1, self.length - 1) if tables.reduction.overwrites else (self.length, 0)
-        frugal = int(
-            tables.reduction.enabled and not self.model.skew
-        )  # clocks are beside the budgets
-        runs = kernel.Runs(length, lost, frugal)
+        length, losses = (1, self.length - 1) if tables.reduction.overwrites else (self.length, 0)
+        # Clocks share the budgets' slot, and a tick can enable other clocks' ticks.
+        skip_budget_only = int(tables.reduction.enabled and not self.model.skew)
+        selection = kernel.Selection(length, losses, skip_budget_only)
         store, group = self.store, tables.canonicalizer.group
         self._expand_natively(
-            tables.c, tables.slots, group, store.layout, store.width, words, end, runs, work
+            tables.c, tables.slots, group, store.layout, store.width, words, end, selection, work
         )
         return int(work.io[kernel.IO_CURSOR])
 
     def _insert(self) -> None:
         """Insert all successors."""
-        if max(self._seen) > packed.SHARDS * min(self._rows_at_once, kernel.ROUND_QUOTA):
-            self._judge_noticed()
+        if max(self._visible_counts) > packed.SHARDS * min(self._capacity, kernel.SUPERSTEP_QUOTA):
+            self._check_visible()
 
         def task(shard: int) -> None:
-            out, noticed = self.out.reshape(-1), self._noticed[shard]
-            self._seen[shard] = self.store.insert(
-                shard, out, self.filled, noticed, self._seen[shard]
+            out, visible = self.out.reshape(-1), self._visible[shard]
+            self._visible_counts[shard] = self.store.insert(
+                shard, out, self.filled, visible, self._visible_counts[shard]
             )
 
         sent = self.filled.sum(axis=0)
         self.run(task, np.flatnonzero(sent).tolist(), int(sent.sum()))
 
-    def _judge_noticed(self) -> None:
-        """Evaluate the properties of new observations."""
-        self._judge((at, self._noticed[at, :count]) for at, count in enumerate(self._seen))
-        self._seen = [0] * packed.SHARDS
+    def _check_visible(self) -> None:
+        """Check the invariants in the new states whose observations may have changed."""
+        self._check(
+            (at, self._visible[at, :count]) for at, count in enumerate(self._visible_counts)
+        )
+        self._visible_counts = [0] * packed.SHARDS
 
-    def _judge(self, states: Iterable[tuple[int, NDArray[np.int64]]]) -> None:
-        """Evaluate the state properties on some states of each shard."""
+    def _check(self, states: Iterable[tuple[int, NDArray[np.int64]]]) -> None:
+        """Check the invariants in the given states of each shard."""
         self._found += [ViolationSite(*each) for each in self.checker.check(self.store, states)]
 
     def check_saved(self) -> bool:
-        """Evaluate the state properties on all saved states, nearest first.
+        """Check the invariants in all states restored from a checkpoint, level by level.
 
-        Returns whether one is violated that is nearer than anything still to be found.
+        Returns whether there is a violation shallower than any that the search could still find.
         """
         later, self.violations = self.violations, []
         for depth, level in enumerate(self.store.levels()):
-            for shard in self.communicator.own:  # one after the other: at first, nothing is known
-                self._judge([(shard, np.arange(level[shard].start, level[shard].stop))])
-            self._share_findings()
+            for shard in self.communicator.own:  # one at a time: the cache starts empty
+                self._check([(shard, np.arange(level[shard].start, level[shard].stop))])
+            self._gather_violations()
             if self.violations and depth <= self.depth:
                 return True
         self.violations += later
@@ -318,62 +319,63 @@ class Search:
 
     def _collect(self, busy: list[int]) -> None:
         """Fill in missing table entries, and return the deferred items to the shards."""
-        news = self.communicator.all_gather(self._news(busy))
-        for rank, each in enumerate(news):
+        reports = self.communicator.all_gather(self._report(busy))
+        for rank, each in enumerate(reports):
             if each.tables != self._digest:
                 raise ModelError(
-                    f"model {self.model.name!r}: its handlers answer otherwise on another machine"
+                    f"model {self.model.name!r}: its handlers behave differently on another machine"
                 )
             for number, (count, cursor, left) in zip(
                 self.communicator.shards(rank), each.shards, strict=True
             ):
                 shard, self._left[number] = self.store.shards[number], left
                 shard.count, shard.cursor = count, cursor
-            self.violations += each.findings
+            self.violations += each.violations
             self.transitions += each.transitions
-        missing_rows = np.concatenate([each.missing_rows for each in news])
-        missing_operations = np.concatenate([each.missing_operations for each in news])
-        unrepresented = np.concatenate([each.unrepresented for each in news])
-        if len(missing_rows) or len(missing_operations) or len(unrepresented):
+        unbuilt = np.concatenate([each.unbuilt for each in reports])
+        missing_operations = np.concatenate([each.missing_operations for each in reports])
+        missing_images = np.concatenate([each.missing_images for each in reports])
+        if len(unbuilt) or len(missing_operations) or len(missing_images):
             try:
                 with self.tables.native.limited(self.memory_limit):
-                    self.tables.fill(missing_rows, missing_operations)
+                    self.tables.fill(unbuilt, missing_operations)
                     self.tables.canonicalizer.make_missing_images(
-                        unrepresented.reshape(-1, self.tables.slots)
+                        missing_images.reshape(-1, self.tables.slots)
                     )
             except TablesFullError as error:
                 self.stopped = str(error)
             self._fit_layout()
-        if any(each.tight for each in news):
-            self.widen()
+        if any(each.buffers_full for each in reports):
+            self.grow_buffers()
 
-    def _news(self, busy: list[int]) -> News:
-        """Gather what these shards lack, and return their deferred items to them."""
-        rows, operations, states = [NO_ROWS], [NO_OPERATIONS], [NO_ROWS]
-        tight, transitions = False, 0
+    def _report(self, busy: list[int]) -> SuperstepReport:
+        """Collect the misses and violations of the ``busy`` shards, and requeue deferred items."""
+        components, operations, states = [NO_INDICES], [NO_OPERATIONS], [NO_INDICES]
+        buffers_full, transitions = False, 0
         for shard in busy:
             work, place = self.work[shard], self.store.shards[shard]
-            _, left, deferred, operation, row, fatal, taken, state = work.io.tolist()
-            rows.append(work.missing_rows[:row].copy())
+            _, left, deferred, operation, unbuilt, violating, taken, state = work.io.tolist()
+            components.append(work.unbuilt[:unbuilt].copy())
             operations.append(work.missing_operations[:operation].copy())
-            states.append(work.unrepresented[:state].copy())
-            for origin, slot, at in work.fatal[:fatal].reshape(-1, 3).tolist():
-                self._found += self._step_findings(origin * packed.SHARDS + shard, slot, at)
-            tight |= not (deferred or taken or row) and bool(left or place.cursor < place.stop)
-            if deferred:  # these come first, as most need no more room
+            states.append(work.missing_images[:state].copy())
+            for origin, slot, at in work.violations[:violating].reshape(-1, 3).tolist():
+                self._found += self._step_violations(origin * packed.SHARDS + shard, slot, at)
+            has_work = bool(left or place.cursor < place.stop)
+            buffers_full |= has_work and not (deferred or taken or unbuilt)
+            if deferred:  # retry these first: most need no additional space
                 work.todo[deferred : deferred + left] = work.todo[:left].copy()
                 work.todo[:deferred] = work.deferred[:deferred]
             transitions += taken
             work.io[:] = 0
             work.io[kernel.IO_TODO] = self._left[shard] = left + deferred
         found, self._found = self._found, []
-        return News(
-            missing_rows=np.concatenate(rows),
+        return SuperstepReport(
+            unbuilt=np.concatenate(components),
             missing_operations=np.concatenate(operations),
-            unrepresented=np.concatenate(states),
-            findings=found,
+            missing_images=np.concatenate(states),
+            violations=found,
             transitions=transitions,
-            tight=tight,
+            buffers_full=buffers_full,
             shards=[
                 (self.store.shards[each].count, self.store.shards[each].cursor, self._left[each])
                 for each in self.communicator.own
@@ -382,7 +384,7 @@ class Search:
         )
 
     def _digest_of_tables(self) -> int:
-        """Return a checksum of all rows, of which the new ones are looked at."""
+        """Return a checksum of all transitions, updated with those added since the last call."""
         end = int(self.tables.c.sizes[maps.SIZE_TRANSITIONS])
         self._digest = zlib.crc32(
             self.tables.c.transitions[self._digested : end].data, self._digest
@@ -390,13 +392,13 @@ class Search:
         self._digested = end
         return self._digest
 
-    def _share_findings(self) -> None:
+    def _gather_violations(self) -> None:
         found, self._found = self._found, []
         for each in self.communicator.all_gather(found):
             self.violations += each
 
     def _fit_layout(self) -> None:
-        """Repack all states if a slot has outgrown its bits; make room for new actions."""
+        """Repack all states if a slot has outgrown its bits, and grow the action counters."""
         counts = self.tables.native.component_counts
         if not self.store.fits(counts):
             states = self.store.count
@@ -406,52 +408,49 @@ class Search:
             self.actions = np.hstack([self.actions, np.zeros_like(self.actions)])
             self._keep_work(self._make_buffers)
 
-    def widen(self) -> None:
-        """Enlarge the buffers: some state has more successors than they hold."""
-        self._rows_at_once *= 2
+    def grow_buffers(self) -> None:
+        """Double the capacity of the buffers."""
+        self._capacity *= 2
         self._keep_work(self._make_buffers)
 
     def _keep_work(self, change: Callable[[], None]) -> None:
-        """Make new buffers and keep the deferred items; all successors are inserted by now."""
-        self._judge_noticed()
+        """Reallocate the buffers, keeping deferred items; all successors must be inserted."""
+        self._check_visible()
         waiting = self.deferred_items()
         change()
         self._put_back(waiting)
 
-    def _step_findings(self, state: int, slot: int, row: int) -> list[ViolationSite]:
-        ranks = self.tables.violated_by_transition(self.store.ids(state), slot, row)
-        return [ViolationSite(rank, state, (slot, row)) for rank in ranks]
+    def _step_violations(self, state: int, slot: int, record: int) -> list[ViolationSite]:
+        ranks = self.tables.violated_by_transition(self.store.ids(state), slot, record)
+        return [ViolationSite(rank, state, (slot, record)) for rank in ranks]
 
     def deadlocks(self) -> tuple[int, int | None]:
-        """Count the states without a next step, and return the nearest, if all are expanded."""
+        """Return the number of deadlocks and the shallowest one, after a full, unreduced search."""
         if self.violations or self.stopped or self.tables.reduction.enabled:
             return 0, None
         tables, store = self.tables, self.store
-        free = np.zeros(tables.c.local.shape[0], np.bool_)
+        unconditional = np.zeros(tables.c.local.shape[0], np.bool_)
         found = [(0, -1)] * packed.SHARDS
 
         def task(shard: int) -> None:
             words, count = store.shards[shard].words, store.shards[shard].count
             ids = np.empty(store.slots, np.uint32)
             found[shard] = packed.deadlocks(
-                tables.c, store.slots, store.layout, store.width, words, count, free, ids
+                tables.c, store.slots, store.layout, store.width, words, count, unconditional, ids
             )
 
         self.run(task, list(self.communicator.own), store.count)
-        every = [
-            *chain.from_iterable(
-                self.communicator.all_gather([found[each] for each in self.communicator.own])
-            )
-        ]
+        own = [found[each] for each in self.communicator.own]
+        every = [*chain.from_iterable(self.communicator.all_gather(own))]
         firsts = [first * packed.SHARDS + at for at, (_, first) in enumerate(every) if first >= 0]
-        nearest = min(firsts, key=store.depth_of, default=None)
-        return sum(count for count, _ in every), nearest
+        shallowest = min(firsts, key=store.depth_of, default=None)
+        return sum(count for count, _ in every), shallowest
 
     def ids(self, state: int) -> NDArray[np.uint32]:
-        """Return the component indices of a state, whichever part has it."""
+        """Return the component indices of a state, from whichever partition owns it."""
         is_own = state % packed.SHARDS in self.communicator.own
-        told = self.communicator.all_gather(self.store.ids(state) if is_own else None)
-        return next(each for each in told if each is not None)
+        gathered = self.communicator.all_gather(self.store.ids(state) if is_own else None)
+        return next(each for each in gathered if each is not None)
 
     def deferred_items(self) -> list[NDArray[np.int64]]:
         """Return the deferred items of each shard."""
@@ -467,19 +466,19 @@ class Search:
         self,
         todo: list[list[int]],
         actions: list[int],
-        cuts: list[int],
+        pruned: list[int],
         violating: list[tuple[int, int, int]],
     ) -> None:
         """Restore deferred items, counts and violating steps from a checkpoint."""
-        for state, slot, row in violating:
+        for state, slot, record in violating:
             if state % packed.SHARDS in self.communicator.own:
-                self._found += self._step_findings(state, slot, row)
+                self._found += self._step_violations(state, slot, record)
         self._left = [len(items) for items in todo]
         while self.work[0].todo.shape[0] < 2 * max(self.communicator.all_gather(max(self._left))):
-            self._rows_at_once *= 2
+            self._capacity *= 2
             self._make_buffers()
         self.actions = np.zeros((packed.SHARDS, len(actions)), np.int64)
-        self.actions[0], self.pruned[0] = actions, cuts
+        self.actions[0], self.pruned[0] = actions, pruned
         self._make_buffers()
         self._put_back(todo)
         self._collect([])
@@ -498,14 +497,8 @@ def new_search(
     reduced: bool = False,
     communicator: Communicator | None = None,
 ) -> Search:
-    """Set up a search, or one of its parts; nothing is visited yet."""
+    """Create a search, or one partition of it, with no states visited."""
     tables, communicator = Tables(model, symmetry, reduced=reduced), communicator or Communicator()
     count = min(workers or os.cpu_count() or 1, len(communicator.own))
-    return Search(
-        model,
-        tables,
-        Store(tables.slots, communicator.own),
-        InvariantChecker(tables),
-        count,
-        communicator,
-    )
+    store = Store(tables.slots, communicator.own)
+    return Search(model, tables, store, InvariantChecker(tables), count, communicator)

@@ -1,4 +1,4 @@
-"""All states of a finished search as one graph, and what its fair runs do."""
+"""The state graph of a finished search, and the temporal properties of its fair behaviours."""
 
 from collections.abc import Callable, Container, Iterator, Sequence
 from copy import copy
@@ -19,37 +19,38 @@ from paxiom.model_check.explore.liveness.graph import Behaviour, Graph, GraphRes
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
 
-MOST_STATES = 1 << 29  # components have numbers of 28 bits, and at least two states
-AT_ONCE = 1 << 17  # states visited before somebody may interrupt
-GOAL, START, HITS, MISSES, STARTS_BEYOND = map(
-    int, (scc.GOAL, scc.START, scc.HITS, scc.MISSES, scc.STARTS_BEYOND)
+MAX_STATES = 1 << 29  # SCC numbers have 28 bits, and a numbered SCC has at least two states
+POLL_STATES = 1 << 17  # states visited between checks for interruption
+GOAL, START, PRUNED_TO_GOAL, PRUNED_TO_NON_GOAL, PRUNED_TO_START = map(
+    int, (scc.GOAL, scc.START, scc.PRUNED_TO_GOAL, scc.PRUNED_TO_NON_GOAL, scc.PRUNED_TO_START)
 )
-EXEMPT = 2 * int(scc.WAITING)  # a behaviour may stay here; the kernel ignores this bit
+EXEMPT = 2 * int(scc.REQUEUED)  # a behaviour may stay here; the kernel ignores this bit
 OUTSIDE, DONE = int(scc.OUTSIDE), int(scc.DONE)
 TO_GOAL, BEYOND, FAIR = map(int, (scc.TO_GOAL, scc.BEYOND, scc.FAIR))
 STRENGTH = {None: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
 
-Flags = NDArray[np.bool_]  # of each state, as are the following
-Known = NDArray[np.uint8]  # GOAL, START ...
+Flags = NDArray[np.bool_]  # indexed by state, like the next two
+StateLabels = NDArray[np.uint8]  # GOAL, START ...
 Marks = NDArray[np.uint32]
 Path = tuple[tuple[int, Kind], ...]
 
 
 class StoppedError(Exception):
-    """Somebody has interrupted the search for loops."""
+    """Liveness checking was interrupted or reached a limit."""
 
 
 def graph_size(store: Store) -> int:
-    """Return the bytes that are allocated at once to turn a visited set into a state graph."""
+    """Return the bytes allocated up front to turn a visited set into a state graph."""
     per_state = 8 * store.width + 10  # the packed state, two marks and two bytes of flags
     return per_state * store.count + (4 << (2 * store.count).bit_length())  # and a hash table
 
 
-class Space:
-    """States numbered without gaps, those of the first shard first, and their steps.
+class StateGraph:
+    """The implicit graph of all visited states, numbered consecutively, shard by shard.
 
-    ``kinds`` names the kind of each action, and ``fairness`` says how fair runs treat it.
-    ``transitions`` is how many steps there may be, and ``interrupted`` returns why to stop, if so.
+    ``kinds`` gives the kind of each action, and ``fairness`` the constraint on each kind.
+    ``transitions`` is an upper bound on the edges. ``interrupted`` returns a reason to stop, or
+    None.
     """
 
     def __init__(
@@ -64,8 +65,8 @@ class Space:
         self.c, self.store, self.interrupted = c, store, interrupted
         self.first = np.cumsum([0, *(shard.count for shard in store.shards)])
         self.count, self.transitions = int(self.first[-1]), transitions
-        if self.count > MOST_STATES:
-            raise StoppedError(f"{self.count:,} states are too many to judge their runs")
+        if self.count > MAX_STATES:
+            raise StoppedError(f"{self.count:,} states are too many for liveness checking")
         self.visited = self._joined()
         self.names = list(dict.fromkeys(kinds))
         numbers = {kind: number for number, kind in enumerate(self.names)}
@@ -73,17 +74,17 @@ class Space:
         count = len(self.names)
         self.kinds = scc.Kinds(
             fair=np.array([STRENGTH[fairness.get(kind)] for kind in self.names], np.uint8),
-            possible=np.zeros(count, np.uint32),
+            enabled=np.zeros(count, np.uint32),
             last=np.zeros(count, np.uint32),
             taken=np.zeros(count, np.uint8),
-            met=np.zeros(count, np.uint32),
+            seen=np.zeros(count, np.uint32),
         )
-        self.graph = Graph(_Steps(self), fairness)
-        self._has_fair_runs = False
-        self._spread_by_any_step = self._spread  # stays bound to this space in without()
+        self.explicit = Graph(_Steps(self), fairness)
+        self._has_fair_behaviours = False
+        self._continue_full_bfs = self._continue_bfs  # stays bound to self in without()
 
-    def without(self, kinds: Container[Kind]) -> "Space":
-        """Return the same states without the steps of ``kinds``, which only ``path_to`` takes."""
+    def without(self, kinds: Container[Kind]) -> "StateGraph":
+        """Return this graph without the steps of ``kinds``; only ``path_to`` still takes them."""
         dropped = np.array([kind in kinds for kind in self.names], np.bool_)[self.steps.kinds]
         if not dropped.any():
             return self
@@ -92,11 +93,11 @@ class Space:
         return restricted
 
     def _joined(self) -> scc.Visited:
-        """Put the states of all shards into one array, and their numbers into a hash table."""
+        """Concatenate the states of all shards, and index them in one hash table."""
         store = self.store
         words = store.joined()
         table = zeros(1 << (2 * self.count).bit_length(), np.uint32)
-        scc.enter_states(
+        scc.index_states(
             words,
             store.width,
             store.layout,
@@ -108,15 +109,15 @@ class Space:
         )
         return scc.Visited(words, table, self.first.astype(np.uint64))
 
-    def _scratch(self, kinds: list[int]) -> scc.Steps:
-        """Make room for the steps of any one state."""
+    def _scratch(self, kinds: list[int]) -> scc.Successors:
+        """Allocate arrays large enough for the successors of any state."""
         c, slots = self.c, self.store.slots
         built = _built(c)
-        most = np.zeros(slots, np.int64)
+        max_steps = np.zeros(slots, np.int64)
         at = c.transition_at[built]
-        np.maximum.at(most, built % slots, (c.transitions[at] - at) // 2)
-        count = int(most.sum()) + 1
-        return scc.Steps(
+        np.maximum.at(max_steps, built % slots, (c.transitions[at] - at) // 2)
+        count = int(max_steps.sum()) + 1
+        return scc.Successors(
             to=np.empty(count, np.uint32),
             kind=np.empty(count, np.uint16),
             kinds=np.array(kinds, np.uint16),
@@ -127,27 +128,27 @@ class Space:
 
     @property
     def tables(self) -> tuple[Any, ...]:
-        """The first arguments of the functions of the kernel."""
+        """The leading arguments of the kernel's graph functions."""
         store = self.store
         return self.c, store.slots, store.layout, store.width, self.visited
 
     def nearest(self, wanted: Flags) -> Iterator[NDArray[np.int64]]:
-        """Yield the states that are ``wanted``, in order of their distance from the initial one."""
+        """Yield arrays of the ``wanted`` states, in order of depth."""
         for level in self.store.levels():
             for first, states in zip(self.first, level, strict=False):
                 begin, end = first + states.start, first + states.stop
                 yield begin + np.flatnonzero(wanted[begin:end])
 
     def number(self, state: int) -> int:
-        """Return the number of a state in the store."""
+        """Return the store's number for a state of this graph."""
         shard = int(np.searchsorted(self.first, state, "right")) - 1
         return (state - int(self.first[shard])) * SHARDS + shard
 
     def path_to(self, state: int) -> Path:
         """Return a shortest path from the initial state."""
-        spreading = self._from_the_initial_state
-        self._finish(lambda: spreading.before[state] != 0 or self._spread_by_any_step(spreading))
-        return self.path(_back_from(state, spreading.before))
+        search = self._from_the_initial_state
+        self._finish(lambda: search.parents[state] != 0 or self._continue_full_bfs(search))
+        return self.path(_back_from(state, search.parents))
 
     @cached_property
     def initial(self) -> int:
@@ -155,83 +156,86 @@ class Space:
         return _first(self, np.ones(self.count, np.bool_))
 
     @cached_property
-    def _from_the_initial_state(self) -> "_Spreading":
-        known = np.zeros(self.count, np.uint8)
-        known[self.initial] = START
-        return self._begin(known)
+    def _from_the_initial_state(self) -> "_Bfs":
+        labels = np.zeros(self.count, np.uint8)
+        labels[self.initial] = START
+        return self._start_bfs(labels)
 
     def path(self, states: list[int]) -> Path:
         """Return the steps between ``states``."""
         return tuple(
-            next((here, kind) for to, kind in self.graph.steps[here] if to == there)
+            next((here, kind) for to, kind in self.explicit.steps[here] if to == there)
             for here, there in pairwise(states)
         )
 
-    # Walks through all states.
+    # Traversals.
 
-    def walk(self, known: Known, *, all_fair: bool = True) -> "Walked":
-        """Look for fair loops from each START on that no GOAL interrupts; or only for one."""
-        count, room = self.count + 1, self.transitions + 1
-        walk = scc.Walk(
+    def find_sccs(self, labels: StateLabels, *, all_fair: bool = True) -> "SccResult":
+        """Find the fair SCCs reachable from a START without passing a GOAL.
+
+        Unless ``all_fair`` is set, the search may stop once it has found one.
+        """
+        count, edges = self.count + 1, self.transitions + 1
+        dfs = scc.Tarjan(
             io=np.zeros(8, np.int64),
             mark=zeros(count, np.uint32),
-            again=zeros(count, np.uint32),
+            requeued=zeros(count, np.uint32),
             state=zeros(count, np.uint32),
             parent=zeros(count, np.uint32),
             low=zeros(count, np.uint32),
             reach=zeros(count, np.uint32),
             begin=zeros(count, np.uint64),
             cursor=zeros(count, np.uint64),
-            to=zeros(room, np.uint32),
-            kind=zeros(room, np.uint16),
+            to=zeros(edges, np.uint32),
+            kind=zeros(edges, np.uint16),
         )
-        walk.mark[:-1][known & GOAL != 0] = OUTSIDE
-        walk.io[scc.IO_ROOT] = max(shard.count for shard in self.store.shards) * SHARDS
+        dfs.mark[:-1][labels & GOAL != 0] = OUTSIDE
+        dfs.io[scc.IO_ROOT] = max(shard.count for shard in self.store.shards) * SHARDS
 
         def work() -> bool:
-            done = scc.find_loops(*self.tables, self.steps, self.kinds, known, walk, AT_ONCE)
-            return bool(done or (walk.io[scc.IO_FAIR] and not all_fair))
+            done = scc.find_sccs(*self.tables, self.steps, self.kinds, labels, dfs, POLL_STATES)
+            return bool(done or (dfs.io[scc.IO_FAIR] and not all_fair))
 
         self._finish(work)
-        self._has_fair_runs |= bool(walk.io[scc.IO_FAIR])
-        marks = walk.mark[:-1]
-        exempt = np.count_nonzero(marks[known & EXEMPT != 0])
-        return Walked(marks, int(walk.io[scc.IO_OWED] - exempt))
+        self._has_fair_behaviours |= bool(dfs.io[scc.IO_FAIR])
+        marks = dfs.mark[:-1]
+        exempt = np.count_nonzero(marks[labels & EXEMPT != 0])
+        return SccResult(marks, int(dfs.io[scc.IO_PENDING] - exempt))
 
     def enabled(self, kinds: Container[Kind]) -> Flags:
-        """Tell which states are changed by a step of one of ``kinds``."""
+        """Return which states enable a non-stuttering step of one of ``kinds``."""
         wanted = np.array([kind in kinds for kind in self.names], np.uint8)
         found = np.zeros(self.count, np.uint8)
-        for at in range(0, self.count, AT_ONCE):
+        for at in range(0, self.count, POLL_STATES):
             if reason := self.interrupted():
                 raise StoppedError(reason)
-            scc.mark_enabled(*self.tables, self.steps, wanted, at, found[at : at + AT_ONCE])
+            scc.mark_enabled(*self.tables, self.steps, wanted, at, found[at : at + POLL_STATES])
         return found.view(np.bool_)
 
-    def has_fair_runs(self) -> bool:
-        """Whether any fair run stays within the bounds."""
-        if not self._has_fair_runs:
-            self.walk(np.full(self.count, START, np.uint8), all_fair=False)
-        return self._has_fair_runs
+    def has_fair_behaviours(self) -> bool:
+        """Whether any fair behaviour stays within the bounds."""
+        if not self._has_fair_behaviours:
+            self.find_sccs(np.full(self.count, START, np.uint8), all_fair=False)
+        return self._has_fair_behaviours
 
-    def spread(self, known: Known) -> tuple[Marks, Marks]:
-        """Find the states to which paths without a GOAL lead from a START, nearest first.
+    def bfs(self, labels: StateLabels) -> tuple[Marks, Marks]:
+        """Return the states reachable from a START without passing a GOAL, in breadth-first order.
 
-        Also returns 1 + the state before each, or OUTSIDE where a path begins.
+        Also returns 1 + the parent of each state, or OUTSIDE for a root.
         """
-        spreading = self._begin(known)
-        self._finish(lambda: self._spread(spreading))
-        return spreading.order[: spreading.io[1]], spreading.before
+        search = self._start_bfs(labels)
+        self._finish(lambda: self._continue_bfs(search))
+        return search.order[: search.io[1]], search.parents
 
-    def _begin(self, known: Known) -> "_Spreading":
-        order, before = (zeros(self.count, np.uint32) for _ in range(2))
-        begun = np.concatenate([*self.nearest(known & (GOAL | START) == START)])
-        order[: len(begun)], before[begun] = begun, OUTSIDE
-        return _Spreading(known, np.array([0, len(begun)]), order, before)
+    def _start_bfs(self, labels: StateLabels) -> "_Bfs":
+        order, parents = (zeros(self.count, np.uint32) for _ in range(2))
+        roots = np.concatenate([*self.nearest(labels & (GOAL | START) == START)])
+        order[: len(roots)], parents[roots] = roots, OUTSIDE
+        return _Bfs(labels, np.array([0, len(roots)]), order, parents)
 
-    def _spread(self, spreading: "_Spreading") -> bool:
-        """Go on for a while; return whether nothing is left."""
-        return bool(scc.spread(*self.tables, self.steps, *spreading, AT_ONCE))
+    def _continue_bfs(self, search: "_Bfs") -> bool:
+        """Expand up to POLL_STATES states; return whether the search is done."""
+        return bool(scc.bfs(*self.tables, self.steps, *search, POLL_STATES))
 
     def _finish(self, work: Callable[[], bool]) -> None:
         while not work():
@@ -240,49 +244,49 @@ class Space:
 
 
 def _built(c: maps.Components) -> NDArray[np.uint32]:
-    """Return the components whose steps are in the tables."""
-    known = c.order[: c.sizes[maps.SIZE_COMPONENTS]]
-    return known[np.flatnonzero(c.transition_at[known] != maps.NONE)]
+    """Return the components whose transitions are built."""
+    components = c.order[: c.sizes[maps.SIZE_COMPONENTS]]
+    return components[np.flatnonzero(c.transition_at[components] != maps.NONE)]
 
 
 def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Components:
-    """Copy the tables, leaving out the rows of the actions that are ``dropped``."""
+    """Copy the tables without the transitions of the ``dropped`` actions."""
     built = _built(c)
-    heads = c.transition_at[built]  # a head holds the end of the rows that follow it
-    row, end = heads + 1, c.transitions[heads]
-    edges = np.zeros(len(c.transitions) + 1, np.int8)  # 1 where a dropped row begins, -1 after it
-    while (more := row < end).any():  # the next row of all components at once
-        row, end = row[more], end[more]
-        info = c.transitions[row + 1]
-        following, drop = row + record_size(info), dropped[action_of(info)]
-        edges[row[drop]] += 1
+    heads = c.transition_at[built]  # a head holds the end of the records that follow it
+    record, end = heads + 1, c.transitions[heads]
+    edges = np.zeros(len(c.transitions) + 1, np.int8)  # 1 at a dropped record, -1 after it
+    while (more := record < end).any():  # the next record of all components at once
+        record, end = record[more], end[more]
+        info = c.transitions[record + 1]
+        following, drop = record + record_size(info), dropped[action_of(info)]
+        edges[record[drop]] += 1
         edges[following[drop]] -= 1
-        row = following
+        record = following
     kept = np.cumsum(edges, dtype=np.int8) == 0
     moved = np.cumsum(kept, dtype=np.uint32) - kept
-    rows, transition_at = c.transitions[kept[:-1]], c.transition_at.copy()
-    rows[moved[heads]], transition_at[built] = moved[c.transitions[heads]], moved[heads]
-    return c._replace(transitions=rows, transition_at=transition_at)
+    transitions, transition_at = c.transitions[kept[:-1]], c.transition_at.copy()
+    transitions[moved[heads]], transition_at[built] = moved[c.transitions[heads]], moved[heads]
+    return c._replace(transitions=transitions, transition_at=transition_at)
 
 
-class _Spreading(NamedTuple):
-    """States to which paths lead, nearest first, as far as they are found."""
+class _Bfs(NamedTuple):
+    """A breadth-first search in progress."""
 
-    known: Known
-    io: NDArray[np.int64]  # how many were visited, and how many are found
+    labels: StateLabels
+    io: NDArray[np.int64]  # the head and the tail of the queue
     order: Marks
-    before: Marks  # 1 + the state before each, or OUTSIDE where a path begins
+    parents: Marks  # 1 + each state's parent, or OUTSIDE for a root
 
 
 class _Steps(Sequence[list[tuple[int, Kind]]]):
-    """The steps of each state, found when they are asked for."""
+    """The steps of each state, computed on demand."""
 
-    def __init__(self, space: Space) -> None:
-        self._space = space
+    def __init__(self, graph: StateGraph) -> None:
+        self._graph = graph
         self._known: dict[int, list[tuple[int, Kind]]] = {}
 
     def __len__(self) -> int:
-        return self._space.count
+        return self._graph.count
 
     @overload
     def __getitem__(self, state: int) -> list[tuple[int, Kind]]: ...
@@ -292,36 +296,36 @@ class _Steps(Sequence[list[tuple[int, Kind]]]):
         if isinstance(state, slice):
             return [self[each] for each in range(len(self))[state]]
         if state not in self._known:
-            space, steps = self._space, self._space.steps
-            count = scc.steps_of(*space.tables, state, steps)
-            kinds = [space.names[kind] for kind in steps.kind[:count].tolist()]
+            graph, steps = self._graph, self._graph.steps
+            count = scc.steps_of(*graph.tables, state, steps)
+            kinds = [graph.names[kind] for kind in steps.kind[:count].tolist()]
             self._known[state] = list(zip(steps.to[:count].tolist(), kinds, strict=True))
         return self._known[state]
 
 
 @dataclass(frozen=True)
-class Walked:
-    """What a walk has found."""
+class SccResult:
+    """The marks that the search for fair SCCs left on each state."""
 
     marks: Marks
     pending: int  # states visited that are not EXEMPT
 
     def having(self, bits: int) -> Flags:
-        """Tell which of the states visited have any of these marks."""
+        """Return which visited states have any of ``bits`` in their mark."""
         found: Flags = (self.marks & bits != 0) & (self.marks != OUTSIDE)
         return found
 
 
 @dataclass(frozen=True)
-class _Component:
-    """The states of the component of ``state``."""
+class _Scc:
+    """The states in the SCC of ``state``."""
 
     marks: Marks
     state: int
 
     def __contains__(self, state: object) -> bool:
         mark = int(self.marks[self.state])
-        has_several = (mark & ~DONE) >> int(scc.NUMBER)
+        has_several = (mark & ~DONE) >> int(scc.SCC_SHIFT)
         return state == self.state or (
             isinstance(state, int)
             and state != OUTSIDE
@@ -333,111 +337,111 @@ class _Component:
 # --- properties --------------------------------------------------------------------------------
 
 
-def leads_to(space: Space, known: Known) -> GraphResult:
+def leads_to(graph: StateGraph, labels: StateLabels) -> GraphResult:
     """Check that after each START, every fair behaviour reaches a GOAL or stays EXEMPT.
 
-    A run that leaves the bounds ends OUTSIDE; the kind of its last step is still to be chosen.
+    A behaviour that leaves the bounds ends in OUTSIDE; the caller chooses its last step.
     """
-    walked = space.walk(known)
-    if (lasting := walked.having(FAIR) & (known & EXEMPT == 0)).any():
-        return GraphResult(Verdict.VIOLATED, walked.pending, _loop(space, known, walked, lasting))
-    if (exits := known & STARTS_BEYOND != 0).any():
-        return GraphResult(Verdict.INCONCLUSIVE, walked.pending, _exit(space, exits))
-    if (exits := walked.having(DONE) & (known & MISSES != 0)).any():
-        region = _Region(space, known)
+    sccs = graph.find_sccs(labels)
+    if (violating := sccs.having(FAIR) & (labels & EXEMPT == 0)).any():
+        return GraphResult(Verdict.VIOLATED, sccs.pending, _lasso(graph, labels, sccs, violating))
+    if (exits := labels & PRUNED_TO_START != 0).any():
+        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, _exit(graph, exits))
+    if (exits := sccs.having(DONE) & (labels & PRUNED_TO_NON_GOAL != 0)).any():
+        region = _Region(graph, labels)
         state = next(region.nearest(exits))
-        run = Behaviour((*region.path_to(state), (state, None)), None, OUTSIDE)
-        return GraphResult(Verdict.INCONCLUSIVE, walked.pending, run)
-    return GraphResult(Verdict.HOLDS, walked.pending)
+        behaviour = Behaviour((*region.path_to(state), (state, None)), None, OUTSIDE)
+        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, behaviour)
+    return GraphResult(Verdict.HOLDS, sccs.pending)
 
 
-def eventually_always(space: Space, known: Known) -> GraphResult:
-    """Answer whether every fair run stays within GOAL from some state on."""
-    owing = known & (GOAL | EXEMPT) == 0
-    owed = int(np.count_nonzero(owing))
-    everywhere = np.full(space.count, START, np.uint8)
-    walked = space.walk(everywhere)
-    if (lasting := walked.having(FAIR) & owing).any():
-        return GraphResult(Verdict.VIOLATED, owed, _loop(space, everywhere, walked, lasting))
-    if (exits := known & (HITS | MISSES) != 0).any():
-        return GraphResult(Verdict.INCONCLUSIVE, owed, _exit(space, exits))
-    return GraphResult(Verdict.HOLDS, owed)
+def eventually_always(graph: StateGraph, labels: StateLabels) -> GraphResult:
+    """Check ``<>[]GOAL``: every fair behaviour eventually stays in GOAL or EXEMPT states."""
+    is_pending = labels & (GOAL | EXEMPT) == 0
+    pending = int(np.count_nonzero(is_pending))
+    everywhere = np.full(graph.count, START, np.uint8)
+    sccs = graph.find_sccs(everywhere)
+    if (violating := sccs.having(FAIR) & is_pending).any():
+        return GraphResult(Verdict.VIOLATED, pending, _lasso(graph, everywhere, sccs, violating))
+    if (exits := labels & (PRUNED_TO_GOAL | PRUNED_TO_NON_GOAL) != 0).any():
+        return GraphResult(Verdict.INCONCLUSIVE, pending, _exit(graph, exits))
+    return GraphResult(Verdict.HOLDS, pending)
 
 
-def stays_reachable(space: Space, known: Known) -> GraphResult:
+def stays_reachable(graph: StateGraph, labels: StateLabels) -> GraphResult:
     """Check that a GOAL is reachable from every START."""
-    walked = space.walk(known)
-    sure, perhaps = walked.having(TO_GOAL), walked.having(TO_GOAL | BEYOND)
-    for verdict, leading in ((Verdict.VIOLATED, perhaps), (Verdict.INCONCLUSIVE, sure)):
-        if (stuck := (known & (GOAL | START) == START) & ~leading).any():
-            state = _first(space, stuck)
-            run = Behaviour(space.path_to(state), None, state)
-            if verdict is Verdict.INCONCLUSIVE and (exits := known & STARTS_BEYOND != 0).any():
-                run = min(run, _exit(space, exits), key=len)
-            return GraphResult(verdict, walked.pending, run)
-    if (exits := known & STARTS_BEYOND != 0).any():
-        return GraphResult(Verdict.INCONCLUSIVE, walked.pending, _exit(space, exits))
-    return GraphResult(Verdict.HOLDS, walked.pending)
+    sccs = graph.find_sccs(labels)
+    certainly, possibly = sccs.having(TO_GOAL), sccs.having(TO_GOAL | BEYOND)
+    for verdict, can_reach in ((Verdict.VIOLATED, possibly), (Verdict.INCONCLUSIVE, certainly)):
+        if (stuck := (labels & (GOAL | START) == START) & ~can_reach).any():
+            state = _first(graph, stuck)
+            behaviour = Behaviour(graph.path_to(state), None, state)
+            if verdict is Verdict.INCONCLUSIVE and (exits := labels & PRUNED_TO_START != 0).any():
+                behaviour = min(behaviour, _exit(graph, exits), key=len)
+            return GraphResult(verdict, sccs.pending, behaviour)
+    if (exits := labels & PRUNED_TO_START != 0).any():
+        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, _exit(graph, exits))
+    return GraphResult(Verdict.HOLDS, sccs.pending)
 
 
-def at_terminal_states(space: Space, known: Known, terminal: Flags) -> GraphResult:
+def at_terminal_states(graph: StateGraph, labels: StateLabels, terminal: Flags) -> GraphResult:
     """Check that every ``terminal`` state is a GOAL or EXEMPT."""
     count = int(np.count_nonzero(terminal))
-    if (deadlocks := terminal & (known & (GOAL | EXEMPT) == 0)).any():
-        state = _first(space, deadlocks)
-        return GraphResult(Verdict.VIOLATED, count, Behaviour(space.path_to(state), (), state))
+    if (deadlocks := terminal & (labels & (GOAL | EXEMPT) == 0)).any():
+        state = _first(graph, deadlocks)
+        return GraphResult(Verdict.VIOLATED, count, Behaviour(graph.path_to(state), (), state))
     return GraphResult(Verdict.HOLDS, count)
 
 
-def _back_from(state: int, before: Marks) -> list[int]:
-    """Return the path to a state that :meth:`Space.spread` has found."""
+def _back_from(state: int, parents: Marks) -> list[int]:
+    """Return the path from a root to ``state``, by following parent pointers."""
     states = [state]
-    while (previous := int(before[states[-1]])) != OUTSIDE:
+    while (previous := int(parents[states[-1]])) != OUTSIDE:
         states.append(previous - 1)
     return states[::-1]
 
 
-def _first(space: Space, wanted: Flags) -> int:
-    """Return the ``wanted`` state that is nearest to the initial one."""
-    return next(int(states[0]) for states in space.nearest(wanted) if len(states))
+def _first(graph: StateGraph, wanted: Flags) -> int:
+    """Return the shallowest ``wanted`` state."""
+    return next(int(states[0]) for states in graph.nearest(wanted) if len(states))
 
 
-def _exit(space: Space, exits: Flags) -> Behaviour:
-    """Return a shortest run that leaves the bounds from one of ``exits``."""
-    state = _first(space, exits)
-    return Behaviour((*space.path_to(state), (state, None)), None, OUTSIDE)
+def _exit(graph: StateGraph, exits: Flags) -> Behaviour:
+    """Return a shortest behaviour that leaves the bounds from one of ``exits``."""
+    state = _first(graph, exits)
+    return Behaviour((*graph.path_to(state), (state, None)), None, OUTSIDE)
 
 
 class _Region:
-    """The states to which paths without a GOAL lead from a START."""
+    """The states reachable from a START without passing a GOAL."""
 
-    def __init__(self, space: Space, known: Known) -> None:
-        self._space, self._order, self._before = space, None, None
-        if not (known & START).all():
-            self._order, self._before = space.spread(known)
+    def __init__(self, graph: StateGraph, labels: StateLabels) -> None:
+        self._graph, self._order, self._parents = graph, None, None
+        if not (labels & START).all():
+            self._order, self._parents = graph.bfs(labels)
 
     def nearest(self, wanted: Flags) -> Iterator[int]:
         """Yield the ``wanted`` states of the region, nearest first."""
         if self._order is None:
-            for states in self._space.nearest(wanted):
+            for states in self._graph.nearest(wanted):
                 yield from states.tolist()
         else:
             yield from self._order[wanted[self._order]].tolist()
 
     def path_to(self, state: int) -> Path:
         """Return a path from the initial state whose last steps lie in the region."""
-        if self._before is None:
-            return self._space.path_to(state)
-        states = _back_from(state, self._before)
-        return self._space.path_to(states[0]) + self._space.path(states)
+        if self._parents is None:
+            return self._graph.path_to(state)
+        states = _back_from(state, self._parents)
+        return self._graph.path_to(states[0]) + self._graph.path(states)
 
 
-def _loop(space: Space, known: Known, walked: Walked, lasting: Flags) -> Behaviour:
-    """Return a short run that ends in a fair loop from a state that is ``lasting``."""
-    region = _Region(space, known)
+def _lasso(graph: StateGraph, labels: StateLabels, sccs: SccResult, violating: Flags) -> Behaviour:
+    """Return a short lasso whose cycle is fair and starts in a ``violating`` state."""
+    region = _Region(graph, labels)
     starts: Iterator[tuple[int, Container[int]]] = (
-        (state, _Component(walked.marks, state)) for state in region.nearest(lasting)
+        (state, _Scc(sccs.marks, state)) for state in region.nearest(violating)
     )
-    run = shortest(space.graph, starts, region.path_to)
-    assert run is not None
-    return run
+    behaviour = shortest(graph.explicit, starts, region.path_to)
+    assert behaviour is not None
+    return behaviour

@@ -1,4 +1,4 @@
-"""Traces: a path of state numbers, replayed through the real handlers."""
+"""Convert the engine's state numbers to global states, and its paths to traces."""
 
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -26,17 +26,17 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.semantics.trace import Trace, replay
 
 
-def trace_of(search: Search, finding: ViolationSite) -> Trace:
-    """Replay a shortest run to a violation.
+def trace_of(search: Search, site: ViolationSite) -> Trace:
+    """Return a shortest trace to a violation, replayed through the real handlers.
 
-    Under symmetry, the search knows only a representative of each state on the path; the replay may
-    reach any state of its orbit.
+    Under symmetry, the path consists of representatives, and the replay may reach any state in the
+    orbit of each.
     """
-    path = path_to(search, finding.state)
+    path = path_to(search, site.state)
     goals = [_reaches(search, state) for state in path[1:]]
     depths = [search.store.depth_of(state) for state in path]
-    if finding.item:
-        goals.append(_violates(search, finding.rank))
+    if site.item:
+        goals.append(_violates(search, site.rank))
         depths.append(search.depth + 1)
     return replay(search.model, goals, [after - here for here, after in pairwise(depths)])
 
@@ -52,14 +52,16 @@ def _reaches(search: Search, state: int) -> Callable[[GlobalState, Transition], 
 def _representative(tables: Tables, state: GlobalState) -> NDArray[np.uint32]:
     """Return the component indices of the representative of a global state."""
     if tables.model.network.delivery is Delivery.FIFO:
-        waiting = [
+        in_flight = [
             Envelope(source, to, message)
             for (source, to), queue in state.flight
             for message in queue
         ]
     else:
-        waiting = [envelope for envelope, copies in state.flight for _ in range(copies)]
-    ids = tables.ids_of((*state.locals, state.history, state.budgets), waiting)
+        in_flight = [
+            envelope for envelope, multiplicity in state.flight for _ in range(multiplicity)
+        ]
+    ids = tables.ids_of((*state.locals, state.history, state.budgets), in_flight)
     return tables.canonicalizer.representative(ids)
 
 
@@ -71,12 +73,12 @@ def _violates(search: Search, rank: int) -> Callable[[GlobalState, Transition], 
 
 
 def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
-    """Yield each initial state of the search after GST, with the nearest state before it."""
-    tables, store, calm = search.tables, search.store, search.model.after_gst
+    """Yield each initial state of the search after GST, with the shallowest state it comes from."""
+    tables, store, after_gst = search.tables, search.store, search.model.after_gst
     slots = [*range(tables.history_slot), tables.budget_slot]
-    assert calm
-    slots += [tables.history_slot] if calm.has_monitor else []
-    kinds = tables.c.local if search.model.empty_at_gst else _needed(tables, calm)
+    assert after_gst
+    slots += [tables.history_slot] if after_gst.has_monitor else []
+    classes = tables.c.local if search.model.empty_at_gst else _classes_at_gst(tables, after_gst)
     found = dict[tuple[int, ...], int]()
     for number, shard in enumerate(store.shards):
         words = shard.words[: shard.count * store.width]
@@ -84,7 +86,7 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
         eligible = np.flatnonzero(
             ~(tables.c.inbox[places].any(axis=1) & search.model.drains_before_gst)
         )
-        rows = kinds[places[eligible]]
+        rows = classes[places[eligible]]
         for row, first in zip(*np.unique(rows, axis=0, return_index=True), strict=True):
             key, state = tuple(row.tolist()), int(eligible[first]) * SHARDS + number
             if key not in found or store.depth_of(state) < store.depth_of(found[key]):
@@ -94,18 +96,18 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
         yield state_at_gst(search.model, global_state_of(tables, store.ids(state))), state
 
 
-def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:
-    """Number the components by their local states and the messages needed of their inboxes."""
+def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
+    """Number the components so that those that are equivalent after GST get the same number."""
     c, numbers = tables.c, dict[object, int]()
     found = np.zeros(len(c.local), np.uint32)
     for place in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
-        number, box = int(c.local[place]), int(c.inbox[place])
+        number, at = int(c.local[place]), int(c.inbox[place])
         inbox = [
-            tables.objects.envelopes[each] for each in c.pool[c.inbox_at[box] : c.inbox_at[box + 1]]
+            tables.objects.envelopes[each] for each in c.pool[c.inbox_at[at] : c.inbox_at[at + 1]]
         ]
         local = tables.objects.locals[number][1]
-        if calm.keeps_all and isinstance(local, LocalState):
-            inbox = [each for each in inbox if not is_discarded(calm, local, each)]
+        if after_gst.keeps_all and isinstance(local, LocalState):
+            inbox = [each for each in inbox if not is_discarded(after_gst, local, each)]
         needed = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
         found[place] = numbers.setdefault((number, needed), len(numbers))
     return found
@@ -114,8 +116,8 @@ def _needed(tables: Tables, calm: Model) -> NDArray[np.uint32]:
 def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
     c, places = tables.c, ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
-    boxes = c.inbox[places[: tables.history_slot]]
-    inboxes = [c.pool[c.inbox_at[box] : c.inbox_at[box + 1]].tolist() for box in boxes]
+    numbers = c.inbox[places[: tables.history_slot]]
+    inboxes = [c.pool[c.inbox_at[each] : c.inbox_at[each + 1]].tolist() for each in numbers]
     return compose_state(tables, c.local[places].tolist(), inboxes)
 
 

@@ -76,7 +76,7 @@ def test_partitions_resume_from_their_latest_common_checkpoint(
 @pytest.mark.thorough
 def test_all_partitions_stop_if_one_disk_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
     """The error stops the other partitions at the same exchange."""
-    monkeypatch.setattr(store, "MANY", 16)
+    monkeypatch.setattr(store, "SPILL_THRESHOLD", 16)
     calls = list[int]()
 
     def disk_full(*arguments: Any) -> Any:

@@ -1,4 +1,4 @@
-"""The visited set is exact, whatever the size of states and wherever it lies."""
+"""The visited set is exact for states of any size, in memory or on disk."""
 
 from errno import ENOSPC
 from pathlib import Path
@@ -12,7 +12,7 @@ from paxiom.model_check.explore.engine import explore, store
 from paxiom.model_check.explore.engine.kernel import states as packed
 from paxiom.model_check.explore.engine.kernel import visited
 from paxiom.model_check.explore.engine.search import new_search
-from paxiom.model_check.explore.engine.store import Store, form_for, layout_for
+from paxiom.model_check.explore.engine.store import Store, geometry_for, layout_for
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.paxos.model import paxos
 
@@ -20,9 +20,9 @@ STATES = (1 + 176) ** 2  # of Paxos with two ballots and one value
 
 
 def insert(into: Store, states: list[tuple[int, ...]]) -> None:
-    """Insert states, given by the numbers of their components, as a search does in a round."""
-    room = len(states) * into.width
-    out = np.zeros((packed.SHARDS, packed.SHARDS, room), np.uint64)
+    """Insert states, given as component indices, as a search does in a superstep."""
+    stride = len(states) * into.width
+    out = np.zeros((packed.SHARDS, packed.SHARDS, stride), np.uint64)
     filled = np.zeros((packed.SHARDS, packed.SHARDS), np.uint64)
     for number, each in enumerate(states):
         shard, words = into.pack(np.array(each, np.uint32))
@@ -34,7 +34,7 @@ def insert(into: Store, states: list[tuple[int, ...]]) -> None:
         into.insert(shard, out.reshape(-1), filled, np.zeros(len(states), np.int64))
 
 
-def held(by: Store) -> list[tuple[int, ...]]:
+def stored(by: Store) -> list[tuple[int, ...]]:
     """Return all states, in no particular order."""
     return [
         tuple(by.ids(at * packed.SHARDS + number).tolist())
@@ -44,8 +44,8 @@ def held(by: Store) -> list[tuple[int, ...]]:
 
 
 @given(st.lists(st.integers(0, 28), min_size=3, max_size=9), st.integers(0, 2**32))
-def test_each_state_is_there_once(bits: list[int], seed: int) -> None:
-    """Also if they differ in a single bit, or if there are more bits than a word has."""
+def test_each_state_is_stored_once(bits: list[int], seed: int) -> None:
+    """Including states that differ in a single bit, and states wider than a word."""
     random = np.random.default_rng(seed)
     limits = [1 << each for each in bits]
     drawn = [tuple(int(random.integers(limit)) for limit in limits) for _ in range(150)]
@@ -56,39 +56,41 @@ def test_each_state_is_there_once(bits: list[int], seed: int) -> None:
     visited_states.relayout(limits)
     for _ in range(2):
         insert(visited_states, drawn)
-    assert sorted(held(visited_states)) == sorted(set(drawn))
+    assert sorted(stored(visited_states)) == sorted(set(drawn))
 
 
-def test_a_crowded_table_grows(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Few large states share a bucket: some find no room nearby before the table is full."""
+def test_an_overflowing_table_grows(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Buckets hold few large states, so probing can overflow before the table is full."""
     monkeypatch.setattr(store, "GROWTH", {0: (2.0, 1.0)})
-    crowded, each = Store(10), 300
-    crowded.relayout([1 << 28] * 10)
-    drawn = np.random.default_rng(1).integers(1 << 56, size=(packed.SHARDS, each, crowded.width))
-    out = np.zeros((packed.SHARDS, packed.SHARDS, each * crowded.width), np.uint64)
+    overflowing, each = Store(10), 300
+    overflowing.relayout([1 << 28] * 10)
+    drawn = np.random.default_rng(1).integers(
+        1 << 56, size=(packed.SHARDS, each, overflowing.width)
+    )
+    out = np.zeros((packed.SHARDS, packed.SHARDS, each * overflowing.width), np.uint64)
     out[:, 0] = drawn.reshape(packed.SHARDS, -1)
     filled = np.zeros((packed.SHARDS, packed.SHARDS), np.uint64)
     for _ in range(2):
         filled[:, 0] = each
-        crowded.insert(0, out.reshape(-1), filled, np.zeros(drawn.size, np.int64))
-    crowded.close()
-    assert crowded.count == packed.SHARDS * each
+        overflowing.insert(0, out.reshape(-1), filled, np.zeros(drawn.size, np.int64))
+    overflowing.close()
+    assert overflowing.count == packed.SHARDS * each
 
 
 @pytest.mark.thorough
-def test_a_table_grows_and_is_made_anew(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Shards that count as large at once: their states are in files, with as few bits as needed."""
-    monkeypatch.setattr(store, "MANY", 16)
-    monkeypatch.setattr(store, "FIRST_STATES", 16)
-    whole = explore(paxos(ballots=2, value_count=1), symmetry=False, reduce=False)
+def test_a_table_grows_and_is_rebuilt(monkeypatch: pytest.MonkeyPatch) -> None:
+    """With a low threshold, states spill to files and are packed tightly."""
+    monkeypatch.setattr(store, "SPILL_THRESHOLD", 16)
+    monkeypatch.setattr(store, "INITIAL_STATES", 16)
+    result = explore(paxos(ballots=2, value_count=1), symmetry=False, reduce=False)
 
-    assert whole.states == STATES
-    assert whole.disk == 8 * whole.states
-    assert whole.memory < 14 * whole.states
+    assert result.states == STATES
+    assert result.disk == 8 * result.states
+    assert result.memory < 14 * result.states
 
 
 def test_tables_can_be_on_disk() -> None:
-    """A search goes on there when memory is short."""
+    """A search continues after its hash tables have moved to files."""
     search = new_search(paxos(ballots=2, value_count=1), None, 1)
     search.begin()
     search.store.move_to_disk()
@@ -111,7 +113,7 @@ def test_a_full_disk_ends_a_search_and_its_checkpoint_resumes(
         raise OSError(ENOSPC, "No space left on device")
 
     with monkeypatch.context() as full:
-        full.setattr(store, "MANY", 16)
+        full.setattr(store, "SPILL_THRESHOLD", 16)
         full.setattr(store, "in_file", refuse)
         stopped = explore(model, symmetry=False, reduce=False, resume=saved)
     assert stopped.verdict is Verdict.INCOMPLETE
@@ -122,11 +124,11 @@ def test_a_full_disk_ends_a_search_and_its_checkpoint_resumes(
 
 
 @pytest.mark.thorough
-def test_states_are_saved_anew_when_they_are_packed_otherwise(
+def test_a_checkpoint_is_rewritten_after_repacking(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Also if each slot needs as many bits as before, and only spare ones are gone."""
-    monkeypatch.setattr(store, "MANY", 16)
+    """Even if only the spare bits change, and each slot needs as many bits as before."""
+    monkeypatch.setattr(store, "SPILL_THRESHOLD", 16)
     monkeypatch.setattr(store, "bits_for", lambda counts: [10] * len(counts))
     model = paxos(ballots=2, value_count=1)
     explore(model, symmetry=False, reduce=False, max_states=900, checkpoint=tmp_path)
@@ -136,22 +138,22 @@ def test_states_are_saved_anew_when_they_are_packed_otherwise(
 
 
 def test_states_have_numbers_beyond_32_bits(tmp_path: Path) -> None:
-    """A shard that has more than 2^32 already: they are a file with a hole."""
+    """Insert into a shard that already has over 2**32 states, in a sparse file."""
     many = 2**32 + 7
     with (tmp_path / "words").open("w+b") as file:
         file.truncate(8 * (many + 8))
         words = np.memmap(file, np.uint64, "r+")
         width, layout = layout_for([20, 20, 20])
-        form = form_for(layout, width, 100)
-        table = np.zeros(int(form[visited.BUCKETS] * form[visited.STRIDE]) + 64, np.uint8)
+        geometry = geometry_for(layout, width, 100)
+        table = np.zeros(int(geometry[visited.BUCKETS] * geometry[visited.STRIDE]) + 64, np.uint8)
         out = np.zeros((packed.SHARDS, packed.SHARDS, 4), np.uint64)
-        out[0, 5, :3] = [64, 128 | int(visited.NOTICED), 64]
+        out[0, 5, :3] = [64, 128 | int(visited.VISIBLE_BIT), 64]
         filled = np.zeros((packed.SHARDS, packed.SHARDS), np.uint64)
         filled[0, 5] = 3
-        noticed, scratch = np.zeros(4, np.int64), np.zeros(2 * packed.BATCH + width, np.uint64)
-        count, seen, done = visited.insert(
-            out.reshape(-1), filled, 5, width, np.asarray(words), table, form, scratch, many,
-            many + 8, noticed, 0,
+        visible, scratch = np.zeros(4, np.int64), np.zeros(2 * packed.BATCH + width, np.uint64)
+        count, visible_count, done = visited.insert(
+            out.reshape(-1), filled, 5, width, np.asarray(words), table, geometry, scratch, many,
+            many + 8, visible, 0,
         )  # fmt: skip
-        assert (count, seen, done, noticed[0]) == (many + 2, 1, True, many + 1)
+        assert (count, visible_count, done, visible[0]) == (many + 2, 1, True, many + 1)
         assert words[many : many + 2].tolist() == [64, 128]

@@ -1,1 +1,18 @@
-"""The inner loops of the engine, compiled by Numba."""
+"""The inner loops of the engine, compiled by Numba.
+
+These terms and parameter names are used throughout:
+
+- A state has ``slots`` *slots*: one per node, then one for the history and one for the budgets.
+- A *component* is the interned value of a slot, a pair (local state, inbox), as in Spin's collapse
+  compression. ``ids`` holds the *index* of each slot's component, and ``g = index * slots + slot``
+  numbers the components of all slots.
+- ``c`` is :class:`.maps.Components`, the tables that all shards share. ``record`` is the offset of
+  a transition in ``c.transitions``; :mod:`.encoding` defines its format.
+- A packed state is ``width`` 64-bit words, with bit fields given by :class:`.states.Layout`.
+- A *superstep* is one iteration of the search: expand states, insert their successors, and compute
+  the table entries that were missing.
+
+Docstrings give array parameters as ``name: dtype[shape]``; the arrays in a named tuple are
+described at its definition. All arrays are C-contiguous. A function mutates only what its docstring
+says it does, and never allocates. Boolean options of entry points are passed as integers.
+"""

@@ -1,12 +1,12 @@
-"""Images and profiles of components, computed between rounds to find representatives."""
+"""Images and profiles of components under symmetry, computed between supersteps."""
 
 from numpy import int64, uint64
 
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, entry, inner
 from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low, make_key
 from paxiom.model_check.explore.engine.kernel.maps import (
-    ENOUGH,
     FIFO,
+    FITS,
     FULL_IMAGES,
     FULL_SCRATCH,
     NONE,
@@ -40,7 +40,7 @@ from paxiom.model_check.explore.engine.kernel.tables import add_message
 
 @inner
 def moved_slot(group, element, slot):
-    """Return where an element moves the component of ``slot``."""
+    """Return the slot to which a group element maps ``slot``."""
     there = 0
     while group.origins[element, there] != slot:
         there += 1
@@ -49,9 +49,14 @@ def moved_slot(group, element, slot):
 
 @entry(Components, int, int, Group, U32, U32, U32)
 def make_element_images(c, slots, delivery, group, local_images, message_images, scratch):
-    """Store the image of every new component under every element; return what is short of room.
+    """Compute the image of each new component under each element of a small group.
 
-    The images of one component determine those of its whole orbit.
+    local_images: uint32[local states * elements], the image of each local state.
+    message_images: uint32[envelopes * elements], the image of each envelope.
+    scratch: uint32[n], scratch space for one inbox; overwritten.
+
+    The images of one component determine those of its entire orbit. Mutates ``c``: fills
+    ``element_images`` and interns the images. Returns FITS or the code of the array to enlarge.
     """
     elements = group.origins.shape[0]
     while c.sizes[SIZE_IMAGED] < c.sizes[SIZE_COMPONENTS]:
@@ -61,35 +66,45 @@ def make_element_images(c, slots, delivery, group, local_images, message_images,
             continue
         start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
         for slot in range(slots):
-            short = full_table(c, slots, slot, elements, elements * (end - start), 0)
-            if short != ENOUGH:
+            full = full_table(c, slots, slot, elements, elements * (end - start), 0)
+            if full != FITS:
                 c.sizes[SIZE_IMAGED] -= 1
-                return short
+                return full
         for element in range(elements):
             count = 0
             for at in range(start, end):
                 image = message_images[int64(c.pool[at]) * elements + element]
                 count = add_message(c, delivery, scratch, count, image)
-            box = intern_inbox(c, scratch, count)
+            inbox = intern_inbox(c, scratch, count)
             local = local_images[int64(c.local[g]) * elements + element]
             slot = moved_slot(group, element, g % slots)
-            c.element_images[g * elements + element] = intern_component(c, slots, slot, local, box)
+            c.element_images[g * elements + element] = intern_component(
+                c, slots, slot, local, inbox
+            )
         for element in range(1, elements):
             index = int64(c.element_images[g * elements + element])
             there = index * slots + moved_slot(group, element, g % slots)
             for other in range(elements):
                 known = c.element_images[g * elements + group.products[element, other]]
                 c.element_images[there * elements + other] = known
-    return ENOUGH
+    return FITS
 
 
 @entry(Components, int, int, U32, U64, U32, U64, only_for=LARGE_GROUPS)
 def make_profiles(c, labels, delivery, local_roles, local_masks, message_roles, message_masks):
-    """Sum up the role of each label in every new component, and select the labels that matter."""
+    """Compute each new component's profile, and the mask of labels that its image depends on.
+
+    local_roles: uint32[local states * labels], the role of each label in each local state.
+    local_masks: uint64[local states], as in ``c.masks``.
+    message_roles: uint32[envelopes * labels], the role of each label in each envelope.
+    message_masks: uint64[envelopes], as in ``c.masks``.
+
+    Mutates ``c.profiles``, ``c.masks`` and ``c.sizes``.
+    """
     while c.sizes[SIZE_IMAGED] < c.sizes[SIZE_COMPONENTS]:
         g = int64(c.order[c.sizes[SIZE_IMAGED]])
-        local, box = int64(c.local[g]), c.inbox[g]
-        start, end = int64(c.inbox_at[box]), int64(c.inbox_at[box + 1])
+        local, inbox = int64(c.local[g]), c.inbox[g]
+        start, end = int64(c.inbox_at[inbox]), int64(c.inbox_at[inbox + 1])
         mask = local_masks[local]
         for label in range(labels):
             c.profiles[g * labels + label] = mix(uint64(local_roles[local * labels + label]) + ONE)
@@ -123,9 +138,16 @@ def make_missing_images(
     work,
     scratch,
 ):
-    """Find the representatives of ``states[begin:]``, computing missing images.
+    """Canonicalize some states, computing each missing image on demand.
 
-    Returns how far it got and what is short of room; the last representative is in ``best``.
+    local_exchanges: uint32[local states * labels * labels], the images under each transposition.
+    message_exchanges: uint32[envelopes * labels * labels], likewise.
+    states: uint32[states, slots], component indices; rows before ``begin`` are skipped.
+    best: uint32[slots], receives the representative of the last state.
+    scratch: uint32[n], scratch space for one inbox; overwritten.
+
+    Mutates ``work`` and ``c``: fills ``images`` and interns the images. Returns the position at
+    which to resume, and FITS or the code of the array to enlarge.
     """
     labels = group.label_slot.shape[0]
     for position in range(begin, states.shape[0]):
@@ -139,27 +161,30 @@ def make_missing_images(
                 slot = group.label_slot[int64((renaming >> uint64(4 * label)) & LABEL)]
             if end - start > scratch.shape[0]:
                 return position, FULL_SCRATCH
-            short = full_table(c, slots, slot, 1, end - start, 0)
-            if short != ENOUGH:
-                return position, short
+            full = full_table(c, slots, slot, 1, end - start, 0)
+            if full != FITS:
+                return position, full
             if 4 * (c.sizes[SIZE_IMAGES] + 1) > c.images.shape[0]:
                 return position, FULL_IMAGES
             count = 0
             for at in range(start, end):
                 message = renamed(message_exchanges, c.pool[at], renaming, labels)
                 count = add_message(c, delivery, scratch, count, message)
-            box = intern_inbox(c, scratch, count)
+            inbox = intern_inbox(c, scratch, count)
             local = renamed(local_exchanges, c.local[g], renaming, labels)
-            index = intern_component(c, slots, slot, local, box)
+            index = intern_component(c, slots, slot, local, inbox)
             put_image(c.images, uint64(g), renaming & c.masks[g], index)
             c.sizes[SIZE_IMAGES] += 1
             sum_profiles(c, states[position], labels, work.colours)
-    return states.shape[0], ENOUGH
+    return states.shape[0], FITS
 
 
 @inner
 def renamed(exchanges, number, renaming, labels):
-    """Return the image of a local state or message, by exchanging two labels at a time."""
+    """Return the image of a local state or envelope, by applying a product of transpositions.
+
+    exchanges: uint32[objects * labels * labels], the images under each transposition.
+    """
     now = IDENTITY
     for label in range(labels):
         here = int64((now >> uint64(4 * label)) & LABEL)
@@ -175,7 +200,10 @@ def renamed(exchanges, number, renaming, labels):
 
 @inner
 def put_image(images, g, wanted, index):
-    """Store an image; there must be room."""
+    """Store ``index`` as the image of component ``g`` under the masked renaming ``wanted``.
+
+    images: uint64[2 * capacity], as ``Components.images``; mutated. It must have a free pair.
+    """
     last = uint64(images.shape[0] // 2 - 1)
     at = image_home(images, g, wanted)
     while images[at + at + ONE] != ZERO:
@@ -185,21 +213,26 @@ def put_image(images, g, wanted, index):
 
 
 @entry(U64, U64, only_for=LARGE_GROUPS)
-def copy_images(images, bigger):
-    """Copy all images into a larger, empty map."""
+def copy_images(images, larger):
+    """Rehash a table of images.
+
+    images: uint64[2 * capacity], as ``Components.images``.
+    larger: uint64[2 * new capacity], zeros on entry; mutated.
+    """
     for at in range(0, images.shape[0], 2):
         entry = images[at + 1]
         if entry != ZERO:
-            put_image(bigger, key_high(entry) - ONE, images[at], key_low(entry))
+            put_image(larger, key_high(entry) - ONE, images[at], key_low(entry))
 
 
 @entry(U32Matrix, I64Matrix, U32Matrix, I64Matrix, int, only_for=LARGE_GROUPS)
-def number_roles(images, moves, roles, waiting, count):
-    """Number the roles that labels play in objects: the orbits of the pairs (object, label).
+def number_roles(images, moves, roles, stack, count):
+    """Number the *roles*, the orbits of pairs (object, label); return the next unused number.
 
-    ``images`` and ``moves`` give the images of objects and labels under each generator. Writes the
-    role of each label in each object, numbered from ``count`` on, where ``roles`` has NONE; returns
-    the next free number. ``waiting`` is scratch space with a row for each role.
+    images: uint32[generators, objects], the image of each object.
+    moves: int64[generators, labels], the image of each label.
+    roles: uint32[objects, labels], mutated: each NONE is replaced by a number from ``count`` up.
+    stack: int64[objects * labels, 2], scratch; overwritten.
     """
     generators, labels = moves.shape
     for first in range(roles.shape[0]):
@@ -207,16 +240,16 @@ def number_roles(images, moves, roles, waiting, count):
             if roles[first, named] != NONE:
                 continue
             roles[first, named] = count
-            waiting[0, 0], waiting[0, 1] = first, named
+            stack[0, 0], stack[0, 1] = first, named
             left = 1
             while left:
                 left -= 1
-                here, label = waiting[left, 0], waiting[left, 1]
+                here, label = stack[left, 0], stack[left, 1]
                 for generator in range(generators):
                     there, moved = int64(images[generator, here]), moves[generator, label]
                     if roles[there, moved] == NONE:
                         roles[there, moved] = count
-                        waiting[left, 0], waiting[left, 1] = there, moved
+                        stack[left, 0], stack[left, 1] = there, moved
                         left += 1
             count += 1
     return count

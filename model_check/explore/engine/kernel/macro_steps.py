@@ -1,8 +1,10 @@
-"""Runs of steps: those that only their own node can tell are taken together with the next one.
+"""Partial-order reduction: merge a node's invisible steps into its next visible step.
 
-A step is private if it sends nothing, records nothing, costs nothing and shows nothing. So votes
-stay in the inbox until a quorum of them makes a difference, and then count in one step.
-docs/explanation/reduction.md argues why nothing is lost.
+A step is invisible if it sends nothing to other nodes and changes neither the node's observation,
+the history nor the budgets. For example, votes stay in the inbox until they form a quorum, and are
+then counted in one *macro-step*. docs/explanation/reduction.md has the soundness argument.
+
+``exact`` is set on FIFO and bounded networks, where an additional message can disable a step.
 """
 
 from numpy import int64
@@ -21,7 +23,7 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
     record_size,
 )
 from paxiom.model_check.explore.engine.kernel.maps import (
-    ENOUGH,
+    FITS,
     FULL_LISTS,
     FULL_TRANSITIONS,
     I64,
@@ -33,16 +35,16 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 )
 from paxiom.model_check.explore.engine.kernel.tables import has_cost
 
-MOST_PRIVATE = 6  # steps in a row; the next one is taken as if others could tell
-MOST_FOUND = 64  # components that private steps lead to; others are reached by runs of their own
+MAX_INVISIBLE = 6  # this many consecutive invisible steps end a macro-step
+MAX_CLOSURE = 64  # components; a step that leaves the closure ends a macro-step
 
 
 @inner
-def includes(c, exact, one, other):
-    """Whether component ``one`` is ``other``, perhaps with further messages in its inbox.
+def subsumes(c, exact, one, other):
+    """Whether component ``one`` can simulate component ``other``.
 
-    It can then do all that ``other`` can: one need never arrive. That is not so if messages come in
-    order, or take up room: ``exact`` then asks for the same inbox.
+    That requires the same local state and a superset of the inbox, since extra messages need never
+    be delivered. With ``exact``, the inboxes must be equal.
     """
     if c.local[one] != c.local[other]:
         return False
@@ -61,81 +63,90 @@ def includes(c, exact, one, other):
 
 
 @inner
-def is_included(c, exact, found, count, other):
-    """Whether one of the components ``found[:count]`` includes ``other``."""
+def is_subsumed(c, exact, found, count, other):
+    """Whether one of ``found[:count]`` subsumes component ``other``.
+
+    found: int64[n], components g.
+    """
     for k in range(count):  # noqa: SIM110 - Numba has no generators in any()
-        if includes(c, exact, found[k], other):
+        if subsumes(c, exact, found[k], other):
             return True
     return False
 
 
 @inner
-def is_private(info):
-    """Whether only the node itself can tell that a step was taken."""
+def is_invisible(info):
+    """Whether the step with this info word is invisible to properties and to other nodes."""
     return not (operation_count(info) | flags_of(info) & ~LOST)
 
 
 @inner
-def follow(c, slots, exact, g, most, found, far, sure, missing):
-    """List the components that up to ``most`` private steps lead to, and how many it takes.
+def invisible_closure(c, slots, exact, g, max_distance, found, distance, reachable, missing):
+    """List the components within ``max_distance`` invisible steps of ``g``, breadth first.
 
-    Returns how many were found; 0 if steps of some are not built. Those are added to ``missing``,
-    whose first word says how many there are. Unless it is ``sure`` that ``g`` can be reached,
-    nothing is built for it, and perhaps less is found.
+    found: int64[n], receives the components; n is at least MAX_CLOSURE.
+    distance: int64[n], receives the number of steps to each.
+    missing: int64[1 + m], a count followed by components whose steps are not built; appended to.
+
+    Returns the number of components, or 0 if some steps must be built first. Unless ``g`` is known
+    to be ``reachable``, unbuilt components are not reported and the closure may be incomplete.
     """
-    found[0], far[0] = g, 0
+    found[0], distance[0] = g, 0
     count, at, built = 1, 0, True
-    while at < count and far[at] < most:
+    while at < count and distance[at] < max_distance:
         here = found[at]
         if c.step_at[here] == NONE:
-            built &= not sure
-            if sure and missing[0] + 1 < missing.shape[0]:
+            built &= not reachable
+            if reachable and missing[0] + 1 < missing.shape[0]:
                 missing[0] += 1
                 missing[missing[0]] = here
             at += 1
             continue
-        row = int64(c.step_at[here]) + 1
-        end = int64(c.transitions[row - 1])
-        while row < end and count < MOST_FOUND:
-            info = c.transitions[row + 1]
-            after = int64(c.transitions[row]) * slots + g % slots
-            row += int64(record_size(info))
-            if is_private(info) and not is_included(c, exact, found, count, after):
-                found[count], far[count] = after, far[at] + 1
+        record = int64(c.step_at[here]) + 1
+        end = int64(c.transitions[record - 1])
+        while record < end and count < MAX_CLOSURE:
+            info = c.transitions[record + 1]
+            after = int64(c.transitions[record]) * slots + g % slots
+            record += int64(record_size(info))
+            if is_invisible(info) and not is_subsumed(c, exact, found, count, after):
+                found[count], distance[count] = after, distance[at] + 1
                 count += 1
         at += 1
     return count if built else 0
 
 
 @inner
-def list_runs(c, slots, exact, found, far, count, last, steps):
-    """List the runs that end with a step that others can tell, or that no run found goes on from.
+def list_macro_steps(c, slots, exact, found, distance, count, last, lengths):
+    """List the macro-steps through a closure; return their number, or -1 if ``last`` is full.
 
-    Writes to ``last`` the row of the last step, and to ``steps`` how many there are. Returns the
-    number of runs, or -1 if there is no room.
+    A macro-step ends with a visible step, or with an invisible step that leaves the closure.
+
+    found, distance: int64[n], the closure, of length ``count``.
+    last: int64[n], receives the record of each macro-step's last step.
+    lengths: int64[n], receives the length of each macro-step.
     """
     total = 0
     for k in range(count):
-        row = int64(c.step_at[found[k]]) + 1
-        end = int64(c.transitions[row - 1])
-        while row < end:
-            info = c.transitions[row + 1]
-            after = int64(c.transitions[row]) * slots + found[k] % slots
-            pointless = not exact and flags_of(info) & LOST  # it need never arrive
-            if not pointless and is_private(info):
-                pointless = is_included(c, exact, found, count, after)
-            if not pointless:
+        record = int64(c.step_at[found[k]]) + 1
+        end = int64(c.transitions[record - 1])
+        while record < end:
+            info = c.transitions[record + 1]
+            after = int64(c.transitions[record]) * slots + found[k] % slots
+            redundant = not exact and flags_of(info) & LOST  # same as never arriving
+            if not redundant and is_invisible(info):
+                redundant = is_subsumed(c, exact, found, count, after)
+            if not redundant:
                 if total == last.shape[0]:
                     return -1
-                last[total], steps[total] = row, far[k] + 1
+                last[total], lengths[total] = record, distance[k] + 1
                 total += 1
-            row += int64(record_size(info))
+            record += int64(record_size(info))
     return total
 
 
 @inner
-def is_same_elsewhere(c, one, other):
-    """Whether two steps do the same outside their node, of whatever kind they are."""
+def same_effects(c, one, other):
+    """Whether two records have the same flags and operations; their actions may differ."""
     differ = c.transitions[one + 1] ^ c.transitions[other + 1]
     if flags_of(differ) | operation_count(differ):
         return False
@@ -146,117 +157,144 @@ def is_same_elsewhere(c, one, other):
 
 
 @inner
-def drop_needless(c, slots, exact, slot, last, steps, total, found, far, missing):
-    """Set the steps of each run to 0 that another one, not longer, makes needless.
+def drop_subsumed(c, slots, exact, slot, last, lengths, total, found, distance, missing):
+    """Drop each macro-step that another one subsumes; return False if steps are missing.
 
-    That is one whose last step does the same elsewhere, if so many private steps after it as the
-    other run is longer lead to where that ends. Returns whether all was known that this takes.
+    A subsumes B if their last steps have the same action and effects, and A followed by invisible
+    steps reaches a component that subsumes B's target, in no more steps than B.
+
+    last: int64[n], the last record of each of the ``total`` macro-steps.
+    lengths: int64[n], their lengths; set to 0 for those that are dropped.
+    found, distance: int64[n], scratch; overwritten.
+    missing: int64[1 + m], appended to as in :func:`invisible_closure`.
     """
-    known = True
+    complete = True
     for one in range(total):
-        if steps[one] == 0:
+        if lengths[one] == 0:
             continue
-        spare = -1
+        slack = -1
         for other in range(total):
-            if other != one and steps[other] - steps[one] > spare and is_alike(c, last, one, other):
-                spare = steps[other] - steps[one]
-        if spare < 0:
+            if (
+                other != one
+                and lengths[other] - lengths[one] > slack
+                and are_comparable(c, last, one, other)
+            ):
+                slack = lengths[other] - lengths[one]
+        if slack < 0:
             continue
         here = int64(c.transitions[last[one]]) * slots + slot
-        leads_on = not flags_of(c.transitions[last[one] + 1]) & (PRUNED | RAISED)
-        count, far[0], found[0] = int64(leads_on), 0, here
-        if leads_on and spare > 0:
-            sure = not has_cost(slots, c.transitions, last[one])
-            count = follow(c, slots, exact, here, spare, found, far, sure, missing)
-            known &= count > 0
+        has_successor = not flags_of(c.transitions[last[one] + 1]) & (PRUNED | RAISED)
+        count, distance[0], found[0] = int64(has_successor), 0, here
+        if has_successor and slack > 0:
+            reachable = not has_cost(slots, c.transitions, last[one])
+            count = invisible_closure(
+                c, slots, exact, here, slack, found, distance, reachable, missing
+            )
+            complete &= count > 0
         for other in range(total):
-            if other == one or steps[other] < steps[one] or not is_alike(c, last, one, other):
+            if (
+                other == one
+                or lengths[other] < lengths[one]
+                or not are_comparable(c, last, one, other)
+            ):
                 continue
             there, near = int64(c.transitions[last[other]]) * slots + slot, 0
-            while near < count and far[near] <= steps[other] - steps[one]:
-                near += 1  # the nearest come first
-            if here == there or is_included(c, exact, found, near, there):
-                steps[other] = 0
-    return known
+            while near < count and distance[near] <= lengths[other] - lengths[one]:
+                near += 1  # found is sorted by distance
+            if here == there or is_subsumed(c, exact, found, near, there):
+                lengths[other] = 0
+    return complete
 
 
 @inner
-def is_alike(c, last, one, other):
-    """Whether the last steps of two runs are of one kind, and do the same outside their node."""
+def are_comparable(c, last, one, other):
+    """Whether the last steps of two macro-steps have the same action and effects.
+
+    last: int64[n], the last record of each macro-step.
+    """
     differ = action_of(c.transitions[last[one] + 1] ^ c.transitions[last[other] + 1])
-    return not differ and is_same_elsewhere(c, last[one], last[other])
+    return not differ and same_effects(c, last[one], last[other])
 
 
 @inner
-def write_runs(c, slot, last, steps, total):
-    """Append the runs as rows, those of each length together; return where, or -1 without room.
+def write_macro_steps(c, slot, last, lengths, total):
+    """Append macro-steps to ``c.transitions``; return their offset, or -1 if it is full.
 
-    Runs that do the same become one row, which names the kinds of the others as if they were
-    operations on the node itself.
+    They are grouped by length. Those that differ only in their action share one record, which lists
+    the additional actions as operations on the node's own slot. Also mutates ``c.sizes``.
+
+    last: int64[n], the last record of each of the ``total`` macro-steps.
+    lengths: int64[n], their lengths; set to 0 for those merged into another record.
     """
     longest, words = 0, 1
     for k in range(total):
-        longest = max(longest, int(steps[k]))
+        longest = max(longest, int(lengths[k]))
         words += int(record_size(c.transitions[last[k] + 1]))
-    begun = int64(c.sizes[SIZE_TRANSITIONS])
-    if begun + words + longest + 1 >= c.transitions.shape[0]:
+    head = int64(c.sizes[SIZE_TRANSITIONS])
+    if head + words + longest + 1 >= c.transitions.shape[0]:
         return -1
-    row = begun
+    record = head
     for length in range(1, max(longest, 1) + 1):
-        head = row
-        row += 1
+        group = record
+        record += 1
         for k in range(total):
-            if steps[k] != length:
+            if lengths[k] != length:
                 continue
-            begin = row + 2
+            begin = record + 2
             for at in range(last[k], last[k] + int64(record_size(c.transitions[last[k] + 1]))):
-                c.transitions[row] = c.transitions[at]
-                row += 1
+                c.transitions[record] = c.transitions[at]
+                record += 1
             for other in range(k + 1, total):
                 same = (
-                    steps[other] == length and c.transitions[last[k]] == c.transitions[last[other]]
+                    lengths[other] == length
+                    and c.transitions[last[k]] == c.transitions[last[other]]
                 )
                 if (
                     same
-                    and row - begin < MAX_RECORD_OPERATIONS
-                    and is_same_elsewhere(c, last[k], last[other])
+                    and record - begin < MAX_RECORD_OPERATIONS
+                    and same_effects(c, last[k], last[other])
                 ):
-                    c.transitions[row] = make_operation(
+                    c.transitions[record] = make_operation(
                         slot, action_of(c.transitions[last[other] + 1])
                     )
-                    row += 1
-                    steps[other] = 0
+                    record += 1
+                    lengths[other] = 0
             info = c.transitions[begin - 1]
-            c.transitions[begin - 1] = make_info(action_of(info), flags_of(info), row - begin)
-        c.transitions[head] = row
-    c.transitions[row] = 0
-    c.sizes[SIZE_TRANSITIONS] = row + 1
+            c.transitions[begin - 1] = make_info(action_of(info), flags_of(info), record - begin)
+        c.transitions[group] = record
+    c.transitions[record] = 0
+    c.sizes[SIZE_TRANSITIONS] = record + 1
     c.sizes[SIZE_LONGEST] = max(c.sizes[SIZE_LONGEST], longest)
-    return begun
+    return head
 
 
 @entry(Components, int, int, U32, int, I64, I64, I64, I64, I64)
-def build_macro_steps(c, slots, exact, wanted, begin, missing, found, far, last, steps):
-    """Build the runs of ``wanted[begin:]``; return how far it got and what is short of room.
+def build_macro_steps(c, slots, exact, wanted, begin, missing, found, distance, last, lengths):
+    """Build the macro-steps of some components, skipping those that depend on unbuilt steps.
 
-    Leaves out components for which steps of others are ``missing``.
+    wanted: uint32[components], the components g; those before ``begin`` are skipped.
+    missing: int64[1 + m], a count followed by components whose steps are not built; appended to.
+    found, distance, last, lengths: int64[n], scratch; overwritten.
+
+    Mutates ``c.transitions``, ``c.transition_at`` and ``c.sizes``. Returns the position at which to
+    resume, and FITS or the code of the array to enlarge.
     """
     for position in range(begin, wanted.shape[0]):
         g = int64(wanted[position])
         if c.transition_at[g] != NONE:
             continue
-        count = follow(c, slots, exact, g, MOST_PRIVATE, found, far, True, missing)  # noqa: FBT003
+        count = invisible_closure(c, slots, exact, g, MAX_INVISIBLE, found, distance, True, missing)  # noqa: FBT003
         if count == 0:
             continue
-        while far[count - 1] == MOST_PRIVATE:
-            count -= 1  # a run ends there
-        total = list_runs(c, slots, exact, found, far, count, last, steps)
+        while distance[count - 1] == MAX_INVISIBLE:
+            count -= 1  # a macro-step ends at this component
+        total = list_macro_steps(c, slots, exact, found, distance, count, last, lengths)
         if total < 0:
             return position, FULL_LISTS
         slot = g % slots
-        if drop_needless(c, slots, exact, slot, last, steps, total, found, far, missing):
-            row = write_runs(c, slot, last, steps, total)
-            if row < 0:
+        if drop_subsumed(c, slots, exact, slot, last, lengths, total, found, distance, missing):
+            record = write_macro_steps(c, slot, last, lengths, total)
+            if record < 0:
                 return position, FULL_TRANSITIONS
-            c.transition_at[g] = row
-    return wanted.shape[0], ENOUGH
+            c.transition_at[g] = record
+    return wanted.shape[0], FITS

@@ -1,11 +1,10 @@
-"""Native building blocks: mixing, an exact map of 64-bit keys, interned inboxes and components.
+"""Native hash tables, and the interning of inboxes and components.
 
-Everything here is compiled by Numba and works on flat arrays. Functions that append to an array
-first check its capacity. If it is too small, they return which array is short; the caller enlarges
-it and calls again.
+The kernel cannot allocate. Before it appends to an array, it checks the capacity and returns a
+FULL_* code if that is too small; Python then enlarges the array and calls again.
 
-Numba turns arithmetic between signed and unsigned 64-bit integers into floats, so values are cast
-to unsigned on entry.
+Numba converts mixtures of signed and unsigned 64-bit integers to floats, so values are cast to
+unsigned on entry.
 """
 
 from typing import NamedTuple
@@ -22,6 +21,7 @@ U8 = NDArray[np.uint8]
 U32 = NDArray[np.uint32]
 U64 = NDArray[np.uint64]
 I64Matrix = np.ndarray[tuple[int, int], np.dtype[np.int64]]
+U32Cube = np.ndarray[tuple[int, int, int], np.dtype[np.uint32]]
 U32Matrix = np.ndarray[tuple[int, int], np.dtype[np.uint32]]
 U64Matrix = np.ndarray[tuple[int, int], np.dtype[np.uint64]]
 
@@ -34,58 +34,52 @@ ONCE, DUPLICATING, FIFO = 0, 1, 2
 
 
 class Components(NamedTuple):
-    """All interned objects, shared by the shards; read-only while they expand states.
+    """The interned components and their transitions; read only while shards expand states.
 
-    A component is (local state, inbox) of a slot; slot ``s``'s component number ``i`` has the
-    global number ``g = i * slots + s``. ``sizes`` counts: rows, boxes, pool, components in all,
-    components with images, results, images, steps of the longest row; from 8 on: components of each
-    slot.
+    G is the capacity of the arrays that are indexed by ``g = index * slots + slot``. Arrays without
+    a stated length grow on demand. The capacity of each hash table is a power of two. See
+    :mod:`.encoding` for records, headers, results and keys.
     """
 
-    sizes: I64
-    local: U32  # g -> local state
-    inbox: U32  # g -> inbox
-    step_at: U32  # g -> where its steps are in rows, NONE if not built
-    transition_at: U32  # g -> where the rows are that the search takes: its steps, or runs of them
-    order: U32  # k-th component made -> g
-    # [end, then each: new index, action | flags << 16 | count << 24, operations ...]; if they are
-    # runs of steps: the same for the runs of each length, then 0
+    sizes: I64  # [PER_SLOT + slots] used lengths, indexed by SIZE_*; then components per slot
+    local: U32  # [G] g -> local state
+    inbox: U32  # [G] g -> inbox
+    step_at: U32  # [G] g -> offset of its single steps in transitions; NONE if not built
+    transition_at: U32  # [G] g -> offset of what the search takes: single steps or macro-steps
+    order: U32  # [G] the components g, in order of creation
+    # Groups of records, each preceded by the offset of its end. Single steps form one group.
+    # Macro-steps form one group per length, followed by 0.
     transitions: U32
-    component_map: U64  # local << 32 | box -> index
-    inbox_at: U32  # inbox -> first word in pool; its end is the next one's start
-    pool: U32  # envelopes, sorted (unordered) or grouped by source (FIFO)
-    inbox_map: U32  # open addressing over inbox contents, number + 1
-    block: U64  # g -> its block in results, first entry << 5 | log2 of its size; 0: none
-    block_fill: U32  # g -> entries taken in its block
-    results: U64  # (operation + 1) << 32 | result; open addressing within each block
-    outcome_map: U64  # local << 32 | envelope -> first word in outcomes
-    outcomes: U32  # [how many | flags, then each: new local, info as in rows, operations ...]
-    operation_at: U32  # operation -> first word in operation_pool
-    operation_pool: U32  # envelopes to add
-    source: U32  # envelope -> sending slot
-    idle_flags: U32  # local state -> if it is a history, the flags of a step that records nothing
-    profiles: U64  # g * labels + label -> what the component shows of an interchangeable label
-    masks: U64  # g -> four bits for each label that matters to the component
-    images: U64  # open addressing in pairs: renaming of those labels, (g + 1) << 32 | image
-    element_images: U32  # g * elements + element -> index of the image; only of a small group
+    component_map: U64  # hash table: key (local state, inbox) -> index
+    inbox_at: U32  # [inboxes + 1] inbox -> offset in pool; it ends where the next one starts
+    pool: U32  # the envelopes of each inbox: sorted, or grouped by source on a FIFO network
+    inbox_map: U32  # hash set of inbox + 1, hashed by contents
+    block: U64  # [G] g -> offset and size of its hash table in results; 0 if it has none
+    block_fill: U32  # [G] g -> number of entries in its block
+    results: U64  # blocks of entries; an entry is the key (operation + 1, result)
+    outcome_map: U64  # hash table: key (local state, event) -> offset in outcomes
+    outcomes: U32  # the handler cache: a header and records for each (local state, event)
+    operation_at: U32  # [operations + 1] operation -> offset in operation_pool
+    operation_pool: U32  # the envelopes that each operation adds
+    source: U32  # [envelopes] envelope -> slot of its sender
+    idle_flags: U32  # [local states] history -> flags of a step that leaves it unchanged
+    profiles: U64  # [G * labels] hash of the roles that a label plays in a component
+    masks: U64  # [G] g -> four set bits for each label that its image depends on
+    images: U64  # hash table of pairs: masked renaming, key (g + 1, index of the image)
+    element_images: U32  # [G * elements] index of the image under an element of a small group
 
 
-SIZE_TRANSITIONS, SIZE_INBOXES, SIZE_POOL, SIZE_COMPONENTS, SIZE_IMAGED, SIZE_RESULTS = (
-    0,
-    1,
-    2,
-    3,
-    4,
-    5,
-)
-SIZE_IMAGES, SIZE_LONGEST = 6, 7
+# Indices into ``Components.sizes``. IMAGED counts the components whose images or profiles are
+# computed; LONGEST is the length of the longest macro-step.
+SIZE_TRANSITIONS, SIZE_INBOXES, SIZE_POOL, SIZE_COMPONENTS = range(4)
+SIZE_IMAGED, SIZE_RESULTS, SIZE_IMAGES, SIZE_LONGEST = range(4, 8)
 PER_SLOT = 8
 BLOCK_BITS = uint64(5)  # low bits of ``Components.block``, which hold log2 of the size
 
 
 @entry(np.uint64, forceinline=True)
 def mix(x):
-    """Spread a 64-bit number over all 64 bits."""
+    """Hash a 64-bit number, bijectively."""
     x = x * uint64(0xFF51AFD7ED558CCD)
     x = (x ^ (x >> WORD)) * uint64(0xC4CEB9FE1A85EC53)
     return x ^ (x >> WORD)
@@ -93,14 +87,20 @@ def mix(x):
 
 @inlined
 def home(table, key):
-    """Where the search for ``key`` begins, counted in pairs."""
+    """Return the index of the first pair to probe for ``key``.
+
+    table: uint64[2 * capacity], pairs (key + 1, value).
+    """
     x = key * GOLDEN
     return (x ^ (x >> WORD)) & uint64(table.shape[0] // 2 - 1)
 
 
 @entry(U64, np.uint64, forceinline=True)
 def find(table, key):
-    """Value of ``key`` in an interleaved [key + 1, value] table, or all ones."""
+    """Return the value of ``key``, or all ones if it is absent.
+
+    table: uint64[2 * capacity], pairs (key + 1, value).
+    """
     mask = uint64(table.shape[0] // 2 - 1)
     stored = key + ONE
     at = home(table, key)
@@ -115,7 +115,10 @@ def find(table, key):
 
 @entry(U64, np.uint64, np.uint64)
 def put(table, key, value):
-    """Set ``key`` to ``value``; the table must have room."""
+    """Set ``key`` to ``value``.
+
+    table: uint64[2 * capacity], pairs (key + 1, value); mutated. It must have a free pair.
+    """
     mask = uint64(table.shape[0] // 2 - 1)
     stored = key + ONE
     at = home(table, key)
@@ -126,16 +129,23 @@ def put(table, key, value):
 
 
 @entry(U64, U64)
-def copy_map(table, bigger):
-    """Enter all of a map into a larger, empty one."""
+def copy_map(table, larger):
+    """Insert all entries of one hash table into another.
+
+    table: uint64[2 * capacity], pairs (key + 1, value).
+    larger: uint64[2 * new capacity], in the same format; mutated.
+    """
     for at in range(0, table.shape[0], 2):
         if table[at] != ZERO:
-            put(bigger, table[at] - ONE, table[at + 1])
+            put(larger, table[at] - ONE, table[at + 1])
 
 
 @inner
-def box_hash(words, start, end):
-    """Hash of an inbox's contents."""
+def inbox_hash(words, start, end):
+    """Hash the contents of an inbox.
+
+    words: uint32[n], with the envelopes in ``words[start:end]``.
+    """
     total = GOLDEN
     for at in range(start, end):
         total = mix(total ^ uint64(words[at])) + GOLDEN
@@ -143,55 +153,68 @@ def box_hash(words, start, end):
 
 
 @entry(Components, U32)
-def rehash_inboxes(c, bigger):
-    """Enter all inboxes into a larger, empty table."""
-    mask = uint64(bigger.shape[0] - 1)
-    for box in range(c.sizes[SIZE_INBOXES]):
-        at = box_hash(c.pool, c.inbox_at[box], c.inbox_at[box + 1]) & mask
-        while bigger[at] != 0:
+def rehash_inboxes(c, larger):
+    """Build a replacement for ``c.inbox_map``.
+
+    larger: uint32[capacity], zeros on entry; mutated.
+    """
+    mask = uint64(larger.shape[0] - 1)
+    for inbox in range(c.sizes[SIZE_INBOXES]):
+        at = inbox_hash(c.pool, c.inbox_at[inbox], c.inbox_at[inbox + 1]) & mask
+        while larger[at] != 0:
             at = (at + ONE) & mask
-        bigger[at] = box + 1
+        larger[at] = inbox + 1
 
 
 @entry(Components, U32, int)
 def intern_inbox(c, words, length):
-    """Number of the inbox ``words[:length]``; there must be room for a new one."""
+    """Return the number of an inbox, interning it if it is new.
+
+    words: uint32[n], with the envelopes in ``words[:length]``.
+
+    Mutates ``c.pool``, ``c.inbox_at``, ``c.inbox_map`` and ``c.sizes``. The caller must check their
+    capacity with :func:`full_table`.
+    """
     mask = uint64(c.inbox_map.shape[0] - 1)
-    at = box_hash(words, 0, length) & mask
+    at = inbox_hash(words, 0, length) & mask
     while c.inbox_map[at] != 0:
-        box = c.inbox_map[at] - 1
-        start = c.inbox_at[box]
-        if c.inbox_at[box + 1] - start == length:
+        inbox = c.inbox_map[at] - 1
+        start = c.inbox_at[inbox]
+        if c.inbox_at[inbox + 1] - start == length:
             same = True
             for k in range(length):
                 if c.pool[start + k] != words[k]:
                     same = False
                     break
             if same:
-                return uint32(box)
+                return uint32(inbox)
         at = (at + ONE) & mask
-    box = c.sizes[SIZE_INBOXES]
+    inbox = c.sizes[SIZE_INBOXES]
     start = c.sizes[SIZE_POOL]
     for k in range(length):
         c.pool[start + k] = words[k]
-    c.inbox_at[box + 1] = start + length
-    c.inbox_map[at] = box + 1
+    c.inbox_at[inbox + 1] = start + length
+    c.inbox_map[at] = inbox + 1
     c.sizes[SIZE_INBOXES] += 1
     c.sizes[SIZE_POOL] += length
-    return uint32(box)
+    return uint32(inbox)
 
 
 @entry(Components, int, int, int, int)
-def intern_component(c, slots, slot, local, box):
-    """Index within ``slot`` of the component (local, box); there must be room for a new one."""
-    key = make_key(local, box)
+def intern_component(c, slots, slot, local, inbox):
+    """Return the index of the component (local, inbox) in ``slot``, interning it if it is new.
+
+    Mutates the per-component arrays of ``c``, ``c.component_map`` and ``c.sizes``. The caller must
+    check their capacity with :func:`full_table`.
+    """
+    key = make_key(local, inbox)
     known = find(c.component_map, key)
     if known != ~ZERO:
         return uint32(known)
     index = c.sizes[PER_SLOT + slot]
     g = index * slots + slot
     c.local[g] = local
-    c.inbox[g] = box
+    c.inbox[g] = inbox
     c.step_at[g] = c.transition_at[g] = NONE
     c.order[c.sizes[SIZE_COMPONENTS]] = g
     c.sizes[SIZE_COMPONENTS] += 1
@@ -200,29 +223,31 @@ def intern_component(c, slots, slot, local, box):
     return uint32(index)
 
 
-# Arrays that may be too small.
-ENOUGH, FULL_COMPONENTS, FULL_INBOXES, FULL_POOL, FULL_TRANSITIONS, FULL_RESULTS, FULL_SCRATCH = (
-    range(7)
-)
-FULL_IMAGES, FULL_LISTS = 7, 8
+# Status codes: which array, if any, Python must enlarge.
+FITS, FULL_COMPONENTS, FULL_INBOXES, FULL_POOL, FULL_TRANSITIONS = range(5)
+FULL_RESULTS, FULL_SCRATCH, FULL_IMAGES, FULL_LISTS = range(5, 9)
 
 
 @entry(Components, int, int, int, int, int)
-def full_table(c, slots, slot, fresh, words, row_words):
-    """Return which array has no room for ``fresh`` components with ``words`` words of inboxes."""
-    if (c.sizes[PER_SLOT + slot] + fresh + 1) * slots >= c.local.shape[0]:
+def full_table(c, slots, slot, components, words, record_words):
+    """Return FITS if the tables can take some new entries, or else the code of one that cannot.
+
+    The entries are ``components`` components of ``slot``, as many inboxes with ``words`` envelopes
+    in total, and ``record_words`` words of transitions.
+    """
+    if (c.sizes[PER_SLOT + slot] + components + 1) * slots >= c.local.shape[0]:
         return FULL_COMPONENTS
-    if (c.sizes[SIZE_COMPONENTS] + fresh) * 4 >= c.component_map.shape[0]:
+    if (c.sizes[SIZE_COMPONENTS] + components) * 4 >= c.component_map.shape[0]:
         return FULL_COMPONENTS
-    if (c.sizes[SIZE_INBOXES] + fresh) * 2 >= c.inbox_map.shape[0]:
+    if (c.sizes[SIZE_INBOXES] + components) * 2 >= c.inbox_map.shape[0]:
         return FULL_INBOXES
-    if c.sizes[SIZE_INBOXES] + fresh + 2 >= c.inbox_at.shape[0]:
+    if c.sizes[SIZE_INBOXES] + components + 2 >= c.inbox_at.shape[0]:
         return FULL_INBOXES
     if c.sizes[SIZE_POOL] + words >= c.pool.shape[0]:
         return FULL_POOL
-    if c.sizes[SIZE_TRANSITIONS] + row_words >= c.transitions.shape[0]:
+    if c.sizes[SIZE_TRANSITIONS] + record_words >= c.transitions.shape[0]:
         return FULL_TRANSITIONS
-    return ENOUGH
+    return FITS
 
 
 @inlined
@@ -239,7 +264,11 @@ def block_size(block):
 
 @entry(Components, np.uint64, np.uint64, forceinline=True)
 def find_result(c, g, operation):
-    """Result of an operation on a component, or all ones."""
+    """Look up the result of ``operation`` on component ``g``.
+
+    Returns a result word, NONE if the budgets disable the operation, or 2**64 - 1 if the result has
+    not been computed yet.
+    """
     block = c.block[g]
     first, mask = block_start(block), block_size(block) - ONE
     wanted = operation + ONE
@@ -254,38 +283,42 @@ def find_result(c, g, operation):
     return ~ZERO
 
 
-FIRST_BLOCK = 4  # entries
+INITIAL_BLOCK = 4  # entries
 
 
 @entry(Components, int, int, int)
 def put_result(c, g, operation, result):
-    """Set the result of an operation; says what is short of room if it cannot."""
+    """Store the result of an operation; return FITS or FULL_RESULTS.
+
+    Mutates ``c.results``, ``c.block``, ``c.block_fill`` and ``c.sizes``. A block that would be over
+    three quarters full moves to the end of ``c.results`` and doubles in size.
+    """
     if find_result(c, uint64(g), uint64(operation)) != ~ZERO:
-        return ENOUGH
+        return FITS
     block = uint64(c.block[g])
     size = block_size(block) if block else ZERO
     if uint64(4) * (uint64(c.block_fill[g]) + ONE) > uint64(3) * size:
-        wider = max(uint64(2) * size, uint64(FIRST_BLOCK))
-        first = (uint64(c.sizes[SIZE_RESULTS]) + wider) // wider * wider
-        if first + wider > uint64(c.results.shape[0]):
+        capacity = max(uint64(2) * size, uint64(INITIAL_BLOCK))
+        first = (uint64(c.sizes[SIZE_RESULTS]) + capacity) // capacity * capacity
+        if first + capacity > uint64(c.results.shape[0]):
             return FULL_RESULTS
-        c.sizes[SIZE_RESULTS] = first + wider
+        c.sizes[SIZE_RESULTS] = first + capacity
         bits = ZERO
-        while (ONE << bits) < wider:
+        while (ONE << bits) < capacity:
             bits += ONE
         c.block[g] = (first << BLOCK_BITS) | bits
         for at in range(size):
             entry = c.results[block_start(block) + uint64(at)]
             if entry:
-                enter_result(c, g, entry)
-    enter_result(c, g, make_key(uint64(operation) + ONE, result))
+                insert_result(c, g, entry)
+    insert_result(c, g, make_key(uint64(operation) + ONE, result))
     c.block_fill[g] += 1
-    return ENOUGH
+    return FITS
 
 
 @inner
-def enter_result(c, g, entry):
-    """Put an entry into a block that has room."""
+def insert_result(c, g, entry):
+    """Write an entry to the block of ``g`` in ``c.results``, which must have a free place."""
     block = uint64(c.block[g])
     first, mask = block_start(block), block_size(block) - ONE
     at = (key_high(entry) - ONE) & mask

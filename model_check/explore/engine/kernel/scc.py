@@ -1,11 +1,12 @@
-"""Loops that a fair run can take for ever, found without ever storing all steps.
+"""Fair cycle detection on the implicit state graph, by strongly connected components (SCCs).
 
-After a search all tables are full, so the steps of a state are look-ups. One depth-first search
-(Tarjan 1972) takes them once. States from which every step leads to finished ones are finished at
-once; the steps of a state are only kept for as long as it may still turn out to lie on a loop. When
-a component is complete, its states and steps lie on top of the stacks, and fairness is decided.
+After a search the tables are complete, so successors are recomputed by lookup instead of stored.
+One depth-first search (Tarjan 1972) generates them once. It keeps a state's edges only while the
+state may still lie on a cycle. When an SCC is complete, its states and edges are on top of the
+stacks, where its fairness is decided.
 
-States are numbered without gaps here, those of the first shard first.
+States are numbered consecutively, shard by shard. The *kind* of a step is an action at one node;
+fairness constraints apply to kinds.
 """
 
 from typing import NamedTuple
@@ -42,82 +43,90 @@ from paxiom.model_check.explore.engine.kernel.maps import (
     find_result,
     mix,
 )
-from paxiom.model_check.explore.engine.kernel.states import (
-    BATCH,
-    SHARDS,
-    Layout,
-    prefetch,
-    unpack,
-)
+from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS, Layout, prefetch, unpack
 
 U16 = NDArray[np.uint16]
 
-# What is known of a state.
-GOAL, START = uint8(1), uint8(2)  # it satisfies the property; runs are judged from here on
-MISSES, STARTS_BEYOND = uint8(4), uint8(8)  # a bound cuts off a step to a state that is no goal
-HITS = uint8(16)  # a bound cuts off a step to a goal
-WAITING = uint8(32)  # it is to be visited once more
+# The labels of a state.
+GOAL, START = uint8(1), uint8(2)  # it satisfies the goal; an obligation starts here
+PRUNED_TO_NON_GOAL = uint8(4)  # it has a pruned successor that is not a GOAL
+PRUNED_TO_START = uint8(8)  # it has a pruned successor that is a START and not a GOAL
+PRUNED_TO_GOAL = uint8(16)  # it has a pruned successor that is a GOAL
+REQUEUED = uint8(32)  # it is in ``Tarjan.requeued``
 
-# Marks: 0 for a state that was not visited, 1 + its place while it is on the stack, or else:
+# A state's mark is 0 if it is unvisited, 1 + its place while on the stack, then these bits.
 DONE = uint32(1 << 31)
-TO_GOAL, BEYOND, FAIR = uint32(1), uint32(2), uint32(4)  # a run leads there, or may remain here
-NUMBER = uint32(3)  # the bits above are the number of its component, if that has several states
-OUTSIDE = uint32(0xFFFFFFFF)  # a mark: not to be visited; a next state: it does not matter which
+TO_GOAL, BEYOND = uint32(1), uint32(2)  # a GOAL is reachable; so is a pruned non-GOAL
+FAIR = uint32(4)  # a fair behaviour can stay in its SCC
+SCC_SHIFT = uint32(3)  # the higher bits number its SCC, if that is fair and has several states
+OUTSIDE = uint32(0xFFFFFFFF)  # as a mark: excluded; as a successor: outside the search
 
 WEAK, STRONG = uint8(1), uint8(2)
 
 
 class Visited(NamedTuple):
-    """All states of a search; arrays of shards lie one after the other."""
+    """All states of a finished search."""
 
-    words: U64
-    table: U32  # hash table: a state's number + 1 in the low bits, and a tag above
-    first: U64  # shard -> its first state
-
-
-class Steps(NamedTuple):
-    """The steps that change one state."""
-
-    to: U32  # OUTSIDE if a bound cuts it off
-    kind: U16
-    kinds: U16  # action -> kind
-    packed: U64  # scratch, as are the following
-    hashes: U64
-    ids: U32
+    words: U64  # [states * width] packed states, shard by shard
+    table: U32  # [a power of two] hash table: 1 + state in the low bits, a tag in the high bits
+    first: U64  # [SHARDS + 1] the first state of each shard
 
 
-class Walk(NamedTuple):
-    """A depth-first search. The arrays are as long as could be needed, and mostly untouched."""
+class Successors(NamedTuple):
+    """The non-stuttering steps of one state; S bounds their number."""
 
-    io: I64
-    mark: U32  # by state
-    again: U32  # states to visit again
-    state: U32  # by place on the stack, as are the following
-    parent: U32  # 1 + place
-    low: U32
-    reach: U32  # marks TO_GOAL and BEYOND
-    begin: U64  # its first step
-    cursor: U64  # its next one to follow
-    to: U32  # steps of the states on the stack
-    kind: U16
+    to: U32  # [S] the successor, or OUTSIDE if the step is pruned
+    kind: U16  # [S] the step's kind
+    kinds: U16  # [actions] action -> kind; read only
+    packed: U64  # [S * width] scratch: the packed successors
+    hashes: U64  # [S] scratch: their hashes
+    ids: U32  # [slots] scratch: the state's component indices
 
 
-IO_ROOT, IO_TOP, IO_CURRENT, IO_AGAIN, IO_OWED, IO_FAIR, IO_NUMBER = range(7)
+class Tarjan(NamedTuple):
+    """The state of Tarjan's algorithm, for N - 1 states and T - 1 transitions.
+
+    The stacks are sized for the worst case; most of their pages are never touched. A *place* is a
+    position on the state stack. ``io`` holds, in the order of IO_*: the roots left to try, the
+    stack's height, 1 + the current place, the length of ``requeued``, and the numbers of states
+    finished, of fair SCCs, and of fair SCCs with several states.
+    """
+
+    io: I64  # [8]
+    mark: U32  # [N] state -> mark
+    requeued: U32  # [N] states to visit again, after strong fairness has split their SCC
+    state: U32  # [N] place -> state
+    parent: U32  # [N] place -> 1 + the parent's place
+    low: U32  # [N] place -> 1 + its lowlink
+    reach: U32  # [N] place -> TO_GOAL | BEYOND, as far as known
+    begin: U64  # [N] place -> its first edge
+    cursor: U64  # [N] place -> its next edge to follow
+    to: U32  # [T] the edge stack: successors
+    kind: U16  # [T] the edge stack: kinds
+
+
+IO_ROOT, IO_TOP, IO_CURRENT, IO_REQUEUED, IO_PENDING, IO_FAIR, IO_SCCS = range(7)
 
 
 class Kinds(NamedTuple):
-    """Kinds of step, and what is known of them in one component."""
+    """The fairness of each kind of step, and scratch counters for one SCC."""
 
-    fair: U8
-    possible: U32  # in how many states
-    last: U32  # 1 + place of the last of these
-    taken: U8
-    met: U32
+    fair: U8  # [kinds] 0, WEAK or STRONG; read only
+    enabled: U32  # [kinds] the number of the SCC's states in which it is enabled
+    last: U32  # [kinds] 1 + the place of the last such state
+    taken: U8  # [kinds] whether it is taken within the SCC
+    seen: U32  # [kinds] a list of the fair kinds that are enabled in the SCC
 
 
 @entry(U64, int, Layout, int, int, U32, U32, U64, only_for=TEMPORAL)
-def enter_states(words, width, layout, slots, count, table, ids, hashes):
-    """Enter the first ``count`` states into an empty hash table."""
+def index_states(words, width, layout, slots, count, table, ids, hashes):
+    """Build ``Visited.table`` for the first ``count`` states.
+
+    words: uint64[states * width], packed states.
+    table: uint32[a power of two], zeros on entry; mutated.
+    ids: uint32[slots], scratch; overwritten.
+    hashes: uint64[BATCH], scratch; overwritten.
+    """
     mask = uint64(table.shape[0] - 1)
     for begin in range(0, count, BATCH):
         end = min(begin + BATCH, count)
@@ -137,8 +146,8 @@ def enter_states(words, width, layout, slots, count, table, ids, hashes):
 
 
 @inner
-def take_all(c, slots, layout, width, visited, state, steps):
-    """Find all steps that change a state; return how many there are."""
+def list_successors(c, slots, layout, width, visited, state, steps):
+    """Write the non-stuttering steps of a state to ``steps``; return their number."""
     words, ids, packed = visited.words, steps.ids, steps.packed
     base = unpack(words, state, width, layout, slots, ids)
     origin, wide = uint64(state) * uint64(width), uint64(width)
@@ -147,12 +156,12 @@ def take_all(c, slots, layout, width, visited, state, steps):
         slot = uint64(each)
         own = uint64(ids[slot])
         at = c.transition_at[own * uint64(slots) + slot]
-        row, row_end = uint64(at) + ONE, uint64(c.transitions[at])
-        while row < row_end:
-            info, after = uint64(c.transitions[row + ONE]), uint64(c.transitions[row])
+        record, records_end = uint64(at) + ONE, uint64(c.transitions[at])
+        while record < records_end:
+            info, after = uint64(c.transitions[record + ONE]), uint64(c.transitions[record])
             flags = flags_of(info) & uint64(PRUNED)
-            row += uint64(2)
-            stop = row + operation_count(info)
+            record += uint64(2)
+            stop = record + operation_count(info)
             if flags:
                 after = own
             hashed = base + (after - own) * layout.weight[slot]
@@ -160,24 +169,22 @@ def take_all(c, slots, layout, width, visited, state, steps):
             for k in range(width):
                 packed[place + uint64(k)] = words[origin + uint64(k)]
             packed[place + layout.word[slot]] ^= (own ^ after) << layout.shift[slot]
-            refused = False
-            while row < stop:
-                target = operation_slot(c.transitions[row])
+            disabled = False
+            while record < stop:
+                target = operation_slot(c.transitions[record])
                 now = uint64(ids[target])
-                there, operation = (
-                    now * uint64(slots) + target,
-                    operation_number(c.transitions[row]),
-                )
-                row += ONE
+                there = now * uint64(slots) + target
+                operation = operation_number(c.transitions[record])
+                record += ONE
                 value = find_result(c, there, operation)
-                if value >= uint64(NONE):  # refused, or not needed because another one was
-                    refused = True
+                if value >= uint64(NONE):  # over budget, or never computed for that reason
+                    disabled = True
                     continue
                 index = result_index(value)
                 flags |= result_flags(value) & uint64(PRUNED)
                 hashed += (index - now) * layout.weight[target]
                 packed[place + layout.word[target]] ^= (now ^ index) << layout.shift[target]
-            if refused:
+            if disabled:
                 continue
             difference = flags
             for k in range(width):
@@ -194,9 +201,9 @@ def take_all(c, slots, layout, width, visited, state, steps):
 
 @inlined
 def find_states(visited, wide, steps, count):
-    """Look up the states that the steps lead to.
+    """Write the number of each packed successor to ``steps.to``.
 
-    All of them were visited. So where only one state has the right tag, it is that.
+    Every successor has been visited, so a unique matching tag identifies it without a comparison.
     """
     table, hashes = visited.table, steps.hashes
     mask = uint64(table.shape[0] - 1)
@@ -218,7 +225,7 @@ def find_states(visited, wide, steps, count):
 
 @inner
 def find_packed(visited, wide, steps, k):
-    """Return 1 + the state to which a step leads, comparing all of it."""
+    """Return 1 + the number of successor ``k``, by comparing packed states."""
     table, hashed = visited.table, steps.hashes[k]
     mask = uint64(table.shape[0] - 1)
     place = hashed & mask
@@ -233,68 +240,72 @@ def find_packed(visited, wide, steps, k):
         place = (place + ONE) & mask
 
 
-@entry(Components, int, Layout, int, Visited, int, Steps, only_for=TEMPORAL)
+@entry(Components, int, Layout, int, Visited, int, Successors, only_for=TEMPORAL)
 def steps_of(c, slots, layout, width, visited, state, steps):
-    """Find all steps that change a state; return how many there are."""
-    return int64(take_all(c, slots, layout, width, visited, state, steps))
+    """Write the non-stuttering steps of a state to ``steps``; return their number to Python."""
+    return int64(list_successors(c, slots, layout, width, visited, state, steps))
 
 
-@entry(Components, int, Layout, int, Visited, Steps, U8, int, U8, only_for=TEMPORAL, nogil=True)
+@entry(
+    Components, int, Layout, int, Visited, Successors, U8, int, U8, only_for=TEMPORAL, nogil=True
+)
 def mark_enabled(c, slots, layout, width, visited, steps, wanted, begin, enabled):
-    """Set ``enabled[k]`` if a step of a ``wanted`` kind changes state ``begin + k``."""
+    """Find the states from ``begin`` that enable a non-stuttering step of a wanted kind.
+
+    wanted: uint8[kinds], 1 for the wanted kinds.
+    enabled: uint8[n], set to 1 at index k if state ``begin + k`` enables one.
+
+    Overwrites ``steps``.
+    """
     for k in range(enabled.shape[0]):
-        for step in range(take_all(c, slots, layout, width, visited, begin + k, steps)):
+        for step in range(list_successors(c, slots, layout, width, visited, begin + k, steps)):
             enabled[k] |= wanted[steps.kind[step]]
 
 
 # --- goals -------------------------------------------------------------------------------------
 
 
-class Question(NamedTuple):
-    """A property of some slots, as far as it was evaluated.
+class Predicate(NamedTuple):
+    """A state predicate over P slots, with its values cached in a trie of their observations."""
 
-    ``pairs`` is a trie of what they show: (node, next observation) -> node.
-    """
-
-    places: U64  # the slots
-    shown: U32  # g -> what the component shows
-    pairs: U64
-    answers: U8  # node -> GOAL | START
-    asked: U32  # what is shown and was not evaluated yet
+    places: U64  # [P] the slots
+    observation_of: U32  # [G] g -> observation
+    pairs: U64  # [2 * capacity] the trie: key (node, observation) -> node
+    values: U8  # [trie nodes] leaf -> labels, such as GOAL | START
+    miss: U32  # [P] output: the observations of a cache miss
 
 
-class Cuts(NamedTuple):
-    """The steps that a bound may cut off."""
+class PrunedSteps(NamedTuple):
+    """The transitions that a bound may prune. Both arrays are empty if nothing was pruned."""
 
-    first: U32  # g -> where its steps are in rows, or 0
-    rows: U32  # of each: its row, and the local state that it leads to; after the last, 0
+    first: U32  # [G] g -> offset in records, or 0
+    records: U32  # [n] per component: pairs (record, next local state), followed by 0
 
 
-@entry(Components, int, U64, Cuts, only_for=TEMPORAL)
-def list_cuts(c, limited, after, cuts):
-    """List the steps that a bound may cut off: if messages are ``limited``, it may be any.
+@entry(Components, int, U64, PrunedSteps, only_for=TEMPORAL)
+def list_pruned(c, limited, after, pruned):
+    """Fill ``pruned`` with the transitions that a bound may prune.
 
-    ``after`` is a map: local << 32 | action -> local.
+    If the network's capacity is ``limited``, that is all of them.
+
+    after: uint64[2 * capacity], a hash table: key (local state, action) -> next local state.
     """
     filled = 1
     for k in range(c.sizes[SIZE_COMPONENTS]):
         g = c.order[k]
         if c.transition_at[g] == NONE:
             continue
-        begun, row, end = (
-            filled,
-            int64(c.transition_at[g]) + 1,
-            int64(c.transitions[c.transition_at[g]]),
-        )
-        while row < end:
-            info = c.transitions[row + 1]
+        head, record = filled, int64(c.transition_at[g]) + 1
+        end = int64(c.transitions[c.transition_at[g]])
+        while record < end:
+            info = c.transitions[record + 1]
             if limited or flags_of(info) & PRUNED:
                 key = make_key(c.local[g], action_of(info))
-                cuts.rows[filled], cuts.rows[filled + 1] = row, find(after, key)
+                pruned.records[filled], pruned.records[filled + 1] = record, find(after, key)
                 filled += 2
-            row += int64(record_size(info))
-        if filled > begun:
-            cuts.first[g] = begun
+            record += int64(record_size(info))
+        if filled > head:
+            pruned.first[g] = head
             filled += 1
 
 
@@ -306,98 +317,114 @@ def list_cuts(c, limited, after, cuts):
     U64,
     int,
     int,
-    Question,
-    Cuts,
+    Predicate,
+    PrunedSteps,
     U32,
     U8,
     U32,
     only_for=TEMPORAL,
     nogil=True,
 )
-def judge_states(c, slots, layout, width, words, begin, end, question, cuts, shown, known, ids):
-    """Write what is known of the states from ``begin`` on; return where an answer is missing.
+def label_states(
+    c, slots, layout, width, words, begin, end, predicate, pruned, observation_of, labels, ids
+):
+    """Label the states in ``range(begin, end)`` by a predicate, and by its pruned successors.
 
-    The states to which ``cuts`` lead are judged as well; ``shown`` is what local states show.
+    words: uint64[states * width], packed states.
+    observation_of: uint32[local states], the observation of each local state.
+    labels: uint8[states], receives the labels.
+    ids: uint32[slots], scratch; overwritten.
+
+    Returns ``end``, or the first state with a cache miss, which is written to ``predicate.miss``.
     """
     for state in range(begin, end):
         node, origin = ZERO, uint64(state) * uint64(width)
-        for place in question.places:
+        for place in predicate.places:
             field = words[origin + layout.word[place]] >> layout.shift[place]
             g = (field & layout.mask[place]) * uint64(slots) + place
-            node = find(question.pairs, make_key(node, question.shown[g]))
+            node = find(predicate.pairs, make_key(node, predicate.observation_of[g]))
             if node == ~ZERO:
                 break
-        if node == ~ZERO or cuts.first.shape[0]:
+        if node == ~ZERO or pruned.first.shape[0]:
             unpack(words, state, width, layout, slots, ids)
         if node == ~ZERO:
-            for k in range(question.places.shape[0]):
-                place = question.places[k]
-                question.asked[k] = question.shown[uint64(ids[place]) * uint64(slots) + place]
+            for k in range(predicate.places.shape[0]):
+                place = predicate.places[k]
+                g = uint64(ids[place]) * uint64(slots) + place
+                predicate.miss[k] = predicate.observation_of[g]
             return state
-        flags = question.answers[node]
-        if cuts.first.shape[0]:
+        flags = predicate.values[node]
+        if pruned.first.shape[0]:
             for slot in range(slots - 2):
-                more = judge_beyond(c, slots, uint64(slot), question, cuts, shown, flags, ids)
+                more = label_pruned(
+                    c, slots, uint64(slot), predicate, pruned, observation_of, flags, ids
+                )
                 if more == ~ZERO:
                     return state
                 flags |= uint8(more)
-        known[state] = flags
+        labels[state] = flags
     return end
 
 
 @inner
-def judge_beyond(c, slots, slot, question, cuts, shown, here, ids):
-    """Return what is known of the states to which bounds cut the steps of a slot off.
+def label_pruned(c, slots, slot, predicate, pruned, observation_of, here, ids):
+    """Return the PRUNED_TO_* labels for the steps of one slot, or all ones on a cache miss.
 
-    ``here`` is what is known of the state itself: most of them show the same.
+    observation_of: uint32[local states], the observation of each local state.
+    ids: uint32[slots], component indices.
+
+    ``here`` holds the state's own labels, which most successors share. Mutates ``predicate.miss``.
     """
     wide, history = uint64(slots), uint64(slots - 2)
     g = uint64(ids[slot]) * wide + slot
-    at, flags = uint64(cuts.first[g]), uint8(0)
-    while at and cuts.rows[at]:
-        row, after = uint64(cuts.rows[at]), shown[cuts.rows[at + ONE]]
+    at, flags = uint64(pruned.first[g]), uint8(0)
+    while at and pruned.records[at]:
+        record, after = uint64(pruned.records[at]), observation_of[pruned.records[at + ONE]]
         at += uint64(2)
-        info = c.transitions[row + ONE]
-        cut, refused = flags_of(info) & PRUNED != 0, False
+        info = c.transitions[record + ONE]
+        is_pruned, disabled = flags_of(info) & PRUNED != 0, False
         past = uint64(ids[history]) * wide + history
         future = past
-        row += uint64(2)
-        stop = row + operation_count(info)
-        while row < stop:
-            target = operation_slot(c.transitions[row])
+        record += uint64(2)
+        stop = record + operation_count(info)
+        while record < stop:
+            target = operation_slot(c.transitions[record])
             there = uint64(ids[target]) * wide + target
-            value = find_result(c, there, operation_number(c.transitions[row]))
-            row += ONE
+            value = find_result(c, there, operation_number(c.transitions[record]))
+            record += ONE
             if value >= uint64(NONE):
-                refused = True
+                disabled = True
                 continue
-            cut |= result_flags(value) & uint64(PRUNED) != ZERO
+            is_pruned |= result_flags(value) & uint64(PRUNED) != ZERO
             if target == history:
                 future = result_index(value) * wide + history
-        if refused or not cut:
+        if disabled or not is_pruned:
             continue
         found = here & (GOAL | START)
-        if after != question.shown[g] or question.shown[future] != question.shown[past]:
+        if (
+            after != predicate.observation_of[g]
+            or predicate.observation_of[future] != predicate.observation_of[past]
+        ):
             node = ZERO
-            for k in range(question.places.shape[0]):
-                place = question.places[k]
-                seen = question.shown[uint64(ids[place]) * wide + place]
+            for k in range(predicate.places.shape[0]):
+                place = predicate.places[k]
+                observation = predicate.observation_of[uint64(ids[place]) * wide + place]
                 if place == slot:
-                    seen = after
+                    observation = after
                 elif place == history:
-                    seen = question.shown[future]
-                question.asked[k] = seen
+                    observation = predicate.observation_of[future]
+                predicate.miss[k] = observation
                 if node != ~ZERO:
-                    node = find(question.pairs, make_key(node, seen))
+                    node = find(predicate.pairs, make_key(node, observation))
             if node == ~ZERO:
                 return node
-            found = question.answers[node]
+            found = predicate.values[node]
         if found & GOAL:
-            flags |= HITS
+            flags |= PRUNED_TO_GOAL
         else:
-            flags |= MISSES
+            flags |= PRUNED_TO_NON_GOAL
             if found & START:
-                flags |= STARTS_BEYOND
+                flags |= PRUNED_TO_START
     return uint64(flags)
 
 
@@ -410,172 +437,195 @@ def judge_beyond(c, slots, slot, question, cuts, shown, here, ids):
     Layout,
     int,
     Visited,
-    Steps,
+    Successors,
     Kinds,
     U8,
-    Walk,
+    Tarjan,
     int,
     only_for=TEMPORAL,
     nogil=True,
 )
-def find_loops(c, slots, layout, width, visited, steps, kinds, known, walk, most):
-    """Visit up to ``most`` states from those that are a START on; return whether all are done.
+def find_sccs(c, slots, layout, width, visited, steps, kinds, labels, dfs, max_states):
+    """Continue the depth-first search for up to ``max_states`` states; return whether it is done.
 
-    Marks tell the states that a fair run can visit again and again.
+    The roots are the START states. A state that a fair behaviour can visit infinitely often is
+    marked FAIR.
+
+    labels: uint8[states], of which only the REQUEUED bit is mutated.
+
+    Mutates ``dfs``, and overwrites ``steps`` and the counters in ``kinds``.
     """
-    for _ in range(most):
+    for _ in range(max_states):
         state = int64(-1)
-        while walk.io[IO_CURRENT] and state < 0:
-            state = next_state(walk)
+        while dfs.io[IO_CURRENT] and state < 0:
+            state = next_state(dfs)
             if state < 0:
-                leave(kinds, known, walk)
+                backtrack(kinds, labels, dfs)
         if state < 0:
-            state = next_root(visited, known, walk)
+            state = next_root(visited, labels, dfs)
             if state < 0:
                 return True
-        count = take_all(c, slots, layout, width, visited, state, steps)
-        enter(kinds, known, walk, state, steps, count)
+        count = list_successors(c, slots, layout, width, visited, state, steps)
+        push(kinds, labels, dfs, state, steps, count)
     return False
 
 
 @inner
-def next_root(visited, known, walk):
-    """Return a state to begin with, or -1. The farthest come first, so that paths remain short."""
-    io = walk.io
-    while io[IO_AGAIN]:
-        io[IO_AGAIN] -= 1
-        state = int64(walk.again[io[IO_AGAIN]])
-        known[state] &= ~WAITING
-        if walk.mark[state] == 0:
+def next_root(visited, labels, dfs):
+    """Return the next unvisited root, or -1. Deep states come first, to keep the stack low.
+
+    labels: uint8[states], in which REQUEUED is cleared.
+
+    Mutates ``dfs.io``.
+    """
+    io = dfs.io
+    while io[IO_REQUEUED]:
+        io[IO_REQUEUED] -= 1
+        state = int64(dfs.requeued[io[IO_REQUEUED]])
+        labels[state] &= ~REQUEUED
+        if dfs.mark[state] == 0:
             return state
     while io[IO_ROOT]:
         io[IO_ROOT] -= 1
         shard, at = io[IO_ROOT] % SHARDS, io[IO_ROOT] // SHARDS
         state = int64(visited.first[shard]) + at
-        fresh = state < int64(visited.first[shard + 1]) and walk.mark[state] == 0
-        if fresh and known[state] & START:
+        fresh = state < int64(visited.first[shard + 1]) and dfs.mark[state] == 0
+        if fresh and labels[state] & START:
             return state
     return int64(-1)
 
 
 @inlined
-def next_state(walk):
-    """Follow the steps of the current state to one that was not visited, or return -1."""
-    place = uint64(walk.io[IO_CURRENT] - 1)
-    cursor, end = walk.cursor[place], walk.begin[place + ONE]
-    low, reach = walk.low[place], walk.reach[place]
+def next_state(dfs):
+    """Return the current state's next unvisited successor, or -1.
+
+    Mutates the state's entries in ``dfs.cursor``, ``dfs.low`` and ``dfs.reach``.
+    """
+    place = uint64(dfs.io[IO_CURRENT] - 1)
+    cursor, end = dfs.cursor[place], dfs.begin[place + ONE]
+    low, reach = dfs.low[place], dfs.reach[place]
     following = int64(-1)
     while cursor < end and following < 0:
-        to = walk.to[cursor]
+        to = dfs.to[cursor]
         cursor += ONE
         if to != OUTSIDE:
-            mark = walk.mark[to]
+            mark = dfs.mark[to]
             if mark == 0:
                 following = int64(to)
             elif mark & DONE:
                 reach |= mark & (TO_GOAL | BEYOND)
             else:
                 low = min(low, mark)
-    walk.cursor[place], walk.low[place], walk.reach[place] = cursor, low, reach
+    dfs.cursor[place], dfs.low[place], dfs.reach[place] = cursor, low, reach
     return following
 
 
 @inlined
-def enter(kinds, known, walk, state, steps, count):
-    """Put a state on the stack, with its steps."""
-    place = uint64(walk.io[IO_TOP])
-    filled = walk.begin[place]
-    walk.cursor[place] = filled
+def push(kinds, labels, dfs, state, steps, count):
+    """Push a state and its ``count`` steps onto the stacks of ``dfs``.
+
+    labels: uint8[states], read only.
+    """
+    place = uint64(dfs.io[IO_TOP])
+    filled = dfs.begin[place]
+    dfs.cursor[place] = filled
     reach = uint32(0)
-    if known[state] & HITS:
+    if labels[state] & PRUNED_TO_GOAL:
         reach |= TO_GOAL
-    if known[state] & MISSES:
+    if labels[state] & PRUNED_TO_NON_GOAL:
         reach |= BEYOND
     for k in range(count):
         to, kind = steps.to[k], steps.kind[k]
-        if to != OUTSIDE and walk.mark[to] & DONE:
-            reach |= walk.mark[to] & (TO_GOAL | BEYOND)
+        if to != OUTSIDE and dfs.mark[to] & DONE:
+            reach |= dfs.mark[to] & (TO_GOAL | BEYOND)
             to = OUTSIDE
         if to != OUTSIDE or kinds.fair[kind]:
-            walk.to[filled], walk.kind[filled] = to, kind
+            dfs.to[filled], dfs.kind[filled] = to, kind
             filled += ONE
-    walk.begin[place + ONE] = filled
-    walk.state[place], walk.reach[place] = state, reach
-    walk.parent[place] = walk.io[IO_CURRENT]
-    walk.low[place] = walk.mark[state] = uint32(place + ONE)
-    walk.io[IO_TOP] = walk.io[IO_CURRENT] = int64(place) + 1
+    dfs.begin[place + ONE] = filled
+    dfs.state[place], dfs.reach[place] = state, reach
+    dfs.parent[place] = dfs.io[IO_CURRENT]
+    dfs.low[place] = dfs.mark[state] = uint32(place + ONE)
+    dfs.io[IO_TOP] = dfs.io[IO_CURRENT] = int64(place) + 1
 
 
 @inlined
-def leave(kinds, known, walk):
-    """Return from the current state to the one before; its component may be complete."""
-    place = walk.io[IO_CURRENT] - 1
-    parent, low, reach = int64(walk.parent[place]), walk.low[place], walk.reach[place]
+def backtrack(kinds, labels, dfs):
+    """Return to the parent state in ``dfs``, popping an SCC if the current state is its root.
+
+    labels: uint8[states], mutated with ``kinds`` as in :func:`pop_scc`.
+    """
+    place = dfs.io[IO_CURRENT] - 1
+    parent, low, reach = int64(dfs.parent[place]), dfs.low[place], dfs.reach[place]
     if int64(low) == place + 1:
-        complete(kinds, known, walk, place, reach | DONE)
-    walk.io[IO_CURRENT] = parent
+        pop_scc(kinds, labels, dfs, place, reach | DONE)
+    dfs.io[IO_CURRENT] = parent
     if parent:
-        walk.low[parent - 1] = min(walk.low[parent - 1], low)
-        walk.reach[parent - 1] |= reach
+        dfs.low[parent - 1] = min(dfs.low[parent - 1], low)
+        dfs.reach[parent - 1] |= reach
 
 
 @inner
-def complete(kinds, known, walk, bottom, mark):
-    """Take a component from the stack, and decide whether a fair run can remain in it.
+def pop_scc(kinds, labels, dfs, bottom, mark):
+    """Pop an SCC from the stacks of ``dfs``, and mark whether a fair behaviour can stay in it.
 
-    If a fair kind is possible everywhere and never taken within it, no part of it can do better. If
-    a strongly fair kind is possible somewhere and never taken, a fair run avoids these states; the
-    rest is visited again.
+    If a fair kind is enabled in every state and never taken, no subset of the SCC is fair. If a
+    strongly fair kind is enabled in some states and never taken, a fair behaviour must avoid those
+    states, and the others are requeued.
+
+    labels: uint8[states], in which REQUEUED is set.
+
+    Uses the counters in ``kinds``, and resets them.
     """
-    io, top = walk.io, walk.io[IO_TOP]
-    met, size = int64(0), uint32(top - bottom)
+    io, top = dfs.io, dfs.io[IO_TOP]
+    seen, size = int64(0), uint32(top - bottom)
     for place in range(bottom, top):
-        for step in range(walk.begin[place], walk.begin[place + 1]):
-            kind, to = walk.kind[step], walk.to[step]
+        for step in range(dfs.begin[place], dfs.begin[place + 1]):
+            kind, to = dfs.kind[step], dfs.to[step]
             if not kinds.fair[kind]:
                 continue
-            if not kinds.possible[kind]:
-                kinds.met[met] = kind
-                met += 1
+            if not kinds.enabled[kind]:
+                kinds.seen[seen] = kind
+                seen += 1
             if kinds.last[kind] != uint32(place + 1):
                 kinds.last[kind] = uint32(place + 1)
-                kinds.possible[kind] += uint32(1)
-            if to != OUTSIDE and not walk.mark[to] & DONE:  # the others are complete
+                kinds.enabled[kind] += uint32(1)
+            if to != OUTSIDE and not dfs.mark[to] & DONE:  # DONE states are in other SCCs
                 kinds.taken[kind] = 1
     unfair, starved = False, False
-    for k in range(met):
-        kind = kinds.met[k]
+    for k in range(seen):
+        kind = kinds.seen[k]
         if not kinds.taken[kind]:
-            unfair |= kinds.possible[kind] == size
+            unfair |= kinds.enabled[kind] == size
             starved |= kinds.fair[kind] == STRONG
     if not (unfair or starved):
         mark |= FAIR
         io[IO_FAIR] += 1
         if size > 1:
-            io[IO_NUMBER] += 1
-            mark |= uint32(io[IO_NUMBER]) << NUMBER
-    io[IO_OWED] += top - bottom
+            io[IO_SCCS] += 1
+            mark |= uint32(io[IO_SCCS]) << SCC_SHIFT
+    io[IO_PENDING] += top - bottom
     for place in range(bottom, top):
-        state = walk.state[place]
-        walk.mark[state] = mark
-        if starved and not unfair and not is_starved(kinds, walk, place):
-            walk.mark[state] = 0
-            io[IO_OWED] -= 1
-            if not known[state] & WAITING:
-                known[state] |= WAITING
-                walk.again[io[IO_AGAIN]] = state
-                io[IO_AGAIN] += 1
-    for k in range(met):
-        kind = kinds.met[k]
-        kinds.possible[kind] = kinds.last[kind] = kinds.taken[kind] = 0
+        state = dfs.state[place]
+        dfs.mark[state] = mark
+        if starved and not unfair and not is_starved(kinds, dfs, place):
+            dfs.mark[state] = 0
+            io[IO_PENDING] -= 1
+            if not labels[state] & REQUEUED:
+                labels[state] |= REQUEUED
+                dfs.requeued[io[IO_REQUEUED]] = state
+                io[IO_REQUEUED] += 1
+    for k in range(seen):
+        kind = kinds.seen[k]
+        kinds.enabled[kind] = kinds.last[kind] = kinds.taken[kind] = 0
     io[IO_TOP] = bottom
 
 
 @inner
-def is_starved(kinds, walk, place):
-    """Whether a strongly fair kind is possible in a state, but never taken in its component."""
-    for step in range(walk.begin[place], walk.begin[place + 1]):
-        kind = walk.kind[step]
+def is_starved(kinds, dfs, place):
+    """Whether a strongly fair kind is enabled in a state but never taken in its SCC."""
+    for step in range(dfs.begin[place], dfs.begin[place + 1]):
+        kind = dfs.kind[step]
         if kinds.fair[kind] == STRONG and not kinds.taken[kind]:
             return True
     return False
@@ -590,7 +640,7 @@ def is_starved(kinds, walk, place):
     Layout,
     int,
     Visited,
-    Steps,
+    Successors,
     U8,
     I64,
     U32,
@@ -599,21 +649,25 @@ def is_starved(kinds, walk, place):
     only_for=TEMPORAL,
     nogil=True,
 )
-def spread(c, slots, layout, width, visited, steps, known, io, order, before, most):
-    """Visit up to ``most`` states in order of distance, except goals; return whether all are done.
+def bfs(c, slots, layout, width, visited, steps, labels, io, order, parents, max_states):
+    """Continue a breadth-first search that avoids GOAL states; return whether it is done.
 
-    ``order`` holds the states found, of which ``io`` counts those visited and all. ``before`` is
-    1 + the state before each, or OUTSIDE where it begins.
+    labels: uint8[states], read only.
+    io: int64[2], the head and the tail of the queue; mutated.
+    order: uint32[states], the queue; appended to.
+    parents: uint32[states], 1 + each state's parent, OUTSIDE for a root, 0 if unvisited; mutated.
+
+    Expands at most ``max_states`` states, and overwrites ``steps``.
     """
-    for _ in range(most):
+    for _ in range(max_states):
         if io[0] == io[1]:
             return True
         state = int64(order[io[0]])
         io[0] += 1
-        for k in range(take_all(c, slots, layout, width, visited, state, steps)):
+        for k in range(list_successors(c, slots, layout, width, visited, state, steps)):
             to = steps.to[k]
-            if to != OUTSIDE and before[to] == 0 and not known[to] & GOAL:
-                before[to] = state + 1
+            if to != OUTSIDE and parents[to] == 0 and not labels[to] & GOAL:
+                parents[to] = state + 1
                 order[io[1]] = to
                 io[1] += 1
     return False

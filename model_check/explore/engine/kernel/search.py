@@ -1,10 +1,10 @@
-"""The inner loop: expand states into successors.
+"""Successor generation, the innermost loop of the search.
 
-States are packed: component indices in bit fields of a few 64-bit words. What assigns a state to a
-shard is the weighted sum of its indices, so that a step updates both incrementally. Expansion reads
-only the shard's own states and the shared tables, and writes successors to one buffer per target
-shard. Insertion (:mod:`.visited`) reads the buffers for its shard and writes only there. Neither
-needs a lock, and the result does not depend on the number of threads.
+A state's shard is determined by a weighted sum of its component indices, so a transition updates
+both the packed state and its hash incrementally. Expansion reads only the shard's own states and
+the shared tables, and writes successors to one buffer per target shard. Insertion (:mod:`.visited`)
+reads the buffers for one shard and writes only to that shard. Neither needs a lock, and the result
+does not depend on the number of threads.
 """
 
 from typing import NamedTuple
@@ -54,89 +54,126 @@ from paxiom.model_check.explore.engine.kernel.symmetry import (
     sum_profiles,
     update_profiles,
 )
-from paxiom.model_check.explore.engine.kernel.visited import NOTICED
+from paxiom.model_check.explore.engine.kernel.visited import VISIBLE_BIT
 
-AHEAD = uint64(32)  # words from where a buffer is written to where memory is fetched for writing
-ROUND_QUOTA = 1024  # successors from one shard to another, after which a shard ends its round
+PREFETCH_WORDS = uint64(32)  # how far to prefetch ahead of a buffer's write position
+SUPERSTEP_QUOTA = 1024  # a shard stops expanding once one buffer has more successors
 
 
 class Work(NamedTuple):
-    """What one shard's expansion reads and writes besides the tables.
+    """The buffers and counters that one shard mutates while it expands states.
 
-    A deferred item is (state, slot, row): one row of one component, to be retried once the missing
-    table entries are there; row -n means all that consist of n steps. ``io`` holds: cursor, items
-    in, items out, missing operations, missing rows, fatal rows, transitions.
+    An *item* is three numbers (state, slot, record): one transition of one component. A record of
+    -n stands for all macro-steps of length n. An item is deferred if it needs a table entry that is
+    missing, and retried in the next superstep. B is the number of successors per buffer.
     """
 
-    io: I64
-    todo: I64  # deferred items in, three numbers each
-    deferred: I64  # deferred items out
-    missing_operations: U64  # g << 32 | operation
-    missing_rows: U32  # g
-    fatal: I64  # items whose row violates a step property or raised
-    actions: I64  # action -> times taken
-    cuts: I64  # bound -> steps cut off
-    out: U64  # the buffers of the target shards, one after the other
-    filled: U64  # successors in the buffer of each target shard
-    packed: U64  # scratch: a state
-    ids: U32  # scratch: component indices, as are the following
-    trial: U32
-    following: U32
-    unrepresented: U32  # states whose representatives take images that are missing
+    io: I64  # [8] the cursor, the used lengths of the lists below, and a count; indexed by IO_*
+    todo: I64  # [12 * B] items to retry
+    deferred: I64  # [12 * B] items deferred in this superstep
+    missing_operations: U64  # [4 * B] keys (g, operation) without a result
+    unbuilt: U32  # [2 * B] components g whose transitions are not built
+    violations: I64  # [3 * B] items that violate an action property or raise an exception
+    actions: I64  # [actions] how often each action was taken
+    pruned: I64  # [bounds + 1] transitions pruned by each bound; the last is network capacity
+    out: U64  # [SHARDS * stride] a buffer of packed successors for each target shard
+    filled: U64  # [SHARDS] the number of successors in each buffer
+    packed: U64  # [width] scratch: the packed successor
+    ids: U32  # [slots] scratch: the state being expanded
+    successor: U32  # [slots] scratch: its successor, under symmetry only
+    canonical: U32  # [slots] scratch: the successor's representative
+    missing_images: U32  # [4 * B * slots] states whose representative needs a missing image
     symmetry: Scratch
 
 
-IO_CURSOR, IO_TODO, IO_DEFERRED, IO_OPERATIONS, IO_ROWS, IO_FATAL, IO_TRANSITIONS = range(7)
-IO_UNREPRESENTED = 7
+IO_CURSOR, IO_TODO, IO_DEFERRED, IO_OPERATIONS = range(4)
+IO_UNBUILT, IO_VIOLATIONS, IO_TRANSITIONS, IO_IMAGES = range(4, 8)
 
 
-class Runs(NamedTuple):
-    """Which rows to take, and how."""
+class Selection(NamedTuple):
+    """Which transitions to take in a superstep."""
 
-    length: int  # steps that each consists of
-    lost: int  # messages that it overwrites, which were lost in as many steps before
-    frugal: int  # whether a step that only uses up budgets leads nowhere new
-
-
-@entry(Components, int, Group, Layout, int, U64, int, Runs, Work, nogil=True)
-def expand(c, slots, group, layout, width, words, end, runs, work):
-    """Expand the deferred items, then states from the cursor to ``end``, while there is room."""
-    expand_with(represent_by_elements, c, slots, group, layout, width, words, end, runs, work)
+    length: int  # take the macro-steps of this length
+    losses: int  # take the steps that overwrite this many messages; each loss counts as a step
+    skip_budget_only: int  # whether to drop successors that differ only in their budgets
 
 
-@entry(Components, int, Group, Layout, int, U64, int, Runs, Work, nogil=True, only_for=LARGE_GROUPS)
-def expand_by_colours(c, slots, group, layout, width, words, end, runs, work):
-    """Do the same for a group with too many elements to try each of them."""
-    expand_with(represent_by_colours, c, slots, group, layout, width, words, end, runs, work)
+@entry(Components, int, Group, Layout, int, U64, int, Selection, Work, nogil=True)
+def expand(c, slots, group, layout, width, words, end, selection, work):
+    """Generate one shard's successors: first for ``work.todo``, then for states from the cursor.
+
+    words: uint64[states * width], packed states.
+
+    ``end`` is the first state not to expand. Mutates only ``work``: appends to ``work.out`` and the
+    lists of missing entries, advances ``work.io[IO_CURSOR]``, and returns early if a buffer could
+    overflow.
+    """
+    expand_with(represent_by_elements, c, slots, group, layout, width, words, end, selection, work)
+
+
+@entry(
+    Components,
+    int,
+    Group,
+    Layout,
+    int,
+    U64,
+    int,
+    Selection,
+    Work,
+    nogil=True,
+    only_for=LARGE_GROUPS,
+)
+def expand_by_colours(c, slots, group, layout, width, words, end, selection, work):
+    """Like :func:`expand`, for a symmetry group that is too large to enumerate.
+
+    words: uint64[states * width], packed states.
+
+    Mutates only ``work``.
+    """
+    expand_with(represent_by_colours, c, slots, group, layout, width, words, end, selection, work)
 
 
 @inlined
-def expand_with(represent, c, slots, group, layout, width, words, end, runs, work):
-    """Expand states, finding representatives by ``represent``."""
+def expand_with(represent, c, slots, group, layout, width, words, end, selection, work):
+    """Implement :func:`expand`, with ``represent`` as the canonicalization function.
+
+    words: uint64[states * width], packed states.
+
+    Mutates only ``work``.
+    """
     io = work.io
-    room = uint64(work.out.shape[0]) // uint64(SHARDS) // uint64(width)
+    capacity = uint64(work.out.shape[0]) // uint64(SHARDS) // uint64(width)
     fullest = ZERO
     for into in range(SHARDS):
         fullest = max(fullest, work.filled[into])
     item = int64(0)
     while item < io[IO_TODO] or io[IO_CURSOR] < end:
-        state, slot, last_slot, row = io[IO_CURSOR], int64(0), slots - 2, -runs.length
+        state, slot, last_slot, record = io[IO_CURSOR], int64(0), slots - 2, -selection.length
         if item < io[IO_TODO]:
-            state, slot, row = work.todo[item], work.todo[item + 1], work.todo[item + 2]
+            state, slot, record = work.todo[item], work.todo[item + 1], work.todo[item + 2]
             last_slot = slot + 1
         base = unpack(words, state, width, layout, slots, work.ids)
-        most = most_steps(c, slots, work.ids, slot, last_slot, runs.length) if row < 0 else int64(1)
-        if fullest + uint64(most) > room or is_short(work, most + slots, item, row):
+        max_steps = (
+            step_bound(c, slots, work.ids, slot, last_slot, selection.length)
+            if record < 0
+            else int64(1)
+        )
+        if fullest + uint64(max_steps) > capacity:
             break
-        # Buffers that were enlarged for one state with many steps are not filled by many states.
-        if fullest > ROUND_QUOTA or (item >= io[IO_TODO] and io[IO_DEFERRED] > 6 * ROUND_QUOTA):
+        if may_overflow(work, max_steps + slots, item, record):
+            break
+        # Buffers grow beyond the quota only to hold all successors of a single state.
+        if fullest > SUPERSTEP_QUOTA or (
+            item >= io[IO_TODO] and io[IO_DEFERRED] > 6 * SUPERSTEP_QUOTA
+        ):
             break
         sum_profiles(c, work.ids, group.label_slot.shape[0], work.symmetry.expanded)
         if item < io[IO_TODO]:
             item += 3
         else:
             io[IO_CURSOR] += 1
-            fetch_ahead(c, slots, layout, width, words, state, end, work.following)
+            prefetch_tables(c, slots, layout, width, words, state, end, work.canonical)
         while slot < last_slot:
             fullest = take_steps(
                 represent,
@@ -149,8 +186,8 @@ def expand_with(represent, c, slots, group, layout, width, words, end, runs, wor
                 work,
                 state,
                 slot,
-                row,
-                runs,
+                record,
+                selection,
                 base,
                 fullest,
             )
@@ -162,10 +199,13 @@ def expand_with(represent, c, slots, group, layout, width, words, end, runs, wor
 
 
 @inlined
-def fetch_ahead(c, slots, layout, width, words, state, end, ids):
-    """Let the processor fetch what it takes to expand the next states, while one is expanded.
+def prefetch_tables(c, slots, layout, width, words, state, end, ids):
+    """Prefetch the table entries of the next states, in a two-stage pipeline.
 
-    Where the tables of a state are must be there before the tables themselves can be fetched.
+    The offsets are fetched five states ahead, and the entries at those offsets two states ahead.
+
+    words: uint64[states * width], packed states.
+    ids: uint32[slots], scratch; overwritten.
     """
     if state + 5 < end:
         unpack(words, state + 5, width, layout, slots, ids)
@@ -177,52 +217,55 @@ def fetch_ahead(c, slots, layout, width, words, state, end, ids):
         unpack(words, state + 2, width, layout, slots, ids)
         for slot in range(slots - 2):
             g = uint64(ids[slot]) * uint64(slots) + uint64(slot)
-            rows, results = uint64(c.transition_at[g]), block_start(c.block[g])
+            records, results = uint64(c.transition_at[g]), block_start(c.block[g])
             for line in range(3):
-                prefetch(c.transitions, rows + uint64(16 * line))
+                prefetch(c.transitions, records + uint64(16 * line))
             for line in range(2):
                 prefetch(c.results, results + uint64(8 * line))
 
 
 @inlined
-def rows_of(c, at, length):
-    """Return where the rows that consist of ``length`` steps begin and end."""
-    row, end = uint64(at) + ONE, uint64(c.transitions[at])
+def transitions_of(c, at, length):
+    """Return the start and end of a component's records for macro-steps of ``length`` steps."""
+    record, end = uint64(at) + ONE, uint64(c.transitions[at])
     for _ in range(1, length):
         if c.transitions[end] == 0:
             return end, end
-        row, end = end + ONE, uint64(c.transitions[end])
-    return row, end
+        record, end = end + ONE, uint64(c.transitions[end])
+    return record, end
 
 
 @inlined
-def most_steps(c, slots, ids, first_slot, last_slot, length):
-    """Return an upper bound on the steps of the components of these slots."""
-    most = int64(0)
+def step_bound(c, slots, ids, first_slot, last_slot, length):
+    """Return an upper bound on the number of transitions of a range of slots.
+
+    ids: uint32[slots], component indices.
+    """
+    max_steps = int64(0)
     for slot in range(first_slot, last_slot):
         at = c.transition_at[uint64(ids[slot]) * uint64(slots) + uint64(slot)]
         if at != NONE:
-            row, end = rows_of(c, at, length)
-            most += int64(end - row) + 1
-    return most
+            record, end = transitions_of(c, at, length)
+            max_steps += int64(end - record) + 1
+    return max_steps
 
 
 @inlined
-def is_short(work, most, item, row):
-    """Whether the lists might overflow after ``most`` more steps; successors aside.
+def may_overflow(work, max_steps, item, record):
+    """Whether a list in ``work`` other than ``out`` could overflow within ``max_steps`` steps.
 
-    A single row that is deferred again takes no more room than before. New states may fill only
-    half of the list, so that items which become several find room later.
+    Deferring a single record again needs no extra space. New states may fill only half of the
+    deferred list, because an item that stands for many records can later split into several.
     """
     io = work.io
-    waiting = io[IO_TODO] - item
-    deferred = io[IO_DEFERRED] + waiting + (3 * most if row < 0 else 0)
+    pending = io[IO_TODO] - item
+    deferred = io[IO_DEFERRED] + pending + (3 * max_steps if record < 0 else 0)
     return (
-        deferred > work.todo.shape[0] // (1 if waiting else 2)
-        or io[IO_OPERATIONS] + most > work.missing_operations.shape[0]
-        or io[IO_ROWS] + most > work.missing_rows.shape[0]
-        or io[IO_UNREPRESENTED] + most * work.ids.shape[0] > work.unrepresented.shape[0]
-        or io[IO_FATAL] + 3 * most > work.fatal.shape[0]
+        deferred > work.todo.shape[0] // (1 if pending else 2)
+        or io[IO_OPERATIONS] + max_steps > work.missing_operations.shape[0]
+        or io[IO_UNBUILT] + max_steps > work.unbuilt.shape[0]
+        or io[IO_IMAGES] + max_steps * work.ids.shape[0] > work.missing_images.shape[0]
+        or io[IO_VIOLATIONS] + 3 * max_steps > work.violations.shape[0]
     )
 
 
@@ -238,66 +281,68 @@ def take_steps(
     work,
     state,
     slot,
-    only_row,
-    runs,
+    only_record,
+    selection,
     base,
     fullest,
 ):
-    """Take all steps of one component, or only one; return the size of the fullest buffer.
+    """Take the transitions of one component of ``work.ids``; return the fullest buffer's size.
 
-    Indices are unsigned, so that Numba omits the check for negative ones.
+    words: uint64[states * width], packed states.
+
+    ``only_record`` selects the transitions as in an item, and ``base`` is the state's weighted sum.
+    Mutates only ``work``. Indices are unsigned so that Numba omits its check for negative ones.
     """
     ids, packed, slot = work.ids, work.packed, uint64(slot)
     own = uint64(ids[slot])
     at = c.transition_at[own * uint64(slots) + slot]
     if at == NONE:
-        work.missing_rows[work.io[IO_ROWS]] = own * uint64(slots) + slot
-        work.io[IO_ROWS] += 1
-        defer(work, state, slot, only_row)
+        work.unbuilt[work.io[IO_UNBUILT]] = own * uint64(slots) + slot
+        work.io[IO_UNBUILT] += 1
+        defer(work, state, slot, only_record)
         return fullest
-    if only_row >= 0:
-        row, row_end = uint64(only_row), uint64(only_row) + ONE
+    if only_record >= 0:
+        record, records_end = uint64(only_record), uint64(only_record) + ONE
     else:
-        row, row_end = rows_of(c, at, -only_row)
+        record, records_end = transitions_of(c, at, -only_record)
     origin, history, budgets = uint64(state) * uint64(width), uint64(slots - 2), uint64(slots - 1)
-    silent = uint64(c.idle_flags[c.local[uint64(ids[history]) * uint64(slots) + history]])
+    idle_flags = uint64(c.idle_flags[c.local[uint64(ids[history]) * uint64(slots) + history]])
     symmetric = group.origins.shape[0] > 1 or group.label_slot.shape[0] > 0
-    taken, too_dear = int64(0), NONE
-    there = uint64(ids[budgets]) * uint64(slots) + budgets
-    while row < row_end:
-        here, info, after = row, uint64(c.transitions[row + ONE]), uint64(c.transitions[row])
+    taken, over_budget = int64(0), NONE
+    budget_g = uint64(ids[budgets]) * uint64(slots) + budgets
+    while record < records_end:
+        here, after = record, uint64(c.transitions[record])
+        info = uint64(c.transitions[record + ONE])
         flags = flags_of(info)
-        row += uint64(2)
-        stop = row + operation_count(info)
-        if (
-            row < stop and operation_slot(c.transitions[row]) == budgets
-        ):  # which may refuse the step
-            cost = c.transitions[row]
-            if cost == too_dear or find_result(c, there, operation_number(cost)) == NONE:
-                row, too_dear = stop, cost
+        record += uint64(2)
+        stop = record + operation_count(info)
+        if record < stop and operation_slot(c.transitions[record]) == budgets:
+            cost = c.transitions[record]
+            if cost == over_budget or find_result(c, budget_g, operation_number(cost)) == NONE:
+                record, over_budget = stop, cost
                 continue
-        short = uint64(runs.lost) - uint64(flags & uint64(OVERWRITES_OWN) != ZERO)
-        if short > stop - row:  # it cannot overwrite so many messages, or must overwrite one
-            row = stop
+        losses_left = uint64(selection.losses) - uint64(flags & uint64(OVERWRITES_OWN) != ZERO)
+        if losses_left > stop - record:  # wrong number of overwritten messages
+            record = stop
             continue
         if flags & uint64(PRUNED | RAISED):
-            after = own  # there is no new state: the word names a bound, or nothing
+            after = own  # no successor: the target is a bound, or unused
         hashed = base + (after - own) * layout.weight[slot]
         for k in range(width):
             packed[k] = words[origin + uint64(k)]
         packed[layout.word[slot]] ^= (own ^ after) << layout.shift[slot]
         if symmetric:
             for k in range(slots):
-                work.trial[k] = ids[k]
-            work.trial[slot] = after
-        missing, recorded, changed = False, False, after != own
-        while row < stop:
-            word = c.transitions[row]
+                work.successor[k] = ids[k]
+            work.successor[slot] = after
+        missing, extends_history, changed = False, False, after != own
+        while record < stop:
+            word = c.transitions[record]
             target = operation_slot(word)
             if target == slot:
-                break  # the rest are further kinds of steps that do the same
-            row += ONE
-            recorded |= target == history
+                break  # the remaining words are the actions of merged macro-steps
+            record += ONE
+            extends_history |= target == history
             now = uint64(ids[target])
             place, operation = now * uint64(slots) + target, operation_number(word)
             value = find_result(c, place, operation)
@@ -306,40 +351,40 @@ def take_steps(
                 work.io[IO_OPERATIONS] += 1
                 missing = True
                 if target == budgets:
-                    break  # it may refuse: the rest would then be asked for in vain
+                    break  # the budgets may disable the step, so do not request the rest yet
             else:
                 index = result_index(value)
-                changed |= index != now and not (runs.frugal and target == budgets)
+                changed |= index != now and not (selection.skip_budget_only and target == budgets)
                 flags |= result_flags(value) & ~uint64(OVERWRITES)
-                short -= uint64(result_flags(value) & uint64(OVERWRITES) != ZERO)
+                losses_left -= uint64(result_flags(value) & uint64(OVERWRITES) != ZERO)
                 hashed += (index - now) * layout.weight[target]
                 packed[layout.word[target]] ^= (now ^ index) << layout.shift[target]
                 if symmetric:
-                    work.trial[target] = index
-        kinds, row = row, stop
-        if not recorded:
-            flags |= silent
+                    work.successor[target] = index
+        merged_actions, record = record, stop
+        if not extends_history:
+            flags |= idle_flags
         if missing:
             defer(work, state, slot, here)
             continue
-        if short != ZERO:
+        if losses_left != ZERO:
             continue
         if symmetric and changed and not flags & uint64(PRUNED | RAISED):
             if not represent(c, slots, group, work):
                 defer(work, state, slot, here)
                 continue
             hashed = pack(slots, layout, width, work)
-        if flags & uint64(PRUNED | RAISED | VIOLATION) and stops_at(
+        if flags & uint64(PRUNED | RAISED | VIOLATION) and report(
             c, work, state, slot, here, flags
         ):
             continue
         taken += 1
-        if runs.lost:
-            work.cuts[-1] += 1  # until there is room
+        if selection.losses:
+            work.pruned[-1] += 1  # the step exceeded the capacity before the losses
         work.actions[action_of(info)] += 1
-        while kinds < stop:
-            work.actions[action_of(c.transitions[kinds])] += 1
-            kinds += ONE
+        while merged_actions < stop:
+            work.actions[action_of(c.transitions[merged_actions])] += 1
+            merged_actions += ONE
         if not changed:
             continue
         into = shard_of(hashed, packed[0], layout.weight[0])
@@ -350,71 +395,79 @@ def take_steps(
 
 @inlined
 def emit(work, width, into, flags):
-    """Append ``work.packed`` to the buffer of a shard; return the size of that buffer."""
-    room = uint64(work.out.shape[0]) // uint64(SHARDS)
-    place = into * room + work.filled[into] * uint64(width)
-    prefetch(work.out, place + AHEAD)
+    """Append ``work.packed`` to the buffer for shard ``into``; return the buffer's new size.
+
+    Mutates ``work.out`` and ``work.filled``.
+    """
+    capacity = uint64(work.out.shape[0]) // uint64(SHARDS)
+    place = into * capacity + work.filled[into] * uint64(width)
+    prefetch(work.out, place + PREFETCH_WORDS)
     for k in range(width):
         work.out[place + uint64(k)] = work.packed[k]
     if flags & uint64(VISIBLE):
-        work.out[place] |= NOTICED
+        work.out[place] |= VISIBLE_BIT
     work.filled[into] += ONE
     return work.filled[into]
 
 
 @inner
-def stops_at(c, work, state, slot, row, flags):
-    """Record a step that a bound cuts off or that is fatal; return whether it has no next state.
+def report(c, work, state, slot, record, flags):
+    """Report a pruned or violating step; return whether it has no successor.
 
-    The row names the bound, unless it is the last one, on messages.
+    The record's target is the number of the bound, unless an operation exceeded the network's
+    capacity. Mutates ``work.pruned``, or ``work.violations`` and ``work.io``.
     """
     if flags & uint64(PRUNED):
-        own = flags_of(c.transitions[row + ONE]) & uint64(PRUNED)
-        last = uint64(work.cuts.shape[0] - 1)
-        work.cuts[min(uint64(c.transitions[row]), last) if own else last] += 1
+        own = flags_of(c.transitions[record + ONE]) & uint64(PRUNED)
+        last = uint64(work.pruned.shape[0] - 1)
+        work.pruned[min(uint64(c.transitions[record]), last) if own else last] += 1
         return True
-    at = work.io[IO_FATAL]
-    work.fatal[at], work.fatal[at + 1], work.fatal[at + 2] = state, slot, row
-    work.io[IO_FATAL] += 3
+    at = work.io[IO_VIOLATIONS]
+    work.violations[at], work.violations[at + 1], work.violations[at + 2] = state, slot, record
+    work.io[IO_VIOLATIONS] += 3
     return bool(flags & uint64(RAISED))
 
 
 @inner
-def represent_by_elements(c, slots, group, work):  # noqa: ARG001 - as the other
-    """Write the representative of ``work.trial`` to ``work.following``."""
-    least_image(c, group.origins, work.trial, work.following)
+def represent_by_elements(c, slots, group, work):  # noqa: ARG001 - a shared signature
+    """Write the representative of ``work.successor`` to ``work.canonical``; return True."""
+    least_image(c, group.origins, work.successor, work.canonical)
     return True
 
 
 @inner
 def represent_by_colours(c, slots, group, work):
-    """Write the representative of ``work.trial`` to ``work.following``; False to retry later."""
+    """Write the representative of ``work.successor`` to ``work.canonical``.
+
+    If an image is missing, appends the state to ``work.missing_images`` and returns False. Also
+    mutates ``work.symmetry`` and ``work.io``.
+    """
     labels, scratch = group.label_slot.shape[0], work.symmetry
-    update_profiles(c, work.ids, work.trial, labels, scratch.expanded, scratch.colours)
-    if find_representative(c, group, work.trial, work.following, scratch):
+    update_profiles(c, work.ids, work.successor, labels, scratch.expanded, scratch.colours)
+    if find_representative(c, group, work.successor, work.canonical, scratch):
         return True
     for slot in range(slots):
-        work.unrepresented[work.io[IO_UNREPRESENTED] + slot] = work.trial[slot]
-    work.io[IO_UNREPRESENTED] += slots
+        work.missing_images[work.io[IO_IMAGES] + slot] = work.successor[slot]
+    work.io[IO_IMAGES] += slots
     return False
 
 
 @inner
 def pack(slots, layout, width, work):
-    """Pack the state in ``work.following``; return the weighted sum for its hash."""
+    """Pack ``work.canonical`` into ``work.packed``; return its weighted sum."""
     for k in range(width):
         work.packed[k] = ZERO
     total = ZERO
     for slot in range(slots):
-        index = work.following[slot]
+        index = work.canonical[slot]
         total += uint64(index) * layout.weight[slot]
         work.packed[layout.word[slot]] |= uint64(index) << layout.shift[slot]
     return total
 
 
 @inlined
-def defer(work, state, slot, row):
-    """Keep an item until the missing table entries are there."""
+def defer(work, state, slot, record):
+    """Append an item to ``work.deferred``, and count it in ``work.io``."""
     at = work.io[IO_DEFERRED]
-    work.deferred[at], work.deferred[at + 1], work.deferred[at + 2] = state, slot, row
+    work.deferred[at], work.deferred[at + 1], work.deferred[at + 2] = state, slot, record
     work.io[IO_DEFERRED] += 3

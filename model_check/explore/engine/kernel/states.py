@@ -1,4 +1,4 @@
-"""Packed states: bit fields of component indices in a few 64-bit words, sharded by hash."""
+"""Packed states and their shards, and the scans for invariant violations and deadlocks."""
 
 from typing import Any, NamedTuple
 
@@ -43,21 +43,24 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 SHARD_BITS = 6
 SHARDS = 1 << SHARD_BITS
 SHARD_MASK = uint64(SHARDS - 1)
-BATCH = 64  # successors whose memory is fetched ahead of their insertion
+BATCH = 64  # states whose buckets are prefetched before they are inserted
 
 
 class Layout(NamedTuple):
-    """Where each slot's component index is packed, and its weight in the hash."""
+    """The bit field of each slot's component index in a packed state."""
 
-    word: U64
-    shift: U64
-    mask: U64
-    weight: U64  # the same in every layout
+    word: U64  # [slots] the word that holds the field
+    shift: U64  # [slots] the position of its lowest bit
+    mask: U64  # [slots] its largest value
+    weight: U64  # [slots] the index's factor in the weighted sum; the same in every layout
 
 
 @intrinsic
 def prefetch(typing_context: Any, array: Any, index: Any) -> Any:  # noqa: ARG001 - Numba's protocol
-    """Ask the processor to fetch ``array[index]`` into its cache."""
+    """Prefetch ``array[index]`` into the CPU cache; the index may be out of bounds.
+
+    array: any dtype[n].
+    """
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         view = arrayobj.make_array(signature.args[0])(context, builder, arguments[0])
@@ -74,7 +77,11 @@ def prefetch(typing_context: Any, array: Any, index: Any) -> Any:  # noqa: ARG00
 
 @entry(U64, int, int, Layout, int, U32, forceinline=True)
 def unpack(words, state, width, layout, slots, ids):
-    """Extract the component indices of a packed state; return the weighted sum for its hash."""
+    """Unpack a state; return the weighted sum of its component indices.
+
+    words: uint64[states * width], packed states.
+    ids: uint32[slots], receives the component indices.
+    """
     total = ZERO
     for slot in range(slots):
         field = words[uint64(state) * uint64(width) + layout.word[slot]] >> layout.shift[slot]
@@ -85,10 +92,10 @@ def unpack(words, state, width, layout, slots, ids):
 
 @entry(np.uint64, np.uint64, np.uint64, forceinline=True)
 def shard_of(total, word, weight):
-    """Return the shard of a state, by its weighted sum and its first word.
+    """Return a state's shard, given its weighted sum, its first word and the first slot's weight.
 
-    The lowest bits of that word, which belong to the first slot, can be found from the shard and
-    all other bits: the sum without them is known, and what it is mixed to.
+    The lowest SHARD_BITS of that word belong to the first slot, and are added after hashing. They
+    can therefore be recovered from the shard and the other bits, so the visited set omits them.
     """
     lowest = word & SHARD_MASK
     return (mix(total - lowest * weight) + lowest) & SHARD_MASK
@@ -96,7 +103,12 @@ def shard_of(total, word, weight):
 
 @entry(U64, int, Layout, int, int, U64, int, Layout, U32, nogil=True)
 def repack(words, width, layout, slots, count, into, new_width, new_layout, ids):
-    """Copy states into another layout."""
+    """Convert the first ``count`` states to another layout.
+
+    words: uint64[states * width], packed states.
+    into: uint64[count * new_width], receives the states.
+    ids: uint32[slots], scratch; overwritten.
+    """
     for state in range(count):
         unpack(words, state, width, layout, slots, ids)
         for k in range(new_width):
@@ -124,63 +136,79 @@ def repack(words, width, layout, slots, count, into, new_width, new_layout, ids)
     U64,
     nogil=True,
 )
-def judge(
+def check_invariants(
     c,
     slots,
     layout,
     width,
     words,
-    noticed,
-    shown,
+    states,
+    observation_of,
     groups,
     pairs,
-    bad,
-    doubtful,
+    violated,
+    suspects,
     observed,
     ids,
     radix,
-    fine,
+    passed,
 ):
-    """Look up the verdicts on the observations of states; return how many are ``doubtful``.
+    """Look up the cached invariant verdicts of some states; return the number of suspects.
 
-    A row of ``groups`` is a root and the slots that are checked together, padded with -1.
-    ``pairs`` is a trie: (node, next observation) -> node.
+    A state is a *suspect* if the verdict for one of its groups of slots is a violation or unknown.
 
-    A state is doubtful if one of its groups violates a property or has not been checked yet. What
-    its slots show is then ``observed``. What was ``fine`` lately is not looked up again: as one
-    number, whose digits in base ``radix`` are what the slots show, unless that is 0.
+    words: uint64[states * width], packed states.
+    states: int64[n], the states to check.
+    observation_of: uint32[local states], the observation of each local state.
+    groups: int64[groups, 1 + slots], a trie root and the slots checked together, padded with -1.
+    pairs: uint64[2 * capacity], the trie: key (node, observation) -> node.
+    violated: uint8[trie nodes], the verdict at each leaf.
+    suspects: int64[n], receives the suspects.
+    observed: uint32[n + 1, slots], receives their observations.
+    ids: uint32[slots], scratch; overwritten.
+    passed: uint64[a power of two], a direct-mapped cache of observations that passed; mutated.
+
+    The cache's key has one digit per slot, in base ``radix``. A radix of 0 disables the cache.
     """
     count = 0
-    for k in range(noticed.shape[0]):
-        unpack(words, noticed[k], width, layout, slots, ids)
-        whole = ZERO
+    for k in range(states.shape[0]):
+        unpack(words, states[k], width, layout, slots, ids)
+        combined = ZERO
         for slot in range(slots):
-            observed[count, slot] = shown[c.local[int64(ids[slot]) * slots + slot]]
-            whole = whole * uint64(radix) + uint64(observed[count, slot])
-        home = int64(mix(whole) & uint64(fine.shape[0] - 1))
-        if radix and fine[home] == whole + ONE:
+            observed[count, slot] = observation_of[c.local[int64(ids[slot]) * slots + slot]]
+            combined = combined * uint64(radix) + uint64(observed[count, slot])
+        home = int64(mix(combined) & uint64(passed.shape[0] - 1))
+        if radix and passed[home] == combined + ONE:
             continue
-        fine[home] = whole + ONE
+        passed[home] = combined + ONE
         for group in range(groups.shape[0]):
-            folded = uint64(groups[group, 0])
+            node = uint64(groups[group, 0])
             for place in range(1, groups.shape[1]):
                 slot = groups[group, place]
                 if slot < 0:
                     break
-                folded = find(pairs, make_key(folded, observed[count, slot]))
-                if folded == ~ZERO:
+                node = find(pairs, make_key(node, observed[count, slot]))
+                if node == ~ZERO:
                     break
-            if folded == ~ZERO or bad[folded]:
-                doubtful[count] = noticed[k]
-                fine[home] = ZERO
+            if node == ~ZERO or violated[node]:
+                suspects[count] = states[k]
+                passed[home] = ZERO
                 count += 1
                 break
     return count
 
 
 @entry(U64, U8, int, I64Matrix, I64)
-def enter_answers(pairs, answers, count, paths, given):
-    """Enter answers into a trie of ``count`` nodes, which has room; return how many it has then."""
+def trie_insert(pairs, values, count, paths, new_values):
+    """Insert paths into a trie of ``count`` nodes; return the new number of nodes.
+
+    pairs: uint64[2 * capacity], key (node, observation) -> node; mutated.
+    values: uint8[max nodes], the value at each leaf; mutated.
+    paths: int64[n, 1 + length], a root followed by observations.
+    new_values: int64[n], the value of each path.
+
+    The caller must ensure that ``pairs`` and ``values`` are large enough.
+    """
     for k in range(paths.shape[0]):
         node = uint64(paths[k, 0])
         for place in range(1, paths.shape[1]):
@@ -190,28 +218,30 @@ def enter_answers(pairs, answers, count, paths, given):
                 node = uint64(count)
                 put(pairs, pair, node)
                 count += 1
-        answers[node] = given[k]
+        values[node] = new_values[k]
     return count
 
 
 @entry(Components, int, Layout, int, U64, int, NDArray[np.bool_], U32, nogil=True)
-def deadlocks(c, slots, layout, width, words, count, free, ids):
-    """Return how many of the first ``count`` states no step leaves, and the first of them.
+def deadlocks(c, slots, layout, width, words, count, unconditional, ids):
+    """Return the number of deadlocks among the first ``count`` states, and the first one or -1.
 
-    ``free`` remembers components with a step that the rest of the state cannot prevent.
+    words: uint64[states * width], packed states.
+    unconditional: bool[G], whether a component has a successor in every state; a cache, mutated.
+    ids: uint32[slots], scratch; overwritten.
     """
     found, first = 0, -1
     for state in range(count):
         unpack(words, state, width, layout, slots, ids)
-        leaves = False
+        changes = False
         for slot in range(slots - 2):
-            leaves |= free[int64(ids[slot]) * slots + slot]
+            changes |= unconditional[int64(ids[slot]) * slots + slot]
         for slot in range(slots - 2):
-            if leaves:
+            if changes:
                 break
             g = int64(ids[slot]) * slots + slot
-            leaves, free[g] = can_leave(c, slots, uint64(slot), ids)
-        if not leaves:
+            changes, unconditional[g] = has_successor(c, slots, uint64(slot), ids)
+        if not changes:
             found += 1
             if first < 0:
                 first = state
@@ -219,36 +249,38 @@ def deadlocks(c, slots, layout, width, words, count, free, ids):
 
 
 @inner
-def can_leave(c, slots, slot, ids):
-    """Whether a component has a step to another state or beyond a bound, and whether in any state.
+def has_successor(c, slots, slot, ids):
+    """Return whether a slot has a non-stuttering step in this state, and whether in every state.
 
-    All results of operations must be known, as after a search.
+    Pruned steps count. The results of all operations must be known, as they are after a search.
+
+    ids: uint32[slots], component indices.
     """
     own = uint64(ids[slot])
     at = c.transition_at[own * uint64(slots) + slot]
-    row, end = uint64(at) + ONE, uint64(c.transitions[at])
-    possible = False
-    while row < end:
-        after, info = uint64(c.transitions[row]), uint64(c.transitions[row + ONE])
-        leaves = (flags_of(info) & uint64(PRUNED | RAISED)) != ZERO
-        if leaves:
+    record, end = uint64(at) + ONE, uint64(c.transitions[at])
+    enabled = False
+    while record < end:
+        after, info = uint64(c.transitions[record]), uint64(c.transitions[record + ONE])
+        changes = (flags_of(info) & uint64(PRUNED | RAISED)) != ZERO
+        if changes:
             after = own
-        refused, free = False, leaves or after != own
-        row += uint64(2)
-        stop = row + operation_count(info)
-        while row < stop:
-            target = operation_slot(c.transitions[row])
+        disabled, unconditional = False, changes or after != own
+        record += uint64(2)
+        stop = record + operation_count(info)
+        while record < stop:
+            target = operation_slot(c.transitions[record])
             now = uint64(ids[target])
             there = now * uint64(slots) + target
-            value = find_result(c, there, operation_number(c.transitions[row]))
-            row += ONE
-            free &= target != uint64(slots - 1)
-            if value >= uint64(NONE):  # refused, or not needed because another one was
-                refused = True
+            value = find_result(c, there, operation_number(c.transitions[record]))
+            record += ONE
+            unconditional &= target != uint64(slots - 1)
+            if value >= uint64(NONE):  # over budget, or never computed for that reason
+                disabled = True
                 continue
-            leaves |= result_flags(value) & uint64(PRUNED) != ZERO
-            leaves |= result_index(value) != now
-        if free:
+            changes |= result_flags(value) & uint64(PRUNED) != ZERO
+            changes |= result_index(value) != now
+        if unconditional:
             return True, True
-        possible |= not refused and (leaves or after != own)
-    return possible, False
+        enabled |= not disabled and (changes or after != own)
+    return enabled, False

@@ -1,13 +1,14 @@
-"""The representative of a state under permutations of interchangeable labels.
+"""Symmetry reduction: the canonical representative of a state under permutations of labels.
 
-For a small group, every element is tried. Otherwise each label gets a *colour* that does not depend
-on its name: the sum of the roles it plays in the components of the state. Labels are sorted by
-colour. If some have the same colour, exchanging two of them is tried on the state; if that changes
-nothing, their order is irrelevant. If it does, each of them in turn is singled out, and the least
-of the resulting states is the representative.
+A small group is enumerated. For a large group, the representative is found by individualization and
+refinement. Each label gets a *colour* that does not depend on its name: a hash of its roles in the
+state's components. Labels are then sorted by colour. The order of labels with equal colours is
+irrelevant if swapping them leaves the state unchanged. Otherwise each is individualized in turn,
+and the least resulting state is the representative.
 
-A renaming is packed into four bits per label. Images of components are stored only under the labels
-that matter to the component. A missing image is reported in ``Scratch.missing``.
+A *renaming* is a permutation packed into four bits per label. The image of a component is cached
+under the renaming restricted to the labels that it depends on. A cache miss is reported in
+``Scratch.missing``. ``at`` is the offset of one depth's colouring in ``Scratch.colours``.
 """
 
 from typing import NamedTuple
@@ -33,43 +34,44 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 
 IDENTITY = uint64(0xFEDCBA9876543210)
 LABEL = uint64(15)
-OWN, OTHER, SINGLED = uint64(0x9FB21C651E98DF25), uint64(0xD6E8FEB86659FD93), uint64(0xA0761D64)
-UNKNOWN, ALIKE, DIFFERENT = int64(0), int64(1), int64(2)
-NO_LABEL, NOT_KNOWN = int64(-1), int64(-2)
+OWN, OTHER = uint64(0x9FB21C651E98DF25), uint64(0xD6E8FEB86659FD93)  # hash multipliers
+INDIVIDUALIZED = uint64(0xA0761D64)  # added to the colour of an individualized label
+UNKNOWN, SWAPPABLE, DIFFERENT = int64(0), int64(1), int64(2)
+NO_LABEL, IMAGE_MISSING = int64(-1), int64(-2)
 
 
 class Group(NamedTuple):
-    """Where the elements move slots, if they are few; otherwise the positions of the labels."""
+    """A symmetry group: by its sets of interchangeable labels if large, or else by its elements."""
 
-    slot_label: I64  # the label that names a slot, or -1
-    label_slot: I64  # the slot that a label names, or -1
-    first: I64  # label -> first label of its set
-    end: I64  # label -> end of its set
-    origins: I64Matrix  # element, slot -> slot whose component comes there
-    products: I64Matrix  # element, another -> the one that does both, in this order
+    slot_label: I64  # [slots] the label that names a slot, or -1
+    label_slot: I64  # [labels] the slot that a label names, or -1
+    first: I64  # [labels] the first label of the same set
+    end: I64  # [labels] one past the last label of the same set
+    origins: I64Matrix  # [elements, slots] the slot that an element maps to this slot
+    products: I64Matrix  # [elements, elements] the composition: first the row, then the column
 
 
 class Scratch(NamedTuple):
-    """The scratch space of one search for a representative."""
+    """Scratch space for canonicalizing one state."""
 
-    expanded: U64  # colours in the state that is expanded
-    colours: U64  # depth * labels + label
-    refined: U64
-    alike: I64  # one label * labels + another -> whether they can be exchanged
-    cell: I64  # depth -> a label of the colour that is split there
-    next: I64  # depth -> the next label to single out
-    image: U32
-    place: I64
-    missing: U64  # a component and the renaming under which it has no image yet
+    expanded: U64  # [labels] the colours in the state being expanded
+    colours: U64  # [(labels + 1) * labels] the colours at each depth of individualization
+    refined: U64  # [labels] the colours after one refinement pass
+    swappable: I64  # [labels * labels] UNKNOWN, SWAPPABLE or DIFFERENT
+    cell: I64  # [labels + 1] depth -> a label of the colour that is split
+    next: I64  # [labels + 1] depth -> the next label to individualize
+    image: U32  # [slots] a candidate for the representative
+    place: I64  # [labels] each label's position in the order of colours
+    missing: U64  # [2] a component g, and the renaming under which its image is missing
 
 
 def new_scratch(slots: int, labels: int) -> Scratch:
-    """Allocate the arrays."""
+    """Allocate scratch space; this function runs in Python."""
     return Scratch(
         expanded=np.zeros(labels, np.uint64),
         colours=np.zeros((labels + 1) * labels, np.uint64),
         refined=np.zeros(labels, np.uint64),
-        alike=np.zeros(labels * labels, np.int64),
+        swappable=np.zeros(labels * labels, np.int64),
         cell=np.zeros(labels + 1, np.int64),
         next=np.zeros(labels + 1, np.int64),
         image=np.zeros(slots, np.uint32),
@@ -80,9 +82,13 @@ def new_scratch(slots: int, labels: int) -> Scratch:
 
 @entry(Components, I64Matrix, U32, U32)
 def least_image(c, origins, ids, best):
-    """Write the least image of ``ids``, in the order of slots, to ``best``.
+    """Find the lexicographically least image of a state under a small group.
 
-    Images are compared while they are computed: most differ in their first slot.
+    Images are compared as they are computed, because most differ in the first slot.
+
+    origins: int64[elements, slots], as in :class:`Group`.
+    ids: uint32[slots], component indices.
+    best: uint32[slots], receives the least image.
     """
     elements, slots = origins.shape
     for slot in range(slots):
@@ -101,7 +107,11 @@ def least_image(c, origins, ids, best):
 
 @inner
 def sum_profiles(c, ids, labels, colours):
-    """Colour the labels of a state."""
+    """Colour the labels of a state.
+
+    ids: uint32[slots], component indices.
+    colours: uint64[labels or more], receives the colours.
+    """
     slots = ids.shape[0]
     for label in range(labels):
         colours[label] = ZERO
@@ -113,7 +123,12 @@ def sum_profiles(c, ids, labels, colours):
 
 @inner
 def update_profiles(c, before, ids, labels, expanded, colours):
-    """Colour the labels of a state that differs in a few slots from ``before``."""
+    """Colour the labels of a state incrementally, from those of its predecessor.
+
+    before, ids: uint32[slots], the component indices of the predecessor and of the state.
+    expanded: uint64[labels], the predecessor's colours.
+    colours: uint64[labels or more], receives the state's colours.
+    """
     slots = ids.shape[0]
     for label in range(labels):
         colours[label] = expanded[label]
@@ -127,7 +142,13 @@ def update_profiles(c, before, ids, labels, expanded, colours):
 
 @inner
 def find_representative(c, group, ids, best, work):
-    """Write the representative of coloured ``ids`` to ``best``; False if an image is missing."""
+    """Canonicalize a state whose colours are in ``work``; return False if an image is missing.
+
+    ids: uint32[slots], component indices.
+    best: uint32[slots], receives the representative.
+
+    Mutates ``work``.
+    """
     labels = group.label_slot.shape[0]
     colours = work.colours
     tied = False
@@ -135,23 +156,29 @@ def find_representative(c, group, ids, best, work):
         for other in range(group.first[label], label):
             tied |= colours[other] == colours[label]
     if not tied:
-        return arrange(c, group, ids, work, int64(0), best)
+        return sorted_image(c, group, ids, work, int64(0), best)
     for pair in range(labels * labels):
-        work.alike[pair] = UNKNOWN
-    cell = find_mixed(c, group, ids, work, int64(0))
+        work.swappable[pair] = UNKNOWN
+    cell = target_cell(c, group, ids, work, int64(0))
     if cell >= 0:
         refine(c, group, ids, work, int64(0))
-        cell = find_mixed(c, group, ids, work, int64(0))
-    if cell == NOT_KNOWN:
+        cell = target_cell(c, group, ids, work, int64(0))
+    if cell == IMAGE_MISSING:
         return False
     if cell == NO_LABEL:
-        return arrange(c, group, ids, work, int64(0), best)
-    return single_out(c, group, ids, best, work, cell)
+        return sorted_image(c, group, ids, work, int64(0), best)
+    return individualize(c, group, ids, best, work, cell)
 
 
 @inner
-def arrange(c, group, ids, work, at, into):
-    """Write the image of a state, its labels sorted by colour, to ``into``."""
+def sorted_image(c, group, ids, work, at, into):
+    """Rename a state so that its labels are sorted by colour; return False if an image is missing.
+
+    ids: uint32[slots], component indices.
+    into: uint32[slots], receives the image.
+
+    Mutates ``work.place`` and ``work.missing``.
+    """
     labels, slots = group.label_slot.shape[0], ids.shape[0]
     colours, renaming = work.colours, ZERO
     for label in range(labels):
@@ -175,14 +202,17 @@ def arrange(c, group, ids, work, at, into):
 
 @inlined
 def image_home(images, g, wanted):
-    """Return where the search for an image begins, counted in pairs."""
+    """Return the index of the first pair to probe for an image.
+
+    images: uint64[2 * capacity], as ``Components.images``.
+    """
     x = (wanted ^ (wanted >> uint64(29)) ^ (g * OWN)) * GOLDEN
     return (x ^ (x >> WORD)) & uint64(images.shape[0] // 2 - 1)
 
 
 @inlined
 def find_image(c, g, index, renaming):
-    """Return the index of the image of a component, or all ones."""
+    """Return the index of the image of component ``g``, or NONE if it is not cached."""
     mask = c.masks[g]
     wanted = renaming & mask
     if wanted == IDENTITY & mask:
@@ -202,15 +232,20 @@ def find_image(c, g, index, renaming):
 
 
 @inner
-def are_alike(c, group, ids, work, one, other):
-    """Return whether exchanging two labels leaves the state unchanged, or UNKNOWN."""
+def are_swappable(c, group, ids, work, one, other):
+    """Return SWAPPABLE if swapping two labels fixes the state, else DIFFERENT or UNKNOWN.
+
+    ids: uint32[slots], component indices.
+
+    UNKNOWN means that an image is missing. Mutates ``work.swappable`` and ``work.missing``.
+    """
     labels, slots = group.label_slot.shape[0], ids.shape[0]
-    known = work.alike[one * labels + other]
+    known = work.swappable[one * labels + other]
     if known != UNKNOWN:
         return known
     change = uint64(one ^ other)
     renaming = IDENTITY ^ (change << uint64(4 * one)) ^ (change << uint64(4 * other))
-    answer = ALIKE
+    result = SWAPPABLE
     for slot in range(slots):
         label, to = group.slot_label[slot], slot
         if label == one:
@@ -223,19 +258,21 @@ def are_alike(c, group, ids, work, one, other):
             work.missing[0], work.missing[1] = uint64(g), renaming
             return UNKNOWN
         if image != ids[to]:
-            answer = DIFFERENT
+            result = DIFFERENT
             break
-    work.alike[one * labels + other] = answer
-    work.alike[other * labels + one] = answer
-    return answer
+    work.swappable[one * labels + other] = result
+    work.swappable[other * labels + one] = result
+    return result
 
 
 @inner
-def find_mixed(c, group, ids, work, at):
-    """Find a label of the least colour whose labels are not all alike.
+def target_cell(c, group, ids, work, at):
+    """Return a label of the least colour whose labels are not all swappable.
 
-    Returns NO_LABEL if there is none, NOT_KNOWN if an image is missing. Being alike is transitive,
-    so each label is compared only with the first of its colour.
+    ids: uint32[slots], component indices.
+
+    Returns NO_LABEL if there is none, or IMAGE_MISSING. Swappability is transitive, so each label
+    is compared only with the first of its colour. Mutates ``work.swappable`` and ``work.missing``.
     """
     colours, found = work.colours, NO_LABEL
     for label in range(group.label_slot.shape[0]):
@@ -244,17 +281,22 @@ def find_mixed(c, group, ids, work, at):
             other += 1
         if other == label:
             continue
-        answer = are_alike(c, group, ids, work, other, int64(label))
-        if answer == UNKNOWN:
-            return NOT_KNOWN
-        if answer == DIFFERENT and (found < 0 or colours[at + label] < colours[at + found]):
+        result = are_swappable(c, group, ids, work, other, int64(label))
+        if result == UNKNOWN:
+            return IMAGE_MISSING
+        if result == DIFFERENT and (found < 0 or colours[at + label] < colours[at + found]):
             found = int64(label)
     return found
 
 
 @inner
 def refine(c, group, ids, work, at):
-    """Distinguish labels by the colours of those they occur with, until no new colours arise."""
+    """Refine each label's colour by the colours of its neighbours, until no colour splits.
+
+    ids: uint32[slots], component indices.
+
+    Mutates ``work.colours`` and ``work.refined``.
+    """
     labels, slots = group.label_slot.shape[0], ids.shape[0]
     colours, before = work.colours, int64(0)
     while True:
@@ -285,15 +327,21 @@ def refine(c, group, ids, work, at):
 
 
 @inner
-def single_out(c, group, ids, best, work, cell):
-    """Give each label of a mixed colour its own colour, in turn; keep the least state."""
+def individualize(c, group, ids, best, work, cell):
+    """Individualize each label of the target cell in turn, depth first, and keep the least image.
+
+    ids: uint32[slots], component indices.
+    best: uint32[slots], receives the least image.
+
+    Returns False if an image is missing. Mutates ``work``.
+    """
     labels, slots = group.label_slot.shape[0], ids.shape[0]
     colours, found, depth = work.colours, False, int64(0)
     work.cell[0], work.next[0] = cell, group.first[cell]
     while depth >= 0:
         at = depth * labels
-        picked = next_to_single_out(c, group, ids, work, at, work.cell[depth], work.next[depth])
-        if picked == NOT_KNOWN:
+        picked = next_to_individualize(c, group, ids, work, at, work.cell[depth], work.next[depth])
+        if picked == IMAGE_MISSING:
             return False
         if picked == NO_LABEL:
             depth -= 1
@@ -302,16 +350,16 @@ def single_out(c, group, ids, best, work, cell):
         below = at + labels
         for label in range(labels):
             colours[below + label] = colours[at + label]
-        colours[below + picked] = mix(colours[at + picked] + SINGLED)
+        colours[below + picked] = mix(colours[at + picked] + INDIVIDUALIZED)
         refine(c, group, ids, work, below)
-        cell = find_mixed(c, group, ids, work, below)
-        if cell == NOT_KNOWN:
+        cell = target_cell(c, group, ids, work, below)
+        if cell == IMAGE_MISSING:
             return False
         if cell >= 0:
             depth += 1
             work.cell[depth], work.next[depth] = cell, group.first[cell]
             continue
-        if not arrange(c, group, ids, work, below, work.image):
+        if not sorted_image(c, group, ids, work, below, work.image):
             return False
         lower = not found
         for slot in range(slots):
@@ -325,8 +373,14 @@ def single_out(c, group, ids, best, work, cell):
 
 
 @inner
-def next_to_single_out(c, group, ids, work, at, cell, first):
-    """Find the next label of a colour, from ``first`` on, that is not like an earlier one."""
+def next_to_individualize(c, group, ids, work, at, cell, first):
+    """Return the cell's next label, from ``first``, that is not swappable with an earlier one.
+
+    ids: uint32[slots], component indices.
+
+    Returns NO_LABEL if there is none, or IMAGE_MISSING. Mutates ``work.swappable`` and
+    ``work.missing``.
+    """
     colours = work.colours
     for label in range(first, group.end[cell]):
         if colours[at + label] != colours[at + cell]:
@@ -334,10 +388,10 @@ def next_to_single_out(c, group, ids, work, at, cell, first):
         fresh = True
         for other in range(group.first[cell], label):
             if fresh and colours[at + other] == colours[at + cell]:
-                answer = are_alike(c, group, ids, work, other, label)
-                if answer == UNKNOWN:
-                    return NOT_KNOWN
-                fresh = answer == DIFFERENT
+                result = are_swappable(c, group, ids, work, other, label)
+                if result == UNKNOWN:
+                    return IMAGE_MISSING
+                fresh = result == DIFFERENT
         if fresh:
             return int64(label)
     return NO_LABEL

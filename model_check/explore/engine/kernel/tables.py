@@ -1,4 +1,10 @@
-"""Native composition: steps of components, and operations on them."""
+"""Build the transitions of components from cached handler outcomes, and apply operations.
+
+The events of a component are addressed by a position ``at`` in ``c.pool``: each envelope of its
+inbox, and the position just before the inbox for the node's local events. ``outcome`` is the offset
+of a record in ``c.outcomes``, and ``first`` that of a header. ``drop_dead`` enables dead-message
+elimination. With ``overwriting``, new messages replace the contents of a full inbox.
+"""
 
 from numpy import int64, uint32, uint64
 
@@ -29,8 +35,8 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
 )
 from paxiom.model_check.explore.engine.kernel.maps import (
     DUPLICATING,
-    ENOUGH,
     FIFO,
+    FITS,
     FULL_SCRATCH,
     NONE,
     SIZE_LONGEST,
@@ -49,9 +55,10 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 
 @inner
 def deliverable(c, delivery, start, at):
-    """Whether the envelope at ``at`` can come next: no copy of the last, or head of its queue.
+    """Whether the event at ``at`` is enabled, in the inbox that begins at ``start``.
 
-    So can the node's own events, for which ``at`` is before the first envelope.
+    Local events always are. On a FIFO network, only the head of each queue is; otherwise only the
+    first of equal envelopes, because the others have the same outcomes.
     """
     if at <= start:
         return True
@@ -62,21 +69,21 @@ def deliverable(c, delivery, start, at):
 
 @inner
 def event_key(c, g, start, at):
-    """Return the key of the outcomes of an envelope, or of the node's own events."""
+    """Return the key in ``c.outcome_map`` of the event at ``at`` of component ``g``."""
     event = LOCAL_EVENTS if at < start else uint64(c.pool[at])
     return make_key(c.local[g], event)
 
 
 @inner
 def inbox_after(c, slots, delivery, g, at, outcome, scratch):
-    """Write the inbox of ``g`` after an outcome of the event at ``at``; return its length.
+    """Compute the inbox of ``g`` after an outcome of the event at ``at``; return its length.
 
-    It includes what the node sends itself.
+    scratch: uint32[n], receives the inbox, including messages that the node sends to itself.
     """
-    box, info = c.inbox[g], c.outcomes[outcome + 1]
+    inbox, info = c.inbox[g], c.outcomes[outcome + 1]
     stays = delivery == DUPLICATING and not flags_of(info) & LOST
     length = 0
-    for k in range(int64(c.inbox_at[box]), int64(c.inbox_at[box + 1])):
+    for k in range(int64(c.inbox_at[inbox]), int64(c.inbox_at[inbox + 1])):
         if k != at or stays:
             scratch[length] = c.pool[k]
             length += 1
@@ -85,7 +92,10 @@ def inbox_after(c, slots, delivery, g, at, outcome, scratch):
 
 @inner
 def add_own(c, slots, delivery, g, outcome, scratch, length):
-    """Add what the node sends itself to its inbox ``scratch[:length]``; return the new length."""
+    """Add the messages that a node sends to itself to its inbox; return the new length.
+
+    scratch: uint32[n], with the inbox in ``scratch[:length]``; mutated.
+    """
     info = c.outcomes[outcome + 1]
     for k in range(int64(operation_count(info))):
         word = c.outcomes[outcome + 2 + k]
@@ -96,7 +106,10 @@ def add_own(c, slots, delivery, g, outcome, scratch, length):
 
 @inner
 def add_messages(c, delivery, words, length, operation):
-    """Add the envelopes of an operation to the inbox ``words[:length]``; return the new length."""
+    """Add the envelopes of an operation to an inbox; return the new length.
+
+    words: uint32[n], with the inbox in ``words[:length]``; mutated.
+    """
     for k in range(int64(c.operation_at[operation]), int64(c.operation_at[operation + 1])):
         length = add_message(c, delivery, words, length, c.operation_pool[k])
     return length
@@ -104,7 +117,10 @@ def add_messages(c, delivery, words, length, operation):
 
 @inner
 def add_message(c, delivery, words, length, envelope):
-    """Put an envelope into its place in the inbox ``words[:length]``; return the new length."""
+    """Insert an envelope into an inbox, in canonical order; return the new length.
+
+    words: uint32[n], with the inbox in ``words[:length]``; mutated.
+    """
     at = length
     if delivery == FIFO:
         while at > 0 and c.source[words[at - 1]] > c.source[envelope]:
@@ -121,8 +137,13 @@ def add_message(c, delivery, words, length, envelope):
 
 
 @inner
-def forget(c, local, words, length):
-    """Drop the messages that cannot affect a node in this state, now or later."""
+def drop_dead_messages(c, local, words, length):
+    """Remove the messages that are dead in local state ``local``; return the new length.
+
+    words: uint32[n], with the inbox in ``words[:length]``; mutated.
+
+    Sets ELIMINATED in ``c.outcomes`` for each message removed.
+    """
     kept = 0
     for k in range(length):
         first = find(c.outcome_map, make_key(local, words[k]))
@@ -135,12 +156,16 @@ def forget(c, local, words, length):
 
 
 @entry(Components, int, int, int, U32, U64, U32)
-def find_missing_outcomes(c, slots, delivery, forgetful, wanted, missing, scratch):
-    """List what steps of the ``wanted`` components need from Python; return how many.
+def find_missing_outcomes(c, slots, delivery, drop_dead, wanted, missing, scratch):
+    """List the handler-cache misses that prevent building some components; return their number.
 
-    Each is a key of the outcomes, local << 32 | envelope. To forget messages takes those of what
-    the steps lead to, as far as there is room: ask again until there are none. They are SPECULATIVE_MISS if
-    a budget may refuse the step.
+    wanted: uint32[components], the components g.
+    missing: uint64[m], receives the keys (local state, event).
+    scratch: uint32[n], scratch space for one inbox; overwritten.
+
+    Dead-message elimination also needs the outcome of each message in each successor. Such a key
+    has SPECULATIVE_MISS set if the budgets may disable the step. Returns early when ``missing`` is
+    nearly full, so call it until it returns 0.
     """
     count = 0
     for g in wanted:
@@ -153,14 +178,14 @@ def find_missing_outcomes(c, slots, delivery, forgetful, wanted, missing, scratc
             if first == ~ZERO or c.outcomes[first] & SPECULATIVE:
                 missing[count] = key
                 count += 1
-            elif forgetful:
+            elif drop_dead:
                 outcome = int64(first) + 1
                 for _ in range(int64(outcome_count(c.outcomes[first]))):
                     local, info = c.outcomes[outcome], c.outcomes[outcome + 1]
                     if not flags_of(info) & (PRUNED | RAISED):
                         length = inbox_after(c, slots, delivery, int64(g), at, outcome, scratch)
-                        unsure = has_cost(slots, c.outcomes, outcome)
-                        count = find_unknown(c, local, scratch, length, unsure, missing, count)
+                        speculative = has_cost(slots, c.outcomes, outcome)
+                        count = add_misses(c, local, scratch, length, speculative, missing, count)
                     outcome += int64(record_size(info))
             if count + scratch.shape[0] > missing.shape[0]:
                 return count
@@ -169,39 +194,50 @@ def find_missing_outcomes(c, slots, delivery, forgetful, wanted, missing, scratc
 
 @entry(Components, U64, U64)
 def find_missing_arrivals(c, keys, missing):
-    """List what operations ``keys`` need from Python to forget messages; return how many."""
+    """List the cache misses that prevent deciding whether new messages are dead; return how many.
+
+    keys: uint64[operations], the keys (g, operation) that add the messages.
+    missing: uint64[m], receives the keys (local state, envelope); one place per message.
+    """
     count = 0
     for key in keys:
         operation = int64(key_low(key))
         first, last = int64(c.operation_at[operation]), int64(c.operation_at[operation + 1])
         local = c.local[key_high(key)]
         sent = c.operation_pool[first:last]
-        count = find_unknown(c, local, sent, last - first, False, missing, count)  # noqa: FBT003
+        count = add_misses(c, local, sent, last - first, False, missing, count)  # noqa: FBT003
     return count
 
 
 @inner
 def has_cost(slots, words, at):
-    """Whether a budget may refuse the step that is described at ``words[at]``."""
+    """Whether the record at ``words[at]`` charges the budgets, which may disable it.
+
+    words: uint32[n], either ``c.outcomes`` or ``c.transitions``.
+    """
     costs = operation_count(words[at + 1]) and int64(operation_slot(words[at + 2])) == slots - 1
     return bool(costs)
 
 
 @inner
-def find_unknown(c, local, words, length, unsure, missing, count):
-    """Add the events of ``words[:length]`` whose outcomes are not known to ``missing``."""
+def add_misses(c, local, words, length, speculative, missing, count):
+    """Report the envelopes without a cached outcome in ``local``; return the new ``count``.
+
+    words: uint32[n], with the envelopes in ``words[:length]``.
+    missing: uint64[m], keys; appended to from index ``count``.
+    """
     for k in range(length):
         key = make_key(local, words[k])
         first = find(c.outcome_map, key)
-        if first == ~ZERO or (c.outcomes[first] & SPECULATIVE and not unsure):
-            missing[count] = key | SPECULATIVE_MISS if unsure else key
+        if first == ~ZERO or (c.outcomes[first] & SPECULATIVE and not speculative):
+            missing[count] = key | SPECULATIVE_MISS if speculative else key
             count += 1
     return count
 
 
 @inner
 def count_words(c, first):
-    """Return how many outcomes start at ``first``, the words of their rows, and messages sent."""
+    """Count the records after the header at ``first``, their words, and the messages they send."""
     count, sent = int64(outcome_count(c.outcomes[first])), int64(0)
     at = int64(first) + 1
     for _ in range(count):
@@ -214,80 +250,101 @@ def count_words(c, first):
 
 
 @inner
-def write_steps(c, slots, delivery, capacity, forgetful, overwriting, g, at, first, scratch):
-    """Append the outcomes that start at ``first``, of the event at ``at``, as rows of ``g``."""
-    outcome, row = int64(first) + 1, int64(c.sizes[SIZE_TRANSITIONS])
+def write_steps(c, slots, delivery, capacity, drop_dead, overwriting, g, at, first, scratch):
+    """Append the outcomes of the event at ``at`` to ``c.transitions``, as steps of ``g``.
+
+    scratch: uint32[n], scratch space for one inbox; overwritten.
+
+    Also mutates ``c`` by interning the successors and marking eliminated messages.
+    """
+    outcome, record = int64(first) + 1, int64(c.sizes[SIZE_TRANSITIONS])
     for _ in range(int64(outcome_count(c.outcomes[first]))):
         local, info = c.outcomes[outcome], c.outcomes[outcome + 1]
         if overwriting and flags_of(info) & LOST:
             outcome += int64(record_size(info))
             continue
-        after = local  # if it is cut off: the number of the bound
+        after = local  # in a pruned record, the number of the bound
         if not flags_of(info) & (PRUNED | RAISED):
             length = inbox_after(c, slots, delivery, g, at, outcome, scratch)
-            if forgetful:
-                length = forget(c, local, scratch, length)
+            if drop_dead:
+                length = drop_dead_messages(c, local, scratch, length)
             if overwriting and length > capacity and at < int64(c.inbox_at[c.inbox[g]]):
                 length = add_own(c, slots, delivery, g, outcome, scratch, 0)
                 info |= make_info(0, OVERWRITES_OWN, 0)
             if length > capacity:
                 after, info = NONE, info | make_info(0, PRUNED, 0)
             else:
-                box = intern_inbox(c, scratch, length)
-                after = intern_component(c, slots, g % slots, local, box)
+                inbox = intern_inbox(c, scratch, length)
+                after = intern_component(c, slots, g % slots, local, inbox)
         written = 0
         for k in range(int64(operation_count(info))):
             word = c.outcomes[outcome + 2 + k]
             if int64(operation_slot(word)) != g % slots:
-                c.transitions[row + 2 + written] = word
+                c.transitions[record + 2 + written] = word
                 written += 1
         if overwriting:
             own = int64(flags_of(info) & OVERWRITES_OWN != 0)
             c.sizes[SIZE_LONGEST] = max(c.sizes[SIZE_LONGEST], 1 + own + written)
-        c.transitions[row] = after
-        c.transitions[row + 1] = make_info(action_of(info), flags_of(info), written)
+        c.transitions[record] = after
+        c.transitions[record + 1] = make_info(action_of(info), flags_of(info), written)
         outcome += int64(record_size(info))
-        row += 2 + written
-    c.sizes[SIZE_TRANSITIONS] = row
+        record += 2 + written
+    c.sizes[SIZE_TRANSITIONS] = record
 
 
 @entry(Components, int, int, int, int, int, U32, int, U32)
-def build_steps(c, slots, delivery, capacity, forgetful, overwriting, wanted, begin, scratch):
-    """Build the steps of ``wanted[begin:]``; return how far it got and what is short of room."""
+def build_steps(c, slots, delivery, capacity, drop_dead, overwriting, wanted, begin, scratch):
+    """Build the single steps of some components, whose outcomes must be cached.
+
+    wanted: uint32[components], the components g; those before ``begin`` are skipped.
+    scratch: uint32[n], scratch space for one inbox; overwritten.
+
+    Mutates ``c``: appends to ``transitions``, sets ``step_at`` and interns the successors. Returns
+    the position at which to resume, and FITS or the code of the array to enlarge.
+    """
     for position in range(begin, wanted.shape[0]):
         g = int64(wanted[position])
         if c.step_at[g] != NONE:
             continue
         start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
-        fresh, row_words, most = 0, 0, 0
+        components, record_words, max_length = 0, 0, 0
         for at in range(start - 1, end):
             if deliverable(c, delivery, start, at):
                 first = find(c.outcome_map, event_key(c, g, start, at))
                 count, words, sent = count_words(c, first)
-                fresh += count
-                row_words += words
-                most = max(most, end - start + sent)
-        if most > scratch.shape[0]:
+                components += count
+                record_words += words
+                max_length = max(max_length, end - start + sent)
+        if max_length > scratch.shape[0]:
             return position, FULL_SCRATCH
-        short = full_table(c, slots, g % slots, fresh, fresh * most, row_words + 1)
-        if short != ENOUGH:
-            return position, short
-        begun = c.sizes[SIZE_TRANSITIONS]
+        full = full_table(
+            c, slots, g % slots, components, components * max_length, record_words + 1
+        )
+        if full != FITS:
+            return position, full
+        head = c.sizes[SIZE_TRANSITIONS]
         c.sizes[SIZE_TRANSITIONS] += 1
         for at in range(start - 1, end):
             if deliverable(c, delivery, start, at):
                 first = find(c.outcome_map, event_key(c, g, start, at))
                 write_steps(
-                    c, slots, delivery, capacity, forgetful, overwriting, g, at, first, scratch
+                    c, slots, delivery, capacity, drop_dead, overwriting, g, at, first, scratch
                 )
-        c.transitions[begun] = c.sizes[SIZE_TRANSITIONS]
-        c.step_at[g] = begun
-    return wanted.shape[0], ENOUGH
+        c.transitions[head] = c.sizes[SIZE_TRANSITIONS]
+        c.step_at[g] = head
+    return wanted.shape[0], FITS
 
 
 @entry(Components, int, int, int, int, int, U64, int, U32)
-def apply_operations(c, slots, delivery, capacity, forgetful, overwriting, keys, begin, scratch):
-    """Carry out operations ``keys[begin:]`` (g << 32 | operation) on components of nodes."""
+def apply_operations(c, slots, delivery, capacity, drop_dead, overwriting, keys, begin, scratch):
+    """Compute the results of operations that add messages to inboxes.
+
+    keys: uint64[operations], the keys (g, operation); those before ``begin`` are skipped.
+    scratch: uint32[n], scratch space for one inbox; overwritten.
+
+    Mutates ``c``: stores the results and interns the new components. Returns the position at which
+    to resume, and FITS or the code of the array to enlarge.
+    """
     for position in range(begin, keys.shape[0]):
         key = keys[position]
         g = int64(key_high(key))
@@ -296,14 +353,14 @@ def apply_operations(c, slots, delivery, capacity, forgetful, overwriting, keys,
         length = end - start + int64(c.operation_at[operation + 1] - c.operation_at[operation])
         if length > scratch.shape[0]:
             return position, FULL_SCRATCH
-        short = full_table(c, slots, g % slots, 1, length, 0)
-        if short != ENOUGH:
-            return position, short
+        full = full_table(c, slots, g % slots, 1, length, 0)
+        if full != FITS:
+            return position, full
         for k in range(start, end):
             scratch[k - start] = c.pool[k]
         length = add_messages(c, delivery, scratch, end - start, operation)
-        if forgetful:
-            length = forget(c, c.local[g], scratch, length)
+        if drop_dead:
+            length = drop_dead_messages(c, c.local[g], scratch, length)
         flags = uint32(0)
         if overwriting and length > capacity:
             flags = OVERWRITES
@@ -311,9 +368,9 @@ def apply_operations(c, slots, delivery, capacity, forgetful, overwriting, keys,
         if length > capacity:
             result = make_result(0, PRUNED)
         else:
-            box = intern_inbox(c, scratch, length)
-            result = make_result(intern_component(c, slots, g % slots, c.local[g], box), flags)
-        short = put_result(c, g, operation, result)
-        if short != ENOUGH:
-            return position, short
-    return keys.shape[0], ENOUGH
+            inbox = intern_inbox(c, scratch, length)
+            result = make_result(intern_component(c, slots, g % slots, c.local[g], inbox), flags)
+        full = put_result(c, g, operation, result)
+        if full != FITS:
+            return position, full
+    return keys.shape[0], FITS

@@ -1,13 +1,13 @@
-"""The visited set of a shard: a hash table that needs a few bytes for a state, and is exact.
+"""The visited set of one shard: an exact hash table with a few bytes per state.
 
-A state is told from others by where it lies (Cleary, "Compact Hash Tables Using Bidirectional
-Linear Probing", IEEE Transactions on Computers 33(9), 1984). A bijection scatters the bits of its
-first word. The upper bits of the number that comes out name a *bucket*, and only what they leave
-open is stored, with the distance to the bucket where there was room: the *mark*. Further words are
-stored as they are.
+It uses compact hashing (Cleary, "Compact Hash Tables Using Bidirectional Linear Probing", IEEE
+Transactions on Computers 33(9), 1984). A bijection permutes the first word of a state into a *key*.
+The key's high bits select the home *bucket*, so only the *remainder* is stored, together with the
+entry's distance from its home bucket. Further words are stored verbatim.
 
-The lowest bits of the first word are left out: given all others, the shard tells them. Entries take
-as many bits as they need, so that a line of the cache holds as many as it can.
+The lowest bits of the first word are omitted, because the shard and the other bits determine them.
+Entries are bit-packed to fit as many as possible into a cache line. In this module, ``bucket`` is a
+byte offset unless stated otherwise, and ``place`` is a position within a bucket.
 """
 
 from typing import Any
@@ -32,31 +32,35 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 )
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARD_BITS, SHARDS, prefetch
 
-NOTICED = uint64(1 << 63)  # in the first word of a successor: properties may see the difference
-EIGHTH, SEVEN = uint64(3), uint64(7)  # bits as a power of two in a byte, and their mask
+VISIBLE_BIT = uint64(1 << 63)  # in a successor's first word: its observation may be new
+BYTE_SHIFT, BIT_MASK = uint64(3), uint64(7)  # split a bit offset into byte and bit
 ODD, ALSO_ODD = uint64(0x9E3779B97F4A7C15), uint64(0xC4CEB9FE1A85EC53)
-DISTANCE_BITS, FARTHEST = uint64(4), uint64(15)  # a mark has 1 + its distance; 0 is free
+DISTANCE_BITS, DISTANCE_MASK = uint64(4), uint64(15)  # holds 1 + distance; 0 if empty
 
-# A bucket has the lower halves of its marks side by side, so that all are compared at once, and
-# then the *tail* of each: the upper half, as far as it is needed, and the further words. The form
-# of a table: how many bits are scattered; how many buckets there are, and the power of two below
-# that; bytes from one to the next; marks in a bucket; bits of a tail, of the upper half of a mark,
-# and of each further word.
-BITS, BUCKETS, LEVEL, STRIDE, MARKS, TAIL, UPPER = range(7)
-LANES, HALF = 16, 4  # marks that are compared at once; bytes of half a mark
-MOST_BITS = 57  # in a part of a tail: eight bytes then hold it, whatever bit it begins at
+# A bucket holds the low halves of its remainders side by side, for one SIMD comparison. They are
+# followed by the *tail* of each entry: the used bits of the high half, and the further words.
+#
+# A table's geometry holds, at these indices: the bits of a key; the number of buckets; its log2,
+# rounded down; the bytes per bucket; the entries per bucket; the bits of a tail; and the bits of a
+# remainder's high half. The bits of each further word follow.
+BITS, BUCKETS, LEVEL, STRIDE, PER_BUCKET, TAIL, UPPER = range(7)
+LANES, HALF = 16, 4  # remainders per SIMD comparison; bytes in half a remainder
+MAX_FIELD_BITS = 57  # so that one 64-bit load covers a field at any bit offset
 FIRST_LANE = ir.Constant(ir.IntType(32), 0)
 
 
 def _pointer(context: Any, builder: Any, signature: Any, arguments: Any, kind: Any) -> Any:
-    """Return a pointer to ``array[index]``, the first arguments, as one to another type."""
+    """Return the address of ``array[index]``, the first two arguments, as a pointer to ``kind``."""
     view = arrayobj.make_array(signature.args[0])(context, builder, arguments[0])
     return builder.bitcast(builder.gep(view.data, [arguments[1]]), kind.as_pointer())
 
 
 @intrinsic
 def load(typing_context: Any, array: Any, index: Any) -> Any:  # noqa: ARG001 - Numba's protocol
-    """Return the eight bytes from ``array[index]`` on."""
+    """Return the unaligned 64-bit word at a byte offset.
+
+    array: uint8[n].
+    """
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         place = _pointer(context, builder, signature, arguments, ir.IntType(64))
@@ -67,7 +71,10 @@ def load(typing_context: Any, array: Any, index: Any) -> Any:  # noqa: ARG001 - 
 
 @intrinsic
 def save(typing_context: Any, array: Any, index: Any, value: Any) -> Any:  # noqa: ARG001
-    """Set the eight bytes from ``array[index]`` on."""
+    """Write an unaligned 64-bit word at a byte offset.
+
+    array: uint8[n], mutated.
+    """
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         place = _pointer(context, builder, signature, arguments, ir.IntType(64))
@@ -79,7 +86,10 @@ def save(typing_context: Any, array: Any, index: Any, value: Any) -> Any:  # noq
 
 @intrinsic
 def equal(typing_context: Any, array: Any, index: Any, half: Any) -> Any:  # noqa: ARG001
-    """Compare numbers of four bytes, from ``array[index]`` on, with one; return a bit for each."""
+    """Compare LANES 32-bit words at a byte offset with ``half``; return a bit mask of the matches.
+
+    array: uint8[n].
+    """
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         kind = ir.VectorType(ir.IntType(32), LANES)
@@ -95,7 +105,7 @@ def equal(typing_context: Any, array: Any, index: Any, half: Any) -> Any:  # noq
 
 @intrinsic
 def lowest(typing_context: Any, bits: Any) -> Any:  # noqa: ARG001
-    """Return the position of the lowest bit that is set."""
+    """Return the position of the lowest set bit."""
 
     def generate(_: Any, builder: Any, __: Any, arguments: Any) -> Any:
         return builder.cttz(arguments[0], ir.IntType(1)(1))
@@ -104,248 +114,341 @@ def lowest(typing_context: Any, bits: Any) -> Any:  # noqa: ARG001
 
 
 @inlined
-def part_of(table, bit, size):
-    """Return so many bits of a table, from one of them on."""
-    return (load(table, bit >> EIGHTH) >> (bit & SEVEN)) & ((ONE << size) - ONE)
+def read_bits(table, bit, size):
+    """Return the field of ``size`` bits at offset ``bit``.
+
+    table: uint8[bytes], the hash table.
+    """
+    return (load(table, bit >> BYTE_SHIFT) >> (bit & BIT_MASK)) & ((ONE << size) - ONE)
 
 
 @inlined
-def exchange_part(table, bit, size, value):
-    """Set so many bits of a table, and return what they were."""
-    there, shift = load(table, bit >> EIGHTH), bit & SEVEN
+def swap_bits(table, bit, size, value):
+    """Replace the field of ``size`` bits at offset ``bit``; return its old value.
+
+    table: uint8[bytes], the hash table; mutated.
+    """
+    there, shift = load(table, bit >> BYTE_SHIFT), bit & BIT_MASK
     before = (there >> shift) & ((ONE << size) - ONE)
-    save(table, bit >> EIGHTH, there ^ ((before ^ value) << shift))
+    save(table, bit >> BYTE_SHIFT, there ^ ((before ^ value) << shift))
     return before
 
 
 @inlined
-def tail_at(form, bucket, place):
-    """Return the first bit of the tail at a place of the bucket that begins at a byte."""
-    return ((bucket + form[MARKS] * uint64(HALF)) << EIGHTH) + place * form[TAIL]
+def tail_at(geometry, bucket, place):
+    """Return the bit offset of an entry's tail.
+
+    geometry: uint64[6 + width], the table's dimensions.
+    """
+    return ((bucket + geometry[PER_BUCKET] * uint64(HALF)) << BYTE_SHIFT) + place * geometry[TAIL]
 
 
 @inner
-def scattered(words, at, width, bits):
-    """Return what the table goes by: the first word without its lowest bits, scattered."""
+def permuted_key(words, at, width, bits):
+    """Return the key of a state: a bijective hash of ``bits`` bits of its first word.
+
+    words: uint64[n], with the state in ``words[at : at + width]``.
+    """
     mask, half = (ONE << bits) - ONE, (bits + ONE) >> ONE
-    x = (words[at] & ~NOTICED) >> uint64(SHARD_BITS)
+    x = (words[at] & ~VISIBLE_BIT) >> uint64(SHARD_BITS)
     if width > 1:
         others = ZERO
         for k in range(1, width):
             others = mix(others ^ words[at + uint64(k)]) + ONE
         x ^= others & mask
-    x = ((x ^ (x >> half)) * ODD) & mask  # each of these steps can be undone
+    x = ((x ^ (x >> half)) * ODD) & mask  # each step is invertible
     x = ((x ^ (x >> half)) * ALSO_ODD) & mask
     return x ^ (x >> half)
 
 
 @inlined
-def parts_of(form):
-    """Return how many bits are below the 32 highest, and how many zeros fill them up."""
-    bits = form[BITS]
+def key_split(geometry):
+    """Return how many bits of a key lie below its top 32, and how many zeros pad it to 32 bits.
+
+    geometry: uint64[6 + width], the table's dimensions.
+    """
+    bits = geometry[BITS]
     return (bits - WORD, ZERO) if bits > WORD else (ZERO, WORD - bits)
 
 
 @inlined
-def place_of(key, form):
-    """Return where the bucket of a scattered number begins, and its mark there.
+def locate(key, geometry):
+    """Return the home bucket of a key, and its remainder at distance 0.
 
-    The bucket is the upper half of the product of its 32 highest bits with the number of buckets.
-    Within a bucket, the lower halves are at least that number apart.
+    The key's top 32 bits are multiplied by the number of buckets. The product's high half selects
+    the bucket. Within a bucket, low halves differ by at least the number of buckets, so their
+    lowest LEVEL bits can be dropped.
+
+    geometry: uint64[6 + width], the table's dimensions.
     """
-    low, zeros = parts_of(form)
-    product = (key >> low << zeros) * form[BUCKETS]
-    apart = (product & LOW) >> (form[LEVEL] + zeros)
-    remainder = (apart << low) | (key & ((ONE << low) - ONE))
-    return (product >> WORD) * form[STRIDE], (remainder << DISTANCE_BITS) + ONE
+    low, zeros = key_split(geometry)
+    product = (key >> low << zeros) * geometry[BUCKETS]
+    offset = (product & LOW) >> (geometry[LEVEL] + zeros)
+    key_bits = (offset << low) | (key & ((ONE << low) - ONE))
+    return (product >> WORD) * geometry[STRIDE], (key_bits << DISTANCE_BITS) + ONE
 
 
 @inlined
-def key_of(bucket, mark, form):
-    """Return the scattered number of an entry from the number of its bucket and its mark."""
-    low, zeros = parts_of(form)
-    distance, remainder = (mark & FARTHEST) - ONE, mark >> DISTANCE_BITS
-    home = bucket - distance if bucket >= distance else bucket + form[BUCKETS] - distance
-    next_half = ((remainder >> low) + ONE) << (form[LEVEL] + zeros)
-    highest = ((home << WORD) + next_half - ONE) // form[BUCKETS]
-    return (highest >> zeros << low) | (remainder & ((ONE << low) - ONE))
+def key_of(bucket, remainder, geometry):
+    """Invert :func:`locate`: return an entry's key, given its bucket's number and its remainder.
+
+    geometry: uint64[6 + width], the table's dimensions.
+    """
+    low, zeros = key_split(geometry)
+    distance, key_bits = (remainder & DISTANCE_MASK) - ONE, remainder >> DISTANCE_BITS
+    home = bucket - distance if bucket >= distance else bucket + geometry[BUCKETS] - distance
+    next_half = ((key_bits >> low) + ONE) << (geometry[LEVEL] + zeros)
+    highest = ((home << WORD) + next_half - ONE) // geometry[BUCKETS]
+    return (highest >> zeros << low) | (key_bits & ((ONE << low) - ONE))
 
 
 @inlined
-def has_tail(table, form, bit, mark, words, state, width):
-    """Whether a tail is that of a state with this mark."""
-    if part_of(table, bit, form[UPPER]) != mark >> WORD:
+def has_tail(table, geometry, bit, remainder, words, state, width):
+    """Whether the tail at offset ``bit`` matches a state and its remainder.
+
+    table: uint8[bytes], the hash table.
+    geometry: uint64[6 + width], its dimensions.
+    words: uint64[n], with the state in ``words[state : state + width]``.
+    """
+    if read_bits(table, bit, geometry[UPPER]) != remainder >> WORD:
         return False
     for k in range(1, width):
-        bit += form[UPPER + k - 1]
-        if part_of(table, bit, form[UPPER + k]) != words[state + uint64(k)]:
+        bit += geometry[UPPER + k - 1]
+        if read_bits(table, bit, geometry[UPPER + k]) != words[state + uint64(k)]:
             return False
     return True
 
 
 @inlined
-def exchange(table, form, bucket, place, carried, width):
-    """Exchange an entry, or a free place, for the one that is ``carried``: a mark, and words."""
-    at, mark, bit = bucket + place * uint64(HALF), carried[0], tail_at(form, bucket, place)
+def swap_entry(table, geometry, bucket, place, carried, width):
+    """Swap the entry at a place, which may be empty, with ``carried``.
+
+    table: uint8[bytes], the hash table; mutated.
+    geometry: uint64[6 + width], its dimensions.
+    carried: uint64[width], a remainder and the state's further words; mutated.
+    """
+    at, remainder, bit = bucket + place * uint64(HALF), carried[0], tail_at(geometry, bucket, place)
     there = load(table, at)
-    save(table, at, (there & ~LOW) | (mark & LOW))
-    upper = exchange_part(table, bit, form[UPPER], mark >> WORD)
+    save(table, at, (there & ~LOW) | (remainder & LOW))
+    upper = swap_bits(table, bit, geometry[UPPER], remainder >> WORD)
     carried[0] = (there & LOW) | (upper << WORD)
     for k in range(1, width):
-        bit += form[UPPER + k - 1]
-        carried[k] = exchange_part(table, bit, form[UPPER + k], carried[k])
+        bit += geometry[UPPER + k - 1]
+        carried[k] = swap_bits(table, bit, geometry[UPPER + k], carried[k])
 
 
 @inlined
-def read(table, form, bucket, place, entry, width):
-    """Read an entry: a mark, which is 0 if the place is free, and words."""
-    bit = tail_at(form, bucket, place)
+def read(table, geometry, bucket, place, entry, width):
+    """Read the entry at a place.
+
+    table: uint8[bytes], the hash table.
+    geometry: uint64[6 + width], its dimensions.
+    entry: uint64[width], receives the remainder (0 if the place is empty) and the further words.
+    """
+    bit = tail_at(geometry, bucket, place)
     entry[0] = load(table, bucket + place * uint64(HALF)) & LOW
-    entry[0] |= part_of(table, bit, form[UPPER]) << WORD
+    entry[0] |= read_bits(table, bit, geometry[UPPER]) << WORD
     for k in range(1, width):
-        bit += form[UPPER + k - 1]
-        entry[k] = part_of(table, bit, form[UPPER + k])
+        bit += geometry[UPPER + k - 1]
+        entry[k] = read_bits(table, bit, geometry[UPPER + k])
 
 
-KNOWN, NEW, CROWDED = 0, 1, 2
+PRESENT, NEW, OVERFLOW = 0, 1, 2
 
 
 @inlined
-def enter(table, form, bucket, mark, words, state, width, carried):
-    """Enter a state into a bucket, which is given by where it begins, unless it is there."""
-    all_marks = (ONE << form[MARKS]) - ONE
-    found = equal(table, bucket, mark) & all_marks
+def insert_state(table, geometry, bucket, remainder, words, state, width, carried):
+    """Insert a state unless it is present; return PRESENT, NEW or OVERFLOW.
+
+    table: uint8[bytes], the hash table; mutated.
+    geometry: uint64[6 + width], its dimensions.
+    words: uint64[n], with the state in ``words[state : state + width]``.
+    carried: uint64[width], scratch; overwritten.
+    """
+    lanes = (ONE << geometry[PER_BUCKET]) - ONE
+    found = equal(table, bucket, remainder) & lanes
     while found:
         place = lowest(found)
-        if has_tail(table, form, tail_at(form, bucket, place), mark, words, state, width):
-            return KNOWN
+        if has_tail(
+            table, geometry, tail_at(geometry, bucket, place), remainder, words, state, width
+        ):
+            return PRESENT
         found &= found - ONE
-    return enter_new(table, form, bucket, mark, words, state, width, carried)
+    return insert_new(table, geometry, bucket, remainder, words, state, width, carried)
 
 
 @inlined
-def enter_new(table, form, bucket, mark, words, state, width, carried):
-    """Enter a state that is not in its bucket."""
-    free = equal(table, bucket, ZERO) & ((ONE << form[MARKS]) - ONE)
+def insert_new(table, geometry, bucket, remainder, words, state, width, carried):
+    """Insert a state that is not in its home bucket; return PRESENT, NEW or OVERFLOW.
+
+    table: uint8[bytes], the hash table; mutated.
+    geometry: uint64[6 + width], its dimensions.
+    words: uint64[n], with the state in ``words[state : state + width]``.
+    carried: uint64[width], scratch; overwritten.
+    """
+    free = equal(table, bucket, ZERO) & ((ONE << geometry[PER_BUCKET]) - ONE)
     if not free:
-        return enter_later(table, form, bucket, mark, words, state, width, carried)
-    carried[0] = mark
+        return insert_displaced(table, geometry, bucket, remainder, words, state, width, carried)
+    carried[0] = remainder
     for k in range(1, width):
         carried[k] = words[state + uint64(k)]
-    exchange(table, form, bucket, lowest(free), carried, width)
+    swap_entry(table, geometry, bucket, lowest(free), carried, width)
     return NEW
 
 
 @inner
-def enter_later(table, form, bucket, mark, words, state, width, carried):
-    """Enter a state whose bucket is full of others.
+def insert_displaced(table, geometry, bucket, remainder, words, state, width, carried):
+    """Insert a state whose home bucket is full; return PRESENT, NEW or OVERFLOW.
 
-    It goes into the next one with room, or there takes the place of an entry that is nearer to its
-    own bucket, which moves on (Celis, "Robin Hood Hashing", 1986). So all stay near. If there is no
-    room nearby, the table must be made anew.
+    It takes the next empty place, or displaces an entry that is closer to its own home bucket
+    (Celis, "Robin Hood Hashing", 1986). OVERFLOW means that the maximum distance was exceeded: an
+    entry may then have been lost, and the table must be rebuilt.
+
+    table: uint8[bytes], the hash table; mutated.
+    geometry: uint64[6 + width], its dimensions.
+    words: uint64[n], with the state in ``words[state : state + width]``.
+    carried: uint64[width], scratch; overwritten.
     """
-    is_new, farthest = False, min(FARTHEST, form[BUCKETS])
-    while mark & FARTHEST < farthest:
-        mark += ONE
-        bucket += form[STRIDE]
-        if bucket == form[BUCKETS] * form[STRIDE]:
+    is_new, max_distance = False, min(DISTANCE_MASK, geometry[BUCKETS])
+    while remainder & DISTANCE_MASK < max_distance:
+        remainder += ONE
+        bucket += geometry[STRIDE]
+        if bucket == geometry[BUCKETS] * geometry[STRIDE]:
             bucket = ZERO
-        place, least = form[MARKS], mark & FARTHEST
-        for k in range(int64(form[MARKS])):
+        place, least = geometry[PER_BUCKET], remainder & DISTANCE_MASK
+        for k in range(int64(geometry[PER_BUCKET])):
             there = load(table, bucket + uint64(k * HALF)) & LOW
-            if not is_new and there == mark & LOW:
-                bit = tail_at(form, bucket, uint64(k))
-                if has_tail(table, form, bit, mark, words, state, width):
-                    return KNOWN
-            if there & FARTHEST < least:
-                place, least = uint64(k), there & FARTHEST
-        if place < form[MARKS]:
+            if not is_new and there == remainder & LOW:
+                bit = tail_at(geometry, bucket, uint64(k))
+                if has_tail(table, geometry, bit, remainder, words, state, width):
+                    return PRESENT
+            if there & DISTANCE_MASK < least:
+                place, least = uint64(k), there & DISTANCE_MASK
+        if place < geometry[PER_BUCKET]:
             if not is_new:
                 for k in range(1, width):
                     carried[k] = words[state + uint64(k)]
                 is_new = True
-            carried[0] = mark
-            exchange(table, form, bucket, place, carried, width)
-            mark = carried[0]
-            if mark == ZERO:
+            carried[0] = remainder
+            swap_entry(table, geometry, bucket, place, carried, width)
+            remainder = carried[0]
+            if remainder == ZERO:
                 return NEW
-    return CROWDED
+    return OVERFLOW
 
 
 @entry(U64, U64Matrix, int, int, U64, U8, U64, U64, int, int, I64, int, nogil=True)
-def insert(out, filled, target, width, words, table, form, scratch, count, most, noticed, seen):
-    """Insert the successors for shard ``target``.
+def insert(
+    out,
+    filled,
+    target,
+    width,
+    words,
+    table,
+    geometry,
+    scratch,
+    count,
+    max_states,
+    visible,
+    visible_count,
+):
+    """Insert the successors that all shards generated for shard ``target``.
 
-    Returns the number of states, that of noticed ones, and whether all are inserted: else there are
-    ``most`` states, or they are crowded. A second call then goes on.
+    out: uint64[SHARDS * SHARDS * stride], a buffer of packed states per (origin, target).
+    filled: uint64[SHARDS, SHARDS], the states in each buffer; column ``target`` is reset when done.
+    words: uint64[max_states * width], the shard's states; appended to from state ``count``.
+    table: uint8[bytes], the hash table; mutated.
+    geometry: uint64[6 + width], its dimensions.
+    scratch: uint64[2 * BATCH + width], overwritten.
+    visible: int64[n], the new states that have VISIBLE_BIT; appended to from ``visible_count``.
+
+    Returns the new ``count`` and ``visible_count``, and whether it is done. It stops early at
+    ``max_states`` or when the table overflows; the caller must then enlarge it and call again.
     """
     wide = uint64(width)
-    room = uint64(out.shape[0]) // uint64(SHARDS * SHARDS)
-    count, most, seen = uint64(count), uint64(most), uint64(seen)
+    stride = uint64(out.shape[0]) // uint64(SHARDS * SHARDS)
+    count, max_states, visible_count = uint64(count), uint64(max_states), uint64(visible_count)
     carried = scratch[2 * BATCH :]
     for origin in range(SHARDS):
-        start = uint64(origin * SHARDS + target) * room
+        start = uint64(origin * SHARDS + target) * stride
         stop = start + filled[origin, target] * wide
         for begin in range(start, stop, uint64(BATCH) * wide):
             end = min(begin + uint64(BATCH) * wide, stop)
             place = ZERO
             for at in range(begin, end, wide):
-                bucket, mark = place_of(scattered(out, at, width, form[BITS]), form)
+                bucket, remainder = locate(permuted_key(out, at, width, geometry[BITS]), geometry)
                 prefetch(table, bucket)
-                scratch[place], scratch[place + ONE] = bucket, mark
+                scratch[place], scratch[place + ONE] = bucket, remainder
                 place += uint64(2)
             place = ZERO
             for at in range(begin, end, wide):
-                bucket, mark = scratch[place], scratch[place + ONE]
+                bucket, remainder = scratch[place], scratch[place + ONE]
                 place += uint64(2)
-                if count == most:
-                    return int64(count), int64(seen), False
-                found = enter(table, form, bucket, mark, out, at, width, carried)
-                if found == CROWDED:
-                    return int64(count), int64(seen), False
+                if count == max_states:
+                    return int64(count), int64(visible_count), False
+                found = insert_state(table, geometry, bucket, remainder, out, at, width, carried)
+                if found == OVERFLOW:
+                    return int64(count), int64(visible_count), False
                 if found == NEW:
-                    words[count * wide] = out[at] & ~NOTICED
+                    words[count * wide] = out[at] & ~VISIBLE_BIT
                     for k in range(1, width):
                         words[count * wide + uint64(k)] = out[at + uint64(k)]
-                    if out[at] & NOTICED:
-                        noticed[seen] = count
-                        seen += ONE
+                    if out[at] & VISIBLE_BIT:
+                        visible[visible_count] = count
+                        visible_count += ONE
                     count += ONE
     for origin in range(SHARDS):
         filled[origin, target] = ZERO
-    return int64(count), int64(seen), True
+    return int64(count), int64(visible_count), True
 
 
 @entry(U64, int, int, U8, U64, U64, nogil=True)
-def enter_all(words, width, count, table, form, carried):
-    """Enter the first ``count`` states into an empty table; return whether there was room."""
+def rehash_states(words, width, count, table, geometry, carried):
+    """Insert the first ``count`` states into an empty table; return False if it overflows.
+
+    words: uint64[states * width], packed states.
+    table: uint8[bytes], the hash table; mutated.
+    geometry: uint64[6 + width], its dimensions.
+    carried: uint64[width], scratch; overwritten.
+    """
     wide = uint64(width)
     for begin in range(0, count, BATCH):
         end = min(begin + BATCH, count)
         for state in range(begin, end):
-            key = scattered(words, uint64(state) * wide, width, form[BITS])
-            prefetch(table, place_of(key, form)[0])
+            key = permuted_key(words, uint64(state) * wide, width, geometry[BITS])
+            prefetch(table, locate(key, geometry)[0])
         for state in range(begin, end):
             at = uint64(state) * wide
-            bucket, mark = place_of(scattered(words, at, width, form[BITS]), form)
-            if enter_new(table, form, bucket, mark, words, at, width, carried) == CROWDED:
+            bucket, remainder = locate(permuted_key(words, at, width, geometry[BITS]), geometry)
+            if (
+                insert_new(table, geometry, bucket, remainder, words, at, width, carried)
+                == OVERFLOW
+            ):
                 return False
     return True
 
 
 @entry(U8, U64, U8, U64, int, U64, U64, nogil=True)
-def copy_table(old, form, table, new_form, width, taken, carried):
-    """Enter all of a table into a larger, empty one; return whether there was room.
+def copy_table(old, geometry, table, new_geometry, width, taken, carried):
+    """Copy a table into a larger, empty one; return False if that overflows.
 
-    Both are in the same order, so that memory is read and written from one end to the other.
+    Both tables are ordered by key, so memory is read and written sequentially.
+
+    old: uint8[bytes], the source.
+    table: uint8[new bytes], the destination; mutated.
+    geometry, new_geometry: uint64[6 + width], their dimensions.
+    taken, carried: uint64[width], scratch; overwritten.
     """
-    for number in range(int64(form[BUCKETS])):
-        bucket = uint64(number) * form[STRIDE]
-        for place in range(int64(form[MARKS])):
-            read(old, form, bucket, uint64(place), taken, width)
+    for number in range(int64(geometry[BUCKETS])):
+        bucket = uint64(number) * geometry[STRIDE]
+        for place in range(int64(geometry[PER_BUCKET])):
+            read(old, geometry, bucket, uint64(place), taken, width)
             if taken[0] == ZERO:
                 break
-            to, mark = place_of(key_of(uint64(number), taken[0], form), new_form)
-            if enter_new(table, new_form, to, mark, taken, ZERO, width, carried) == CROWDED:
+            to, remainder = locate(key_of(uint64(number), taken[0], geometry), new_geometry)
+            if (
+                insert_new(table, new_geometry, to, remainder, taken, ZERO, width, carried)
+                == OVERFLOW
+            ):
                 return False
     return True

@@ -1,15 +1,17 @@
-"""Random walks: many walkers, each advanced until it needs a result from Python.
+"""Random walks: advance many walkers, each until it needs a result from Python.
 
-Walkers share with the explorer the outcomes of events at local states, and of operations on
-histories and budgets. They carry their inboxes themselves: a walk sees most inboxes only once, and
-interning them would dominate the time.
+Walkers use the same handler cache as the search, and the same results of operations on histories
+and budgets. Each walker stores its own inboxes: a walk sees most inboxes only once, so interning
+them would dominate the running time.
 
-A walker chooses among the steps that the explorers would take from its state: one for each outcome
-of each event at each node, including crashes within a step, unless a budget is spent or a bound
-exceeded. It chooses by weight, uniformly if all weights are equal; a step that changes nothing
-weighs as little as a fault. Random numbers depend only on the walker's key and the number of steps
-taken, so a walker that waits for Python continues as if nothing had happened. (Scaling a 32-bit
-random number to the total weight w prefers no step by more than w / 2**32.)
+A walker chooses among the transitions that the search would take: one per outcome of each event at
+each node, including crashes within a step, unless a budget or a bound disables it. The choice is
+weighted by action, and a stuttering step has the weight of a fault. Random numbers depend only on
+the walker's key and step count, so waiting for Python does not change a walk. Scaling a 32-bit
+random number to the total weight w biases no step by more than w / 2**32.
+
+``begin`` and ``end`` delimit the operation words of a record in ``c.outcomes``. ``place`` is the
+position of the delivered message in its inbox, or -1 for a local event.
 """
 
 from numpy import int64, uint8, uint32, uint64
@@ -66,34 +68,37 @@ from paxiom.model_check.explore.engine.kernel.walkers import (
     Walkers,
     WalkStats,
     fingerprint_of,
-    note,
+    sample_state,
 )
 
 # --- one step ----------------------------------------------------------------------------------
 
 
 @inlined
-def result_of(c, rules, walkers, walker, word, tally):
-    """Return the result of an operation on the history or the budgets, or UNKNOWN."""
+def result_of(c, config, walkers, walker, word, stats):
+    """Return the result of an operation on the history or the budgets, or UNKNOWN.
+
+    Appends a miss to ``stats.missing_operations``.
+    """
     target = operation_slot(word)
-    g = uint64(walkers.ids[walker, target]) * uint64(rules.slots) + target
+    g = uint64(walkers.ids[walker, target]) * uint64(config.slots) + target
     operation = operation_number(word)
     value = find_result(c, g, operation)
     if value == UNKNOWN:
-        tally.missing_operations[tally.io[IO_OPERATIONS]] = make_key(g, operation)
-        tally.io[IO_OPERATIONS] += 1
+        stats.missing_operations[stats.io[IO_OPERATIONS]] = make_key(g, operation)
+        stats.io[IO_OPERATIONS] += 1
     return value
 
 
 @inlined
-def is_refused(c, rules, walkers, walker, begin, end, tally):
-    """Whether the budgets refuse these operations: ONE if so, UNKNOWN if Python must answer first.
+def is_over_budget(c, config, walkers, walker, begin, end, stats):
+    """Return ONE if the budgets disable these operations, ZERO if not, or UNKNOWN.
 
-    Nothing but a budget ever refuses, so nothing else has to be looked up to know what is possible.
+    No other operation can disable a step, so no other is looked up. Reports a miss in ``stats``.
     """
     for at in range(begin, end):
-        if int64(operation_slot(c.outcomes[at])) == rules.slots - 1:
-            value = result_of(c, rules, walkers, walker, c.outcomes[at], tally)
+        if int64(operation_slot(c.outcomes[at])) == config.slots - 1:
+            value = result_of(c, config, walkers, walker, c.outcomes[at], stats)
             if value == UNKNOWN:
                 return UNKNOWN
             if value == uint64(NONE):
@@ -102,36 +107,39 @@ def is_refused(c, rules, walkers, walker, begin, end, tally):
 
 
 @inner
-def overflows(c, rules, walkers, walker, slot, place, begin, end):
-    """Whether these operations put more messages into an inbox than there is room for."""
+def overflows(c, config, walkers, walker, slot, place, begin, end):
+    """Whether these operations would exceed the network's capacity for some inbox."""
     for at in range(begin, end):
         word = c.outcomes[at]
         target, operation = int64(operation_slot(word)), operation_number(word)
-        if target >= rules.slots - 2:
+        if target >= config.slots - 2:
             continue
-        gone = target == slot and place >= 0 and rules.delivery != DUPLICATING
-        count = walkers.inbox_size[walker, target] - int64(gone)
+        consumed = target == slot and place >= 0 and config.delivery != DUPLICATING
+        count = walkers.inbox_size[walker, target] - int64(consumed)
         first, last = c.operation_at[operation], c.operation_at[operation + 1]
         for k in range(first, last):
             new = True
-            if rules.delivery == DUPLICATING:
+            if config.delivery == DUPLICATING:
                 new = k == first or c.operation_pool[k] != c.operation_pool[k - 1]
                 for q in range(walkers.inbox_size[walker, target]):
                     new &= walkers.inboxes[walker, target, q] != c.operation_pool[k]
             count += int64(new)
-        if count > rules.capacity:
+        if count > config.capacity:
             return True
     return False
 
 
 @inner
-def is_idle(c, rules, walkers, walker, begin, end, tally):
-    """Whether these operations change nothing: ONE if so, UNKNOWN if Python must answer first."""
+def is_stuttering(c, config, walkers, walker, begin, end, stats):
+    """Return ONE if these operations change nothing, ZERO if they do, or UNKNOWN.
+
+    Reports a miss in ``stats``.
+    """
     for at in range(begin, end):
         word = c.outcomes[at]
         target, operation = int64(operation_slot(word)), operation_number(word)
-        if target >= rules.slots - 2:
-            value = result_of(c, rules, walkers, walker, word, tally)
+        if target >= config.slots - 2:
+            value = result_of(c, config, walkers, walker, word, stats)
             if value == UNKNOWN:
                 return UNKNOWN
             if result_index(value) != uint64(walkers.ids[walker, target]):
@@ -141,47 +149,50 @@ def is_idle(c, rules, walkers, walker, begin, end, tally):
             there = False
             for q in range(walkers.inbox_size[walker, target]):
                 there |= walkers.inboxes[walker, target, q] == c.operation_pool[k]
-            if not there or rules.delivery != DUPLICATING:
+            if not there or config.delivery != DUPLICATING:
                 return ZERO
     return ONE
 
 
 @inlined
-def can_come(c, rules, box, at):
-    """Whether the message at ``at`` can arrive next: no duplicate, or the head of its queue."""
+def is_deliverable(c, config, inbox, at):
+    """Whether the message at ``at`` heads its FIFO queue, or is the first of equal messages.
+
+    inbox: uint32[capacity], a walker's inbox.
+    """
     if at == 0:
         return True
-    if rules.delivery == FIFO:
-        return c.source[box[at - ONE]] != c.source[box[at]]
-    return box[at - ONE] != box[at]
+    if config.delivery == FIFO:
+        return c.source[inbox[at - ONE]] != c.source[inbox[at]]
+    return inbox[at - ONE] != inbox[at]
 
 
 @inner
-def weigh(c, rules, facts, walkers, walker, number, tally):
-    """Return the total weight of the possible steps, or -1 if a result from Python is missing.
+def weigh(c, config, data, walkers, walker, number, stats):
+    """Return the total weight of the enabled steps, or -1 after reporting a miss in ``stats``.
 
-    Stops when the total exceeds ``number``, and writes the last step to ``tally.chosen``. With
-    ALL_STEPS it lists the steps, and counts those that bounds cut off.
+    Stops once the total exceeds ``number``, and writes that step to ``stats.chosen``. If ``number``
+    is ALL_STEPS, fills ``stats.options`` and ``stats.pruned_here`` instead.
     """
-    total, known, whole = int64(0), True, number == ALL_STEPS
-    if whole:
-        tally.io[IO_OPTIONS] = 0
-        for bound in range(tally.pruned_here.shape[0]):
-            tally.pruned_here[bound] = 0
-    most = tally.io[IO_OUTCOMES] + MAX_MISSES
-    for slot in range(rules.slots - 2):
-        local, box = walkers.ids[walker, slot], walkers.inboxes[walker, slot]
+    total, known, listing = int64(0), True, number == ALL_STEPS
+    if listing:
+        stats.io[IO_OPTIONS] = 0
+        for bound in range(stats.pruned_here.shape[0]):
+            stats.pruned_here[bound] = 0
+    max_misses = stats.io[IO_OUTCOMES] + MAX_MISSES
+    for slot in range(config.slots - 2):
+        local, inbox = walkers.ids[walker, slot], walkers.inboxes[walker, slot]
         for place in range(-1, walkers.inbox_size[walker, slot]):
             event = LOCAL_EVENTS
             if place >= 0:
-                if not can_come(c, rules, box, uint64(place)):
+                if not is_deliverable(c, config, inbox, uint64(place)):
                     continue
-                event = uint64(box[uint64(place)])
+                event = uint64(inbox[uint64(place)])
             first = find(c.outcome_map, make_key(local, event))
             if first == UNKNOWN:
-                if tally.io[IO_OUTCOMES] < most:
-                    tally.missing_outcomes[tally.io[IO_OUTCOMES]] = make_key(local, event)
-                    tally.io[IO_OUTCOMES] += 1
+                if stats.io[IO_OUTCOMES] < max_misses:
+                    stats.missing_outcomes[stats.io[IO_OUTCOMES]] = make_key(local, event)
+                    stats.io[IO_OUTCOMES] += 1
                 known = False
             if not known:
                 continue
@@ -191,125 +202,137 @@ def weigh(c, rules, facts, walkers, walker, number, tally):
                 flags = flags_of(info)
                 begin = at + uint64(2)
                 end = begin + operation_count(info)
-                refused = is_refused(c, rules, walkers, walker, begin, end, tally)
-                if refused == UNKNOWN:
+                disabled = is_over_budget(c, config, walkers, walker, begin, end, stats)
+                if disabled == UNKNOWN:
                     return int64(-1)
-                if refused:
+                if disabled:
                     pass
                 elif flags & uint64(PRUNED):
-                    tally.pruned_here[c.outcomes[at]] += int64(whole)
-                elif overflows(c, rules, walkers, walker, slot, place, begin, end):
-                    tally.pruned_here[tally.pruned_here.shape[0] - 1] += int64(whole)
+                    stats.pruned_here[c.outcomes[at]] += int64(listing)
+                elif overflows(c, config, walkers, walker, slot, place, begin, end):
+                    stats.pruned_here[stats.pruned_here.shape[0] - 1] += int64(listing)
                 else:
-                    weight = facts.weights[action_of(info)]
+                    weight = data.weights[action_of(info)]
                     stays = c.outcomes[at] == walkers.ids[walker, slot]
-                    if weight > 1 and stays and (place < 0 or rules.delivery == DUPLICATING):
-                        idle = is_idle(c, rules, walkers, walker, begin, end, tally)
-                        if idle == UNKNOWN:
+                    if weight > 1 and stays and (place < 0 or config.delivery == DUPLICATING):
+                        stutters = is_stuttering(c, config, walkers, walker, begin, end, stats)
+                        if stutters == UNKNOWN:
                             return int64(-1)
-                        weight = int64(1) if idle else weight
+                        weight = int64(1) if stutters else weight
                     total += weight
-                    if whole:
-                        list_option(tally, slot, place, int64(at), total)
+                    if listing:
+                        list_option(stats, slot, place, int64(at), total)
                     elif total > number:
-                        choose(tally, slot, place, int64(at))
+                        choose(stats, slot, place, int64(at))
                         return total
                 at = end
     return total if known else int64(-1)
 
 
 @inlined
-def list_option(tally, slot, place, outcome, total):
-    """List a possible step, if there is room."""
-    at = tally.io[IO_OPTIONS]
-    if at < tally.options.shape[0]:
-        tally.options[at, 0], tally.options[at, 1] = slot, place
-        tally.options[at, 2], tally.options[at, 3] = outcome, total
-        tally.io[IO_OPTIONS] += 1
+def list_option(stats, slot, place, outcome, total):
+    """Append an enabled step to ``stats.options``, unless that is full."""
+    at = stats.io[IO_OPTIONS]
+    if at < stats.options.shape[0]:
+        stats.options[at, 0], stats.options[at, 1] = slot, place
+        stats.options[at, 2], stats.options[at, 3] = outcome, total
+        stats.io[IO_OPTIONS] += 1
 
 
 @inner
-def pick(c, rules, facts, walkers, walker, number, tally):
-    """Choose the step that ``number`` selects, from the list or by weighing again."""
-    for at in range(tally.io[IO_OPTIONS]):
-        if tally.options[at, 3] > number:
-            choose(tally, tally.options[at, 0], tally.options[at, 1], tally.options[at, 2])
+def pick(c, config, data, walkers, walker, number, stats):
+    """Write the step at cumulative weight ``number`` to ``stats.chosen``.
+
+    Weighs the steps again if it did not fit in ``stats.options``.
+    """
+    for at in range(stats.io[IO_OPTIONS]):
+        if stats.options[at, 3] > number:
+            choose(stats, stats.options[at, 0], stats.options[at, 1], stats.options[at, 2])
             return
-    weigh(c, rules, facts, walkers, walker, number, tally)
+    weigh(c, config, data, walkers, walker, number, stats)
 
 
 @inlined
-def choose(tally, slot, place, outcome):
-    """Record which step is taken."""
-    tally.chosen[0], tally.chosen[1], tally.chosen[2] = slot, place, outcome
+def choose(stats, slot, place, outcome):
+    """Write a step to ``stats.chosen``."""
+    stats.chosen[0], stats.chosen[1], stats.chosen[2] = slot, place, outcome
 
 
 @inner
-def can_be_taken(c, rules, walkers, walker, begin, end, tally):
-    """Whether there is room for all messages, and all results of operations are known."""
-    possible = True
+def is_ready(c, config, walkers, walker, begin, end, stats):
+    """Whether the inbox arrays can hold the new messages and all results are known.
+
+    Reports misses and full inboxes in ``stats``.
+    """
+    ready = True
     for at in range(begin, end):
         word = c.outcomes[at]
         target, operation = int64(operation_slot(word)), operation_number(word)
-        if target >= rules.slots - 2:
-            possible &= result_of(c, rules, walkers, walker, word, tally) != UNKNOWN
+        if target >= config.slots - 2:
+            ready &= result_of(c, config, walkers, walker, word, stats) != UNKNOWN
             continue
         added = int64(c.operation_at[operation + 1]) - int64(c.operation_at[operation])
         if walkers.inbox_size[walker, target] + added > walkers.inboxes.shape[2]:
-            tally.io[IO_INBOX_FULL] = 1
-            possible = False
-    return possible
+            stats.io[IO_INBOX_FULL] = 1
+            ready = False
+    return ready
 
 
 @inner
-def take_out(walkers, walker, slot, place):
-    """Remove a message from an inbox."""
+def remove_message(walkers, walker, slot, place):
+    """Remove a message, mutating ``walkers.inboxes`` and ``walkers.inbox_size``."""
     walkers.inbox_size[walker, slot] -= 1
     for at in range(place, walkers.inbox_size[walker, slot]):
         walkers.inboxes[walker, slot, at] = walkers.inboxes[walker, slot, at + 1]
 
 
 @inner
-def operate(c, rules, walkers, walker, word, tally):
-    """Apply an operation whose result is known; return the flags that it adds."""
+def operate(c, config, walkers, walker, word, stats):
+    """Apply an operation whose result is known to a walker; return the result's flags.
+
+    Mutates ``walkers.ids``, or ``walkers.inboxes`` and ``walkers.inbox_size``.
+    """
     target, operation = int64(operation_slot(word)), operation_number(word)
-    if target >= rules.slots - 2:
-        value = result_of(c, rules, walkers, walker, word, tally)
+    if target >= config.slots - 2:
+        value = result_of(c, config, walkers, walker, word, stats)
         walkers.ids[walker, target] = uint32(result_index(value))
         return result_flags(value)
-    box = walkers.inboxes[walker, target]
+    inbox = walkers.inboxes[walker, target]
     for k in range(c.operation_at[operation], c.operation_at[operation + 1]):
-        held = walkers.inbox_size[walker, target]
+        size = walkers.inbox_size[walker, target]
         envelope = c.operation_pool[k]
-        walkers.inbox_size[walker, target] = add_message(c, rules.delivery, box, held, envelope)
+        walkers.inbox_size[walker, target] = add_message(c, config.delivery, inbox, size, envelope)
     return ZERO
 
 
 @inner
-def take(c, rules, walkers, walker, tally):
-    """Take the chosen step; return its flags, or UNKNOWN if it must wait."""
-    slot, place, at = tally.chosen[0], tally.chosen[1], uint64(tally.chosen[2])
+def take(c, config, walkers, walker, stats):
+    """Take the step in ``stats.chosen``; return its flags, or UNKNOWN if the walker must wait.
+
+    Mutates the walker's state in ``walkers``, and the counters in ``stats``.
+    """
+    slot, place, at = stats.chosen[0], stats.chosen[1], uint64(stats.chosen[2])
     info = uint64(c.outcomes[at + ONE])
     flags = flags_of(info)
     if flags & uint64(RAISED):
         return flags
     begin = at + uint64(2)
     end = begin + operation_count(info)
-    if not can_be_taken(c, rules, walkers, walker, begin, end, tally):
+    if not is_ready(c, config, walkers, walker, begin, end, stats):
         return UNKNOWN
     walkers.ids[walker, slot] = c.outcomes[at]
-    if place >= 0 and (rules.delivery != DUPLICATING or flags & uint64(LOST)):
-        take_out(walkers, walker, slot, place)
-    history = uint64(rules.slots - 2)
-    past = uint64(walkers.ids[walker, history]) * uint64(rules.slots) + history
-    silent = uint64(c.idle_flags[c.local[past]])
+    if place >= 0 and (config.delivery != DUPLICATING or flags & uint64(LOST)):
+        remove_message(walkers, walker, slot, place)
+    history = uint64(config.slots - 2)
+    past = uint64(walkers.ids[walker, history]) * uint64(config.slots) + history
+    idle_flags = uint64(c.idle_flags[c.local[past]])
     for k in range(begin, end):
         if operation_slot(c.outcomes[k]) == history:
-            silent = ZERO
-        flags |= operate(c, rules, walkers, walker, c.outcomes[k], tally)
-    flags |= silent
-    tally.actions[action_of(info)] += 1
-    tally.io[IO_STEPS] += 1
+            idle_flags = ZERO
+        flags |= operate(c, config, walkers, walker, c.outcomes[k], stats)
+    flags |= idle_flags
+    stats.actions[action_of(info)] += 1
+    stats.io[IO_STEPS] += 1
     return flags
 
 
@@ -317,62 +340,68 @@ def take(c, rules, walkers, walker, tally):
 
 
 @inner
-def keep_for_judgement(c, rules, layout, walkers, walker):
-    """Keep a state with a new observation for the properties, which do not see its inboxes."""
-    look = walkers.unchecked[walker]
-    origin = uint64((walker * MAX_UNCHECKED + look) * rules.width)
-    for k in range(rules.width):
+def save_for_checking(c, config, layout, walkers, walker):
+    """Save a walker's state for invariant checking, without the inboxes, which no property reads.
+
+    Mutates ``walkers.words``, ``walkers.unchecked`` and ``walkers.unchecked_at``.
+    """
+    position = walkers.unchecked[walker]
+    origin = uint64((walker * MAX_UNCHECKED + position) * config.width)
+    for k in range(config.width):
         walkers.words[origin + uint64(k)] = ZERO
-    for slot in range(rules.slots):
+    for slot in range(config.slots):
         index = uint64(walkers.ids[walker, slot])
-        if slot < rules.slots - 2:
+        if slot < config.slots - 2:
             index = find(c.component_map, make_key(index, 0))  # with the empty inbox, number 0
         walkers.words[origin + layout.word[slot]] |= index << layout.shift[slot]
-    walkers.unchecked_at[walker, look] = walkers.length[walker]
+    walkers.unchecked_at[walker, position] = walkers.length[walker]
     walkers.unchecked[walker] += 1
 
 
 @inner
-def advance(c, rules, facts, layout, walkers, walker, limit, tally):
-    """Advance one walker as far as possible; return its new status."""
+def advance(c, config, data, layout, walkers, walker, limit, stats):
+    """Advance one walker as far as possible; return its new status.
+
+    Mutates that walker's entries in ``walkers``, and ``stats``.
+    """
     if walkers.length[walker] == 0:
-        note(tally, fingerprint_of(c, rules, facts, walkers, walker))
+        sample_state(stats, fingerprint_of(c, config, data, walkers, walker))
     while walkers.length[walker] < limit:
         if walkers.unchecked[walker] == MAX_UNCHECKED:
             return WALKING
-        total = weigh(c, rules, facts, walkers, walker, ALL_STEPS, tally)
+        total = weigh(c, config, data, walkers, walker, ALL_STEPS, stats)
         if total < 0:
             return WALKING
         flags = ZERO
         if total > 0:
             drawn = mix(walkers.key[walker] + uint64(walkers.length[walker] + 1) * GOLDEN) >> WORD
             number = int64((drawn * uint64(total)) >> WORD)
-            pick(c, rules, facts, walkers, walker, number, tally)
-            flags = take(c, rules, walkers, walker, tally)
+            pick(c, config, data, walkers, walker, number, stats)
+            flags = take(c, config, walkers, walker, stats)
         if flags == UNKNOWN:
             return WALKING
-        for bound in range(tally.pruned_here.shape[0]):
-            tally.pruned[bound] += tally.pruned_here[bound]
+        for bound in range(stats.pruned_here.shape[0]):
+            stats.pruned[bound] += stats.pruned_here[bound]
         if total == 0:
             return STUCK
         walkers.length[walker] += 1
         if flags & uint64(VIOLATION):
             return FAILED
-        note(tally, fingerprint_of(c, rules, facts, walkers, walker))
+        sample_state(stats, fingerprint_of(c, config, data, walkers, walker))
         if flags & uint64(VISIBLE):
-            keep_for_judgement(c, rules, layout, walkers, walker)
+            save_for_checking(c, config, layout, walkers, walker)
     return ENDED
 
 
 @entry(Components, WalkConfig, WalkData, Layout, Walkers, int, int, int, WalkStats, nogil=True)
-def walk(c, rules, facts, layout, walkers, begin, end, limit, tally):
-    """Advance walkers ``begin`` to ``end`` until each has ended or waits for Python.
+def walk(c, config, data, layout, walkers, begin, end, limit, stats):
+    """Advance the walkers in ``range(begin, end)`` until each has ended or must wait for Python.
 
-    They wait if a result is missing, if an inbox is too small, and if they have kept as many states
-    for the properties as they may.
+    A walker waits on a cache miss, on a full inbox array, and after saving MAX_UNCHECKED states.
+    Mutates those walkers' entries in ``walkers``, and ``stats``.
     """
     for walker in range(begin, end):
         if walkers.status[walker] == WALKING:
             walkers.status[walker] = uint8(
-                advance(c, rules, facts, layout, walkers, walker, limit, tally)
+                advance(c, config, data, layout, walkers, walker, limit, stats)
             )

@@ -2,34 +2,32 @@
 
 from typing import NamedTuple
 
-import numpy as np
 from numpy import int64, uint64
-from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.compiling import inlined, inner
 from paxiom.model_check.explore.engine.kernel.maps import (
     FIFO,
     I64,
     ONE,
+    U8,
     U64,
     ZERO,
     I64Matrix,
+    U32Cube,
     U32Matrix,
     U64Matrix,
     mix,
 )
 
-WALKING, ENDED, STUCK, FAILED = range(4)  # on its way, at its limit, no step left, fatal step
-MAX_UNCHECKED = (
-    16  # states that a walker keeps for the properties before it waits for them to be judged
-)
-MAX_MISSES = 32  # calls of Python that a walker requests at a time
+WALKING, ENDED, STUCK, FAILED = range(4)  # running, at the depth limit, deadlocked, violating
+MAX_UNCHECKED = 16  # saved states after which a walker waits for invariant checking
+MAX_MISSES = 32  # handler-cache misses that a walker reports at a time
 UNKNOWN, TWO = ~ZERO, uint64(2)
-ALL_STEPS = int64(1 << 62)  # above any weight: to weigh all steps and choose none
+ALL_STEPS = int64(1 << 62)  # exceeds every total weight, so that weigh() chooses no step
 
 
 class WalkConfig(NamedTuple):
-    """The network, and the number of words of a packed state."""
+    """The number of slots, the network's semantics, and the words per packed state."""
 
     slots: int
     delivery: int
@@ -38,47 +36,44 @@ class WalkConfig(NamedTuple):
 
 
 class WalkData(NamedTuple):
-    """Data on local states, envelopes and actions, by number."""
+    """Read-only lookup tables for random walks."""
 
-    local_prints: U64  # fingerprints
-    envelope_prints: U64
-    weights: I64  # of a kind of step, in a choice
+    local_prints: U64  # [local states] fingerprints
+    envelope_prints: U64  # [envelopes] fingerprints
+    weights: I64  # [actions] relative probability of choosing the action
 
 
 class Walkers(NamedTuple):
-    """Walks in progress: each array has a row for each walker."""
+    """The state of W random walks. Inboxes have capacity C, which Python doubles on demand."""
 
-    ids: U32Matrix  # local states of the nodes, then components of history and budgets
-    inboxes: np.ndarray[
-        tuple[int, int, int], np.dtype[np.uint32]
-    ]  # inbox of each node, as in the tables' pool
-    inbox_size: I64Matrix  # messages in each
-    key: U64  # what its random numbers are made of
-    length: I64  # steps taken
-    status: NDArray[np.uint8]
-    unchecked: I64  # how many states it keeps for the properties
-    unchecked_at: I64Matrix  # after how many steps it was in each of them
-    words: U64  # those states with all inboxes empty, packed, all walkers' one after the other
+    ids: U32Matrix  # [W, slots] the nodes' local states, then the indices of history and budgets
+    inboxes: U32Cube  # [W, nodes, C] envelopes, ordered as in ``Components.pool``
+    inbox_size: I64Matrix  # [W, nodes]
+    key: U64  # [W] the seed of the walk's random numbers
+    length: I64  # [W] steps taken
+    status: U8  # [W] WALKING, ENDED, STUCK or FAILED
+    unchecked: I64  # [W] the number of states saved for invariant checking
+    unchecked_at: I64Matrix  # [W, MAX_UNCHECKED] the length of the walk at each of those states
+    words: U64  # [W * MAX_UNCHECKED * width] those states, packed, with empty inboxes
 
 
 class WalkStats(NamedTuple):
-    """The counters and the scratch space of one worker.
+    """The counters and scratch space of one worker, which advances W walkers.
 
-    ``io`` holds: questions, operations requested, steps, level and size of the sample, whether an
-    inbox is too small, and how many steps ``options`` lists. The sample is a set of fingerprints of
-    states (row 0; row 1 is scratch space). At level k it keeps those that begin with k zero bits:
-    one state in 2**k.
+    ``io`` holds, in the order of IO_*: the lengths of the two lists of misses, the steps taken, the
+    sample's level and size, whether an inbox is full, and the length of ``options``. At level k the
+    sample keeps the fingerprints that start with k zero bits: one state in 2**k.
     """
 
-    io: I64
-    missing_outcomes: U64  # local << 32 | event
-    missing_operations: U64  # g << 32 | operation
-    actions: I64
-    pruned: I64  # bound -> steps that it cut off from states walked through
-    sample: U64Matrix
-    pruned_here: I64  # scratch: bound -> steps that it cuts off from the present state
-    options: I64Matrix  # scratch: as many possible steps as fit, and the weight up to each
-    chosen: I64  # scratch: slot, place in the inbox or -1, place of the outcome
+    io: I64  # [IO_COUNT]
+    missing_outcomes: U64  # [W * MAX_MISSES] keys (local state, event)
+    missing_operations: U64  # [W * 4] keys (g, operation)
+    actions: I64  # [actions] how often each action was taken
+    pruned: I64  # [bounds + 1] steps pruned by each bound, summed over the visited states
+    sample: U64Matrix  # [2, capacity] a hash set of fingerprints, and scratch space
+    pruned_here: I64  # [bounds + 1] scratch: steps pruned in the current state
+    options: I64Matrix  # [n, 4] scratch: enabled steps as in ``chosen``, with cumulative weight
+    chosen: I64  # [3] scratch: slot, position in the inbox or -1, offset in ``outcomes``
 
 
 IO_OUTCOMES, IO_OPERATIONS, IO_STEPS, IO_LEVEL, IO_KEPT, IO_INBOX_FULL, IO_OPTIONS = range(7)
@@ -86,30 +81,36 @@ IO_COUNT = 7
 
 
 @inner
-def note(tally, fingerprint):
-    """Add a state to the sample if its fingerprint qualifies; thin out the sample if it is full."""
-    level, room = uint64(tally.io[IO_LEVEL]), tally.sample.shape[1]
+def sample_state(stats, fingerprint):
+    """Add a fingerprint to the sample if it qualifies, raising the level when over half full.
+
+    Mutates ``stats.sample`` and ``stats.io``.
+    """
+    level, capacity = uint64(stats.io[IO_LEVEL]), stats.sample.shape[1]
     fingerprint = max(fingerprint, ONE)  # zero is an empty place
     if level and fingerprint >> (uint64(64) - level):
         return
-    if not enter(tally.sample, fingerprint):
+    if not insert_sample(stats.sample, fingerprint):
         return
-    tally.io[IO_KEPT] += 1
-    while 2 * tally.io[IO_KEPT] > room:
+    stats.io[IO_KEPT] += 1
+    while 2 * stats.io[IO_KEPT] > capacity:
         level += ONE
-        for at in range(room):
-            tally.sample[1, at], tally.sample[0, at] = tally.sample[0, at], ZERO
-        tally.io[IO_LEVEL], tally.io[IO_KEPT] = level, 0
-        for at in range(room):
-            kept = tally.sample[1, at]
+        for at in range(capacity):
+            stats.sample[1, at], stats.sample[0, at] = stats.sample[0, at], ZERO
+        stats.io[IO_LEVEL], stats.io[IO_KEPT] = level, 0
+        for at in range(capacity):
+            kept = stats.sample[1, at]
             if kept and not kept >> (uint64(64) - level):
-                enter(tally.sample, kept)
-                tally.io[IO_KEPT] += 1
+                insert_sample(stats.sample, kept)
+                stats.io[IO_KEPT] += 1
 
 
 @inlined
-def enter(sample, fingerprint):
-    """Add a fingerprint to the set; return whether it is new."""
+def insert_sample(sample, fingerprint):
+    """Add a fingerprint to the sample; return whether it is new.
+
+    sample: uint64[2, capacity], with the hash set in row 0; mutated.
+    """
     mask = uint64(sample.shape[1] - 1)
     at = fingerprint & mask
     while sample[0, at] != ZERO:
@@ -121,15 +122,15 @@ def enter(sample, fingerprint):
 
 
 @inner
-def fingerprint_of(c, rules, facts, walkers, walker):
-    """Return the fingerprint of a walker's state; it depends only on the contents of the state."""
-    total, ids, slots = ZERO, walkers.ids[walker], uint64(rules.slots)
+def fingerprint_of(c, config, data, walkers, walker):
+    """Return the fingerprint of a walker's state, independent of how the tables number it."""
+    total, ids, slots = ZERO, walkers.ids[walker], uint64(config.slots)
     for slot in range(slots - TWO):
-        part, box = facts.local_prints[ids[slot]], walkers.inboxes[walker, slot]
+        part, inbox = data.local_prints[ids[slot]], walkers.inboxes[walker, slot]
         for at in range(uint64(walkers.inbox_size[walker, slot])):
-            word = facts.envelope_prints[box[at]]
-            part = mix(part ^ word) if rules.delivery == FIFO else part + word
+            word = data.envelope_prints[inbox[at]]
+            part = mix(part ^ word) if config.delivery == FIFO else part + word
         total += mix(part)
     for slot in range(slots - TWO, slots):
-        total += mix(facts.local_prints[c.local[uint64(ids[slot]) * slots + slot]])
+        total += mix(data.local_prints[c.local[uint64(ids[slot]) * slots + slot]])
     return mix(total)

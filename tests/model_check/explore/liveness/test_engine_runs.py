@@ -1,4 +1,4 @@
-"""Temporal properties in the engine: on small graphs, and against the reference explorer."""
+"""Liveness checking in the engine: on small graphs, and against the reference explorer."""
 
 import random
 import signal
@@ -9,8 +9,7 @@ import pytest
 from hypothesis import assume, given
 
 from paxiom.model_check.explore import reference
-from paxiom.model_check.explore.engine import explore, store
-from paxiom.model_check.explore.engine import state_graph as space
+from paxiom.model_check.explore.engine import explore, state_graph, store
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Graph, GraphResult
 from paxiom.model_check.explore.progress import SearchProgress
@@ -21,21 +20,21 @@ from paxiom.spec.property import Subject, always_eventually, stays_reachable
 from support.agreement import essence, exhausted
 from support.liveness import CASES, graph_of, is_fair_violation, random_graph
 from support.random.protocols import models_with_loops
-from support.spaces import known_of, space_of
+from support.state_graphs import labels_of, state_graph_of
 
 
 def both(
-    graph: Graph, question: str, start: set[int], goal: set[int]
+    graph: Graph, operator: str, start: set[int], goal: set[int]
 ) -> tuple[GraphResult, GraphResult, bool]:
-    """Check with both implementations; also return whether the engine finds a fair behaviour."""
-    place, numbers = space_of(graph)
-    ours = getattr(space, question)(place, known_of(graph, numbers, start, goal))
-    parts = (start, goal) if question == "leads_to" else (goal,)
-    return ours, getattr(graphs, question)(graph, *parts), place.has_fair_runs()
+    """Return the engine's result, the reference's, and whether a fair behaviour exists."""
+    native, numbers = state_graph_of(graph)
+    ours = getattr(state_graph, operator)(native, labels_of(graph, numbers, start, goal))
+    parts = (start, goal) if operator == "leads_to" else (goal,)
+    return ours, getattr(graphs, operator)(graph, *parts), native.has_fair_behaviours()
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
-def test_cases_that_others_got_wrong(case: dict[str, Any]) -> None:
+def test_cases_that_other_checkers_got_wrong(case: dict[str, Any]) -> None:
     graph = graph_of(case["steps"], case["fair"])
     start = set(range(len(graph.steps)) if case["after"] is None else map(int, case["after"]))
     ours, theirs, _ = both(graph, case["property"], start, set(map(int, case["goal"])))
@@ -49,32 +48,32 @@ def test_cases_that_others_got_wrong(case: dict[str, Any]) -> None:
     ("seed", "count"), [(1, 100), (3, 200), pytest.param(2, 1_000, marks=pytest.mark.slow)]
 )
 def test_random_graphs(seed: int, count: int) -> None:
-    """Verdicts agree, and so do the lengths of paths to a state or out of the bounds."""
+    """The results agree, and finite counterexamples have the same length."""
     chance, verdicts = random.Random(seed), set()  # noqa: S311 - no secret
     for _ in range(count):
         graph = random_graph(chance)
         every = set(range(len(graph.steps)))
         some, goal = ({state for state in every if chance.random() < 0.4} for _ in "ab")
         lasting = any(True for _ in graphs.fair_sccs(graph, graph.reached.keys()))
-        for question, start in (
+        for operator, start in (
             ("leads_to", some),
             ("leads_to", every),
             ("eventually_always", every),
             ("stays_reachable", every),
         ):
-            ours, theirs, fair = both(graph, question, start, goal)
+            ours, theirs, fair = both(graph, operator, start, goal)
             assert (ours.verdict, ours.pending, fair) == (theirs.verdict, theirs.pending, lasting)
             if start == every and theirs.run is not None and theirs.run.cycle is None:
                 assert ours.run is not None
                 assert len(ours.run) == len(theirs.run)
-            verdicts.add((question, ours.verdict))
+            verdicts.add((operator, ours.verdict))
     assert len(verdicts) == 9
 
 
 @pytest.mark.thorough
 @given(models_with_loops())
 def test_engine_and_reference_agree(model: Model) -> None:
-    """Verdicts, pending counts and fairness agree; each lasso is fair and a counterexample."""
+    """Verdicts and pending counts agree; each lasso is fair and violates its property."""
     oracle = reference.explore(model)
     assume(exhausted(oracle))
     result = explore(model)
@@ -110,19 +109,19 @@ DECIDING = replace(
 def test_ctrl_c_during_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
     """Safety results are kept; temporal properties get no verdict."""
     monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
-    monkeypatch.setattr(space, "AT_ONCE", 1)
+    monkeypatch.setattr(state_graph, "POLL_STATES", 1)
 
-    def watch(progress: SearchProgress) -> None:
+    def on_progress(progress: SearchProgress) -> None:
         if progress.phase == "judging":
             signal.raise_signal(signal.SIGINT)
 
-    whole, cut = explore(DECIDING), explore(DECIDING, on_progress=watch)
+    complete, interrupted = explore(DECIDING), explore(DECIDING, on_progress=on_progress)
 
-    assert whole.verdict is Verdict.VIOLATED
-    assert (cut.verdict, cut.stopped) == (Verdict.INCOMPLETE, INTERRUPTED)
-    assert cut.states == whole.states
-    assert cut.liveness is not None
-    assert cut.liveness.properties["all decide"].verdict is Verdict.INCOMPLETE
+    assert complete.verdict is Verdict.VIOLATED
+    assert (interrupted.verdict, interrupted.stopped) == (Verdict.INCOMPLETE, INTERRUPTED)
+    assert interrupted.states == complete.states
+    assert interrupted.liveness is not None
+    assert interrupted.liveness.properties["all decide"].verdict is Verdict.INCOMPLETE
 
 
 @pytest.mark.thorough
@@ -139,8 +138,8 @@ def test_liveness_is_checked_after_a_search_that_spills_to_disk(
     model = paxos(nodes=2, ballots=2, value_count=1)
     model = replace(model, properties=(*model.properties, can_decide))
     expected = explore(model)
-    monkeypatch.setattr(store, "MANY", 16)
-    monkeypatch.setattr(space, "AT_ONCE", 10)
+    monkeypatch.setattr(store, "SPILL_THRESHOLD", 16)
+    monkeypatch.setattr(state_graph, "POLL_STATES", 10)
     monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
 
     assert expected.liveness is not None
