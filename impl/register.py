@@ -42,7 +42,7 @@ class Stamped:
     value: Hashable = None
 
 
-Answers = frozenset[tuple[NodeId, Stamped]]
+Responses = frozenset[tuple[NodeId, Stamped]]
 
 
 def newer(one: Stamped, other: Stamped) -> bool:
@@ -50,10 +50,10 @@ def newer(one: Stamped, other: Stamped) -> bool:
     return one.stamp is not None and (other.stamp is None or one.stamp > other.stamp)
 
 
-def newest(answers: Answers) -> Stamped:
+def newest(responses: Responses) -> Stamped:
     """Return the value with the highest stamp."""
     found = Stamped()
-    for _, stamped in answers:
+    for _, stamped in responses:
         found = stamped if newer(stamped, found) else found
     return found
 
@@ -102,7 +102,7 @@ class Querying:
     """The first phase of a call, with the responses so far."""
 
     command: Write | Read
-    answers: Answers = frozenset()
+    responses: Responses = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,14 +140,14 @@ class QuorumRegister(Protocol[Server, Message]):
 
     def has_queried(self, call: Querying) -> bool:
         """Wait for a quorum that intersects every quorum of ``stored``, for writes too (LS)."""
-        return self.queried.is_quorum({node for node, _ in call.answers})
+        return self.queried.is_quorum({node for node, _ in call.responses})
 
-    def next_stamp(self, server: Server, answers: Answers) -> Stamp:
+    def next_stamp(self, server: Server, responses: Responses) -> Stamp:
         """Write with the node's lowest stamp above all received (LS)."""
-        highest = newest(answers).stamp
+        highest = newest(responses).stamp
         return Stamp(highest.number + 1 if highest else 1, server.id)
 
-    def must_write_back(self, answers: Answers) -> bool:
+    def must_write_back(self, responses: Responses) -> bool:
         """Store a value before returning it, so that no later call returns an older one (ABD)."""
         return True
 
@@ -178,14 +178,14 @@ class QuorumRegister(Protocol[Server, Message]):
         """With responses from a quorum, store the value to write or to return."""
         if answer.call != server.calls or not isinstance(server.call, Querying):
             return None
-        call = replace(server.call, answers=server.call.answers | {(source, answer.stored)})
+        call = replace(server.call, responses=server.call.responses | {(source, answer.stored)})
         if not self.has_queried(call):
             return Step(replace(server, call=call))
         if isinstance(call.command, Write):
-            stamped = Stamped(self.next_stamp(server, call.answers), call.command.value)
+            stamped = Stamped(self.next_stamp(server, call.responses), call.command.value)
             return self.store(server, Storing(stamped, result=None))
-        found = newest(call.answers)
-        if not self.must_write_back(call.answers):
+        found = newest(call.responses)
+        if not self.must_write_back(call.responses):
             return Step(replace(server, call=None), (Reply(found.value),))
         return self.store(server, Storing(found, result=found.value))
 

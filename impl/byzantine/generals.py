@@ -27,16 +27,18 @@ Tell = Callable[[Generals, NodeId, Order], Order]
 
 
 def oral(
-    rounds: int, chain: Generals, lieutenants: Generals, order: Order, tell: Tell
+    rounds: int, chain: Generals, lieutenants: Generals, order: Order, relay: Tell
 ) -> dict[NodeId, Order]:
     """Run OM(``rounds``), commanded by the last of ``chain``; return the orders obeyed (§3)."""
-    told = {each: tell(chain, each, order) for each in lieutenants}
+    received = {each: relay(chain, each, order) for each in lieutenants}
     if rounds == 0:
-        return told
-    heard = {each: [told[each]] for each in lieutenants}
+        return received
+    heard = {each: [received[each]] for each in lieutenants}
     for other in lieutenants:
         rest = tuple(each for each in lieutenants if each != other)
-        for each, relayed in oral(rounds - 1, (*chain, other), rest, told[other], tell).items():
+        for each, relayed in oral(
+            rounds - 1, (*chain, other), rest, received[other], relay
+        ).items():
             heard[each].append(relayed)
     return {each: majority(orders) for each, orders in heard.items()}
 

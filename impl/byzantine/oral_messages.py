@@ -36,7 +36,7 @@ class General:
     """A general: the order that he received, and the orders that the others report."""
 
     id: NodeId
-    told: Order | None = None
+    order: Order | None = None
     reported: frozenset[tuple[NodeId, Order]] = frozenset()
     obeys: bool = False
 
@@ -62,7 +62,7 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
 
     def order_of(self, general: General) -> Order:
         """Obey the majority of the received order and the reports (LSP 3)."""
-        return majority([general.told or Order.RETREAT, *(each for _, each in general.reported)])
+        return majority([general.order or Order.RETREAT, *(each for _, each in general.reported)])
 
     # Events.
 
@@ -78,7 +78,7 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
         """Commander: send his order to all, and obey it."""
         assert isinstance(timer, Order)
         command = broadcast(self.others(state.id), Command(timer))
-        return Step(replace(state, told=timer, obeys=True), (*command, Decide(timer)))
+        return Step(replace(state, order=timer, obeys=True), (*command, Decide(timer)))
 
     def receive(
         self, state: General, source: NodeId, message: Command | Report
@@ -87,14 +87,14 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
         if state.obeys or state.id in (self.nodes[0], source):  # a traitor may reflect a report
             return None
         match message:
-            case Command(order) if state.told is None and source == self.nodes[0]:
-                after = replace(state, told=order)
+            case Command(order) if state.order is None and source == self.nodes[0]:
+                after = replace(state, order=order)
                 effects = broadcast(self.others(state.id), Report(order))
             case Report(order) if source not in {self.nodes[0], *(n for n, _ in state.reported)}:
                 after, effects = replace(state, reported=state.reported | {(source, order)}), ()
             case _:
                 return None
-        if after.told is None or not self.has_heard_all(after):
+        if after.order is None or not self.has_heard_all(after):
             return Step(after, effects)
         return Step(replace(after, obeys=True), (*effects, Decide(self.order_of(after))))
 

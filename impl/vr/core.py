@@ -196,7 +196,7 @@ class ViewChange:
 class Recovering:
     """Has lost its log in a crash, and collects recovery responses."""
 
-    answers: frozenset[tuple[NodeId, RecoveryResponse]] = frozenset()
+    responses: frozenset[tuple[NodeId, RecoveryResponse]] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -233,7 +233,7 @@ class Replica:
 
 
 Logs = frozenset[tuple[NodeId, DoViewChange]]
-Answers = frozenset[tuple[NodeId, RecoveryResponse]]
+Responses = frozenset[tuple[NodeId, RecoveryResponse]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -30,7 +30,7 @@ from paxiom.impl.vr.core import (
     Timer,
 )
 
-Answers = frozenset[tuple[NodeId, RecoveryResponse]]
+Responses = frozenset[tuple[NodeId, RecoveryResponse]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,14 +58,14 @@ class ViewstampedReplication(Replication):
         """Count only responses to the current recovery (VRR 4.3, step 3)."""
         return response.nonce == replica.stable.recoveries
 
-    def may_rejoin(self, answers: Answers) -> bool:
+    def may_rejoin(self, responses: Responses) -> bool:
         """Wait for f + 1 responses: one replica knows the latest view (VRR 4.3, step 3)."""
-        return self.quorum.is_quorum({node for node, _ in answers})
+        return self.quorum.is_quorum({node for node, _ in responses})
 
-    def response_to_adopt(self, answers: Answers) -> RecoveryResponse | None:
+    def response_to_adopt(self, responses: Responses) -> RecoveryResponse | None:
         """Adopt the state of the primary of the latest view reported (VRR 4.3, step 3)."""
-        latest = max(each.view for _, each in answers)
-        states = (each for _, each in answers if each.view == latest and each.state)
+        latest = max(each.view for _, each in responses)
+        states = (each for _, each in responses if each.view == latest and each.state)
         return max(states, key=extent, default=None)
 
     def view_to_rejoin(self, replica: Replica, view: int) -> int:
@@ -132,15 +132,15 @@ class ViewstampedReplication(Replication):
         """Rejoin with the primary's state after enough responses (VRR 4.3, step 3)."""
         status = replica.status
         assert isinstance(status, Recovering), f"{replica.id} does not recover"
-        known = {(node, old) for node, old in status.answers if node == source}
+        known = {(node, old) for node, old in status.responses if node == source}
         if not self.is_current_response(replica, response) or any(
             extent(old) >= extent(response) for _, old in known
         ):
             return None
-        answers = status.answers - known | {(source, response)}
-        taken = self.response_to_adopt(answers) if self.may_rejoin(answers) else None
+        responses = status.responses - known | {(source, response)}
+        taken = self.response_to_adopt(responses) if self.may_rejoin(responses) else None
         if taken is None or taken.state is None:
-            return Step(replace(replica, status=Recovering(answers)))
+            return Step(replace(replica, status=Recovering(responses)))
         return self.rejoin(replica, taken.view, taken.state)
 
     def rejoin(self, replica: Replica, view: int, state: State) -> Step[Replica]:

@@ -275,8 +275,8 @@ def test_the_primary_answers_with_its_state_and_others_with_their_view() -> None
     assert ignores(replace(primary, status=ViewChange()), Recovery(5), N3)
 
 
-def recovering(*answers: tuple[NodeId, RecoveryResponse], view: int = 0) -> Replica:
-    status = Recovering(frozenset(answers))
+def recovering(*responses: tuple[NodeId, RecoveryResponse], view: int = 0) -> Replica:
+    status = Recovering(frozenset(responses))
     return Replica(N3, Stable(view, 5), status)
 
 

@@ -44,11 +44,11 @@ class Pbft(ViewChanges):
 
     views: int = 2
     slots: int = 1
-    liar: NodeId | None = None
+    byzantine_node: NodeId | None = None
 
     def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
         """Every message for every view and slot."""
-        if self.liar not in (None, node):
+        if self.byzantine_node not in (None, node):
             return
         for view, slot in product(range(self.views), range(1, self.slots + 1)):
             for request in (*self.asked, *(self.fill_gap() if view else ())):
@@ -67,7 +67,7 @@ class Pbft(ViewChanges):
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
         """Build certificates from PREPAREs, and NEW-VIEW messages from reports."""
-        if self.liar not in (None, node):
+        if self.byzantine_node not in (None, node):
             return None
         before = collected if isinstance(collected, Evidence) else Evidence()
         match message:

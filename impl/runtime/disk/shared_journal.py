@@ -45,9 +45,9 @@ class SharedJournal:
         records = self.records_with((group, record) for group, record, _ in writes)
         self.journal.write(records, partial(self.written, [done for *_, done in writes]))
 
-    def written(self, told: list[Done], error: OSError | None) -> None:
+    def written(self, writers: list[Done], error: OSError | None) -> None:
         """Notify the writers, and start the next write if records are queued."""
-        for done in told:
+        for done in writers:
             done(error)
         self.is_writing = False
         if self.waiting:

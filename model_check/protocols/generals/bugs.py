@@ -25,7 +25,7 @@ class TrustsCommander(OralMessages):
     """A lieutenant obeys the commander's order and ignores what the others report."""
 
     def order_of(self, general: General) -> Order:
-        return general.told or Order.RETREAT
+        return general.order or Order.RETREAT
 
 
 @bugs.add("B03", length=4, examples=12)

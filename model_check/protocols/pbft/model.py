@@ -127,7 +127,7 @@ def pbft(
         interval=interval,
         views=views,
         slots=slots,
-        liar=only,
+        byzantine_node=only,
     )
 
     expected: list[type[Message]] = [PrePrepare, Prepare, Commit]

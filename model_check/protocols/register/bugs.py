@@ -1,6 +1,6 @@
 """Mutants of quorum registers."""
 
-from paxiom.impl.register import Answers, QuorumRegister
+from paxiom.impl.register import Responses, QuorumRegister
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.register.model import register
 
@@ -23,5 +23,5 @@ class ReadsWithoutWritingBack(QuorumRegister):
     In Cassandra, values are decided by Paxos, and a read must complete a pending proposal.
     """
 
-    def must_write_back(self, answers: Answers) -> bool:
+    def must_write_back(self, responses: Responses) -> bool:
         return False

@@ -21,7 +21,7 @@ from paxiom.impl.vr import (
     ViewstampedReplication,
 )
 from paxiom.impl.vr.core import Logs
-from paxiom.impl.vr.recovery import Answers
+from paxiom.impl.vr.recovery import Responses
 from paxiom.model_check.model.model import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.vr.model import vr
@@ -138,8 +138,8 @@ class StartsWithShorterLog(ViewstampedReplication):
 class RecoversFromAnyPrimary(ViewstampedReplication):
     """A replica recovers from the primary of an earlier view."""
 
-    def response_to_adopt(self, answers: Answers) -> RecoveryResponse | None:
-        states = (each for _, each in answers if each.state)
+    def response_to_adopt(self, responses: Responses) -> RecoveryResponse | None:
+        states = (each for _, each in responses if each.state)
         return min(states, key=lambda each: each.view, default=None)
 
 
@@ -185,7 +185,7 @@ class ReusesNonce(ViewstampedReplication):
 class RecoversFromOneResponse(ViewstampedReplication):
     """A replica recovers from the first primary that responds."""
 
-    def may_rejoin(self, answers: Answers) -> bool:
+    def may_rejoin(self, responses: Responses) -> bool:
         return True
 
 

@@ -33,11 +33,11 @@ def test_the_history_of_a_live_cluster_is_linearizable(tmp_path: Path) -> None:
 
     assert found.answered > 0
     assert found.verdict is not Verdict.VIOLATED
-    nodes_can_be_taken_through_their_steps_again(running)
-    a_wrong_answer_becomes_a_trace(running)
+    assert_replayable(running)
+    assert_violation_has_a_trace(running)
 
 
-def nodes_can_be_taken_through_their_steps_again(running: Chaos) -> None:
+def assert_replayable(running: Chaos) -> None:
     """They end in the state of the snapshot that a clean stop leaves on their disks."""
     moments = flight(running.cluster, running.processes.data, [])
     for node in running.addresses:
@@ -51,7 +51,7 @@ def nodes_can_be_taken_through_their_steps_again(running: Chaos) -> None:
         )
 
 
-def a_wrong_answer_becomes_a_trace(running: Chaos) -> None:
+def assert_violation_has_a_trace(running: Chaos) -> None:
     """A client claims to have read what nobody has written."""
     calls = running.outcome.recorder.calls
     last = max(

@@ -109,9 +109,6 @@ def test_a_run_fails_if_a_final_read_is_not_answered() -> None:
 RUN_ONCE = """
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.names import node_ids
-from paxiom.impl.protocol import Persist
-from paxiom.impl.raft.core import Stable
-from paxiom.impl.raft.snapshots import SnapshotRaft, short
 from paxiom.impl.services.kv import KeyValueStore
 from paxiom.model_check.chaos.simulated.schedules import run
 
