@@ -141,7 +141,7 @@ def write_path() -> None:
         box(
             (leader - 115, 244),
             (230, 44),
-            "a majority has the entry: commit,\nthen Apply it",
+            "a majority has the entry:\ncommit it, and Apply it",
             GREEN,
         ),
     ]

@@ -8,9 +8,10 @@ import ast
 import re
 from collections.abc import Iterator
 from contextlib import redirect_stdout
+from dataclasses import is_dataclass
 from html import escape
 from importlib import import_module
-from inspect import isclass
+from inspect import Signature, isclass, isfunction, signature
 from io import StringIO
 from pathlib import Path
 
@@ -22,12 +23,17 @@ from sphinx.application import Sphinx
 from sphinx.util import logging
 from sphinx.util.docutils import SphinxDirective
 
+from paxiom import Model
 from paxiom.model_check.cli.app import run
 from paxiom.model_check.protocols import MODELS
 
 DOCS = Path(__file__).resolve().parent
 ROOT = DOCS.parent
 LINK = re.compile(r"\]\((\.\./[^)#]*)[^)]*\)")
+ALIASES = {
+    "Round": "An ``int`` that is a ballot, term or view. :class:`~paxiom.UnboundedRounds` "
+    "renumbers the fields that have this annotation. 0 means no round yet.",
+}
 LANGUAGES = {".py": "python", ".md": "markdown", ".toml": "toml"}
 
 
@@ -60,12 +66,40 @@ class PublicNames(SphinxDirective):
             if (above := lines[statement.lineno - 2]).startswith("# "):
                 text.append(f"### {above.removeprefix('# ')}")
             for alias in statement.names:
-                name = f"{module.__name__}.{alias.asname}"
-                directive = f"autofunction:: {name}"
-                if isclass(getattr(module, alias.asname)):
-                    directive = f"autoclass:: {name}\n   :members:"
+                directive = autodoc(module.__name__, alias.asname, getattr(module, alias.asname))
                 text.append(f"```{{eval-rst}}\n.. {directive}\n```")
         return self.parse_text_to_nodes("\n".join(text), allow_section_headings=True)
+
+
+def autodoc(module: str, name: str, value: object) -> str:
+    """Return the directive that documents an exported name."""
+    if isfunction(value):
+        return f"autofunction:: {module}.{name}"
+    if not isclass(value):  # a type alias, which has no docstring
+        return f"py:type:: {module}.{name}\n\n   {ALIASES[name]}"
+    if is_dataclass(value) and value.__module__ == Model.__module__:  # methods are internal
+        return f"autoclass:: {module}.{name}"
+    return f"autoclass:: {module}.{name}\n   :members:"
+
+
+def simplify_signature(
+    _app: Sphinx,
+    _kind: str,
+    _name: str,
+    value: object,
+    _options: object,
+    text: str | None,
+    *_: object,
+) -> tuple[str, None] | None:
+    """Shorten a signature that Sphinx cannot parse, because a default prints as ``<...>``."""
+    if "<" not in (text or ""):
+        return None
+    parameters = [
+        p.replace(annotation=p.empty, default=... if "<" in str(p).partition("=")[2] else p.default)
+        for p in signature(value).parameters.values()
+        if not p.name.startswith("_")
+    ]
+    return str(Signature(parameters)).replace("Ellipsis", "..."), None
 
 
 def source_path(page: Path, link: str) -> Path | None:
@@ -111,5 +145,6 @@ def setup(app: Sphinx) -> None:
     """Register the extension."""
     app.add_directive("built-in-models", BuiltInModels)
     app.add_directive("public-names", PublicNames)
+    app.connect("autodoc-process-signature", simplify_signature)
     app.connect("source-read", redirect_links)
     app.connect("html-collect-pages", source_pages)

@@ -246,8 +246,7 @@ def always(
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
-            first
-        paragraph of its docstring are printed in results.
+        first paragraph of its docstring are printed in results.
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
@@ -278,8 +277,7 @@ def step(subject: Subject, *, explain: Explain = None) -> Callable[[Callable[...
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
-            first
-        paragraph of its docstring are printed in results.
+        first paragraph of its docstring are printed in results.
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
@@ -308,8 +306,7 @@ def reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
-            first
-        paragraph of its docstring are printed in results.
+        first paragraph of its docstring are printed in results.
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
@@ -339,8 +336,7 @@ def eventually(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
-            first
-        paragraph of its docstring are printed in results.
+        first paragraph of its docstring are printed in results.
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
@@ -367,8 +363,7 @@ def always_eventually(subject: Subject) -> Callable[[Callable[..., bool]], Prope
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
-            first
-        paragraph of its docstring are printed in results.
+        first paragraph of its docstring are printed in results.
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
@@ -395,8 +390,7 @@ def eventually_always(subject: Subject) -> Callable[[Callable[..., bool]], Prope
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
-            first
-        paragraph of its docstring are printed in results.
+        first paragraph of its docstring are printed in results.
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
@@ -426,8 +420,7 @@ def leads_to(
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
-            first
-        paragraph of its docstring are printed in results.
+        first paragraph of its docstring are printed in results.
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
@@ -457,8 +450,7 @@ def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Propert
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
-            first
-        paragraph of its docstring are printed in results.
+        first paragraph of its docstring are printed in results.
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
@@ -488,8 +480,7 @@ def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Prop
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
-            first
-        paragraph of its docstring are printed in results.
+        first paragraph of its docstring are printed in results.
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
