@@ -89,7 +89,7 @@ class Machine:
             network=Wires(self, group),
             journal=journal,
             random=self.simulation.world.random,
-            respond=SimulatedConnection.respond,
+            respond=lambda connection, response: connection and connection.respond(response),
         )
         server.driver.perform = partial(self.perform, group, server.driver.perform)
         return server

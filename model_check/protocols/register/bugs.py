@@ -1,6 +1,6 @@
 """Mutants of quorum registers."""
 
-from paxiom.impl.register import Responses, QuorumRegister
+from paxiom.impl.register import QuorumRegister, Responses
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.register.model import register
 

@@ -108,5 +108,6 @@ def test_the_command_reports_the_runs_that_passed(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert " ".join(ran.out.split()) == (
-        "PASSED 2 simulated runs, 420 calls, 14 faults, 2 with a leader failure and concurrent calls"
+        "PASSED 2 simulated runs, 420 calls, 14 faults, "
+        "2 with a leader failure and concurrent calls"
     )
