@@ -194,7 +194,7 @@ class Raft(RaftProtocol):
             (i <= k) & self.term_log(t, i, x, v),
         )
 
-    # --- what can be reached
+    # --- reachability
 
     def no_quorum_is_one_server(self) -> Formula:
         return forall(

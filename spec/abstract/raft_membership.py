@@ -129,7 +129,7 @@ class RaftMembership(RaftMembershipLogs):
         one, other = self.term_end(t, x) & ~self.left(n, t), self.term_end(u, y) & ~self.left(n, u)
         return implies(self.bound(n, e, s) & (d <= e) & one & other, self.agree(x, y, d))
 
-    # --- invariants: members
+    # --- invariants: configurations
 
     def by(self, end: Entry, a: Entry, m: Members) -> Formula:
         """In the log ending with ``end``, the latest configuration is ``m``, set by entry ``a``."""
@@ -293,7 +293,7 @@ class RaftMembership(RaftMembershipLogs):
             self.quorum_of(q, m) | self.passed(end, t) | self.never_committed(e),
         )
 
-    # --- what can be reached
+    # --- reachability
 
     def needs(self, m: Members, n: Node) -> Formula:
         """The server is in every quorum of the configuration."""

@@ -133,7 +133,7 @@ class RaftMembershipProtocol(Spec):
             self.members.becomes(lambda e, m: (e == self.origin) & (m == self.first)),
         )
 
-    # --- what actions are made of
+    # --- helpers
 
     def intersect(self, p: Quorum, q: Quorum) -> Formula:
         """The two quorums share a server."""

@@ -95,7 +95,7 @@ class RaftProtocol(Spec):
         """All servers are in term 0 with empty logs."""
         return (self.seen.becomes(lambda _, t: t == self.term_0),)
 
-    # --- what actions are made of
+    # --- helpers
 
     def moves_to(self, n: Node, t: Term) -> tuple[Update, Update]:
         """Enter term ``t``, unless already in a later one: leave all lower ones (RAFT 5.1)."""
