@@ -74,11 +74,11 @@ def test_a_property_that_depends_on_round_numbers_is_rejected() -> None:
         """Rounds are more than an order to this property."""
         return 3 in terms
 
-    judged = replace(
+    checked = replace(
         made, properties=(some_server_is_in_term_3,), observe=lambda server: server.term
     )
     with pytest.raises(ModelError, match="'some server is in term 3' distinguishes rounds"):
-        reference.explore(judged)
+        reference.explore(checked)
 
 
 def test_a_monitor_that_records_rounds_is_rejected() -> None:
