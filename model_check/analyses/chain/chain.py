@@ -3,8 +3,7 @@
 1. The code refines a spec: by model checking, within bounds.
 2. The spec is safe: by SMT solvers, for any number of nodes.
 3. The spec's quorum axioms hold: by cardinality theorems, for any number of nodes.
-4. The spec refines consensus or a replicated log, if such a mapping exists: for any number of
-nodes.
+4. The spec refines consensus or a replicated log, if a mapping exists: for any number of nodes.
 5. The model's own properties hold: by a second search, within bounds.
 
 Each link states its claim and its assumptions. The chain holds if every link does.

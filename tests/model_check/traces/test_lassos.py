@@ -186,8 +186,10 @@ def test_a_cycle_that_omits_an_enabled_step_is_unfair(models: dict[str, Any]) ->
         (
             "counting",
             3,
-            "INCONCLUSIVE  counting: somebody goes: still pending when a behaviour leaves the\n"
-            "              bounds",
+            (
+                "INCONCLUSIVE  counting: somebody goes: still pending when a behaviour leaves the\n"
+                "              bounds"
+            ),
         ),
     ],
 )
