@@ -94,7 +94,7 @@ def test_300_schedules() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("protocol", "seed"), [(UsesAppliedConfiguration, 3), (SnapshotWithoutMembers, 0)]
+    ("protocol", "seed"), [(UsesAppliedConfiguration, 5), (SnapshotWithoutMembers, 0)]
 )
 def test_it_is_noticed_when_a_rule_is_missing(protocol: type[Membership], seed: int) -> None:
     """J06 and S11."""
