@@ -104,7 +104,7 @@ def test_a_diagram_that_is_too_long_omits_irrelevant_steps() -> None:
     text = to_mermaid(read(long_run(1000))).decode()
 
     assert len(text) <= MAX_TEXT
-    assert "999 steps left out" in text
+    assert "999 steps omitted as irrelevant" in text
 
 
 def test_a_diagram_that_is_still_too_long_is_rejected() -> None:

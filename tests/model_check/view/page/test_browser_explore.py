@@ -133,7 +133,7 @@ def test_a_search_finds_an_example_or_reports_that_there_is_none(tab: "Page") ->
 
     tab.get_by_label("property").select_option("log matching")
     tab.get_by_role("button", name="Find from here").click()
-    tab.locator("#outcome", has_text="log matching: impossible").wait_for()
+    tab.locator("#outcome", has_text="log matching: unreachable").wait_for()
 
 
 def test_a_link_leads_to_the_same_path_and_step(tab: "Page", server: Server) -> None:
