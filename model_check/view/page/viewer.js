@@ -65,7 +65,7 @@ export class Viewer {
     const diagrams = this.traces.map((trace, side) => {
       const notes = new Map();
       if (last !== null && !side) notes.set(last, "⚑ point of no return");
-      if (parts !== null) notes.set(parts, "≠ the traces differ");
+      if (parts !== null) notes.set(parts, "≠ differs");
       if (trace.repeats) notes.set(trace.last, `↻ back to step ${trace.repeats}`);
       else if (trace.ending)
         notes.set(trace.last, trace.document.bound ? "leaves the bounds" : "stutters forever");

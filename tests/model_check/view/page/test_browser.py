@@ -130,7 +130,7 @@ def test_a_mutant_is_shown_beside_the_same_schedule_with_the_rule(
     assert now(tab) == "8"
     absent = tab.locator("#steps-2 .absent[aria-selected=true]")
     assert "not enabled" in absent.inner_text()
-    assert "the traces differ" in absent.inner_text()
+    assert "≠ differs" in absent.inner_text()
     assert rows(tab, 1) == rows(tab, 2)
     press(tab, "ArrowRight", "c")
     assert now(tab) == "9"
