@@ -20,6 +20,7 @@ WALKTHROUGHS = (
     "docs/tutorial/counterexample.md",
     "docs/tutorial/first-proof.md",
     "docs/how-to/refinement.md",
+    "docs/how-to/rules.md",
 )
 TESTED_ELSEWHERE = ("docs/tutorial/cluster.md", "docs/how-to/members.md")
 PAGES = {
