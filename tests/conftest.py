@@ -1,6 +1,7 @@
-"""Hypothesis profiles, chosen by HYPOTHESIS_PROFILE; the marker ``thorough``; signals; the command.
+"""Hypothesis profiles, the ``thorough`` marker, signal handling and the ``paxiom`` fixture.
 
-``quick`` and ``thorough`` draw the same examples in every run; ``nightly`` draws new ones.
+HYPOTHESIS_PROFILE selects the profile. ``quick`` and ``thorough`` draw the same examples in every
+run; ``nightly`` draws new ones.
 """
 
 import gc
@@ -41,8 +42,8 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "quick"))
 # depends on the tests that ran before, so even a seeded test would depend on them.
 providers.is_local_module_file = lambda _: False  # type: ignore[assignment,attr-defined]
 
-# A shell that starts us in the background has SIGINT ignored, by the commands that we start too;
-# tests send it to them.
+# : A shell ignores SIGINT in background jobs, and our subprocesses would inherit that. Restore it:
+# : tests send SIGINT to those subprocesses.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
@@ -59,7 +60,7 @@ def pytest_collection() -> Generator[None, object, object]:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Leave to make test the first n cases of a test marked ``thorough(after=n)``."""
+    """Keep the first n cases of a test marked ``thorough(after=n)`` in ``make test``."""
     cases = Counter[str]()
     for item in items:
         mark = item.get_closest_marker("thorough")

@@ -1,4 +1,4 @@
-"""Multi-Paxos, sentence by sentence: a step at a time, without a network."""
+"""Multi-Paxos, rule by rule: single handler calls, without a network."""
 
 from collections.abc import Iterable
 from dataclasses import replace

@@ -197,7 +197,7 @@ def test_rows_cross_columns(rows: int, wide: int) -> None:
     assert {len(each) for each in minimal_quorums(crossing.first)} == {wide}
     assert {len(each) for each in minimal_quorums(crossing.second)} == {rows}
     assert {len(each) for each in minimal_quorums(covering.second)} == {rows + wide - 1}
-    # Two rows need not meet; two writes of the grid protocol must, and do.
+    # Two rows need not intersect; two write quorums of the grid protocol must, and do.
     two_rows = QuorumPair(crossing.first, crossing.first, crossing.shared)
     two_writes = QuorumPair(covering.second, covering.second, covering.shared)
     assert (two_rows.mismatch() is None) == (rows == 1)
@@ -233,7 +233,7 @@ def test_a_threshold_tolerates_the_loss_of_the_other_nodes(members: int) -> None
 
 
 def test_a_grid_is_as_available_as_its_weaker_part() -> None:
-    """Losing a node of each row leaves no whole row; losing a column leaves no cover."""
+    """Losing a node of each row leaves no complete row; losing a column leaves no cover."""
     rows = grid(2, 3)
     assert tolerates(row_and_column(rows).first) == 1
     assert tolerates(row_and_column(rows).second) == 2
@@ -250,7 +250,7 @@ def test_losing_a_heavy_member_counts_more() -> None:
 
 @pytest.mark.parametrize("members", range(2, 8))
 def test_one_witness_among_an_even_number_of_nodes_adds_no_tolerance(members: int) -> None:
-    """Among 2m nodes, one witness tolerates as many stops as one node fewer."""
+    """Among 2m nodes, one witness tolerates as many crash-stops as one node fewer."""
     *data, witness = node_ids(members)
     pair = with_witnesses(tuple(data), (witness,))
     if pair.mismatch() is None:

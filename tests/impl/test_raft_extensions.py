@@ -1,4 +1,4 @@
-"""Unsupported combinations of Raft's extensions are rejected, and three that would be unsafe."""
+"""Unsupported combinations of Raft's extensions are rejected; three are shown to be unsafe."""
 
 from dataclasses import dataclass, replace
 from importlib import import_module
@@ -70,7 +70,7 @@ def allowed(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.usefixtures("allowed")
 def test_a_lease_may_outlast_the_members_that_have_granted_it() -> None:
-    """Leader 1 removes itself and 2: 3 is elected alone, and 1 reads on."""
+    """Leader 1 removes itself and 2: 3 is elected alone, while 1 still serves reads."""
 
     @dataclass(frozen=True)
     class Both(LeaseServer, MemberServer):
@@ -87,7 +87,7 @@ def test_a_lease_may_outlast_the_members_that_have_granted_it() -> None:
     cluster.take(N1, protocol.read(cluster.nodes[N1], "a read"))
 
     def is_lost(send: Send) -> bool:
-        """The answers of 3, once it knows that it is the only member."""
+        """Drop the responses of 3 once it knows that it is the only member."""
         return send.to != N3 and protocol.quorum_of(cluster.nodes[N3]).is_quorum({N3})
 
     cluster.is_lost = is_lost

@@ -1,4 +1,4 @@
-"""What takes care when extensions of Raft come together."""
+"""Interactions between Raft's extensions."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Membership changes in Raft, step by step: what happens, and what is refused."""
+"""Membership changes in Raft, step by step: accepted and rejected changes."""
 
 from typing import Any
 

@@ -28,7 +28,7 @@ from support.cluster import Cluster
 
 N1, N2, N3 = NODES = node_ids(3)
 RAFT = SnapshotRaft(nodes=NODES, quorum=majority(NODES), cut=tuple, join=tuple)
-extended: Any = raft.extended  # also of logs that are no tuples
+extended: Any = raft.extended  # also for logs that are not tuples
 E1, E2, E3 = Entry(1, "a"), Entry(1, "b"), Entry(2, "c")
 
 

@@ -12,7 +12,7 @@ A1, A2, B1, B2, WITNESS = NODES = node_ids(5)
 
 
 def cut_off(cluster: Cluster, *nodes: NodeId) -> None:
-    """Lose what is sent to these nodes."""
+    """Drop messages to these nodes."""
     cluster.is_lost = lambda send: send.to in nodes
 
 

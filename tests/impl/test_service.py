@@ -153,7 +153,7 @@ def test_any_exception_of_apply_is_a_storable_answer(error: BaseException) -> No
 
 @dataclass(frozen=True)
 class Peek:
-    """Adds ``amount``, though it says that it does not."""
+    """Adds ``amount``, although it is declared read-only."""
 
     amount: int
     read_only: ClassVar = True
@@ -169,7 +169,7 @@ class Sum:
 
 
 def test_a_read_only_operation_must_not_write() -> None:
-    """Only one copy would know."""
+    """The write would reach only one replica."""
     assert attempt(Sum(), 7, Peek(0)) == (7, 7)
     state, answer = attempt(Sum(), 7, Peek(1))
     assert (state, answer.reason) == (

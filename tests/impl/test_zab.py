@@ -1,4 +1,4 @@
-"""Zab, step by step of the paper: a handler at a time, without a network."""
+"""Zab, following the steps of the paper: single handler calls, without a network."""
 
 from collections.abc import Iterable
 

@@ -183,7 +183,7 @@ def test_an_old_certificate_is_shown_late(kind: type[Zyzzyva], ordered: Value) -
 
 @pytest.mark.parametrize(("kind", "kept"), [(Zyzzyva, A), (PrefersLongHistories, B)])
 def test_two_certificates_are_reported(kind: type[Zyzzyva], kept: Value) -> None:
-    """That of b is older; a has completed with the other one."""
+    """The certificate for b is older; a has completed with the other one."""
     found = reports(ViewChange(2, Certificate(0, B)), certified(1, A), executed(0, B))
 
     assert made(kind).request_to_keep(found) == kept

@@ -1,4 +1,4 @@
-"""Comparing two explorers on one model, and checks of a search that should hold."""
+"""Helpers that compare the two explorers on a model, or assert that it holds."""
 
 from typing import Any
 
@@ -9,7 +9,7 @@ from paxiom.model_check.model.model import Model
 
 
 def essence(result: Result) -> dict[str, Any]:
-    """All that two explorers must agree on."""
+    """Return the fields of a result on which the two explorers must agree."""
     violation = result.violation
     return {
         "verdict": result.verdict,
@@ -27,17 +27,17 @@ def essence(result: Result) -> dict[str, Any]:
 
 
 def exhausted(result: Result) -> bool:
-    """Whether the search got to its end."""
+    """Whether the search finished without reaching a limit."""
     return result.verdict is not Verdict.INCOMPLETE
 
 
 def stands(result: Result) -> bool:
-    """Whether all states were visited and no property falls; small bounds may not reach all."""
+    """Whether the search finished without a violation; examples may be out of bounds."""
     return result.verdict in (Verdict.HOLDS, Verdict.UNREACHED)
 
 
 def both_hold(model: Model, max_states: int | None = None) -> None:
-    """Check that no property fails, by the reference explorer within limits and by the engine."""
+    """Assert that the reference explorer finds no violation, and that the engine agrees."""
     oracle = reference.explore(model, max_states=max_states)
 
     assert stands(oracle)
@@ -45,7 +45,7 @@ def both_hold(model: Model, max_states: int | None = None) -> None:
 
 
 def holds(model: Model) -> int:
-    """Check that it holds and has steps; return the number of states."""
+    """Assert that the model holds and has its examples; return the number of states."""
     result = explore(model, reduce=False)
 
     assert stands(result)

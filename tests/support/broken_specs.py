@@ -1,4 +1,4 @@
-"""Specs that must not be proved, or whose proof says nothing."""
+"""Specs that must fail to prove, or whose proof is vacuous."""
 
 from dataclasses import replace
 
@@ -28,7 +28,7 @@ class EagerPaxos(FlexiblePaxos):
 
 
 class ContradictoryPaxos(FlexiblePaxos):
-    """Two axioms that cannot both hold: whatever it says is proved."""
+    """Two contradictory axioms, from which everything follows."""
 
     @axiom
     def there_is_a_last_round(self) -> Formula:
@@ -44,7 +44,7 @@ class Cell(Ordered):
 
 
 class Endless(Spec):
-    """Only an infinite structure shows that it is wrong: no solver can be expected to find one."""
+    """Has only infinite counterexamples, which no solver can be expected to find."""
 
     next: Function[Cell, Cell]
     first: Cell
@@ -68,7 +68,7 @@ class Member(Sort):
 
 
 class Lock(Spec):
-    """One holder at a time, if those who take it look first."""
+    """Mutual exclusion: a member acquires the lock only if it is free."""
 
     holds: Relation[Member]
     allowed: Rigid[Member]
@@ -89,7 +89,7 @@ class Lock(Spec):
 
 
 class CarelessLock(Lock):
-    """Nobody looks."""
+    """Members acquire the lock without checking that it is free."""
 
     @action
     def take(self, m: Member) -> Action:
@@ -97,14 +97,14 @@ class CarelessLock(Lock):
 
 
 class TakenLock(Lock):
-    """Everybody holds it at first."""
+    """Every member holds the lock initially."""
 
     def initial(self) -> tuple[Update, ...]:
         return (self.holds.becomes(lambda m: m == m),)  # noqa: PLR0124 - true
 
 
 class StuckLock(Lock):
-    """An action that the invariant never allows."""
+    """Has an action that is never enabled under the invariant."""
 
     @invariant
     def nobody_holds_it(self, m: Member) -> Formula:

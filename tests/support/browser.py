@@ -40,7 +40,7 @@ def started() -> Iterator["Browser"]:
 
 
 def now(tab: "Page") -> str:
-    """Return the number of the step that the panel shows."""
+    """Return the step number that the panel shows."""
     return tab.locator("#panel .step .number").inner_text()
 
 
@@ -51,7 +51,7 @@ def press(tab: "Page", *keys: str) -> None:
 
 
 def rows(tab: "Page", stage: int = 1) -> list[str]:
-    """The numbers of the steps shown."""
+    """Return the numbers of the visible steps."""
     found = tab.locator(f"#steps-{stage} .row:not(.fold) .number").all_inner_texts()
     return [each for each in found if each]
 
@@ -104,7 +104,7 @@ class Reader:
         dialog.dismiss()
 
     def close(self, server: str | None = None) -> None:
-        """Close all pages. They reported no error, and sent no request but to ``server``."""
+        """Close all pages; assert that they logged no error and contacted only ``server``."""
         for context in self.contexts:
             context.close()
         assert self.messages == []

@@ -1,4 +1,4 @@
-"""Models that claim a symmetry they do not have, each in one place."""
+"""Models that declare a symmetry and break it, each in one place."""
 
 from collections.abc import Callable, Hashable
 from dataclasses import replace
@@ -17,37 +17,37 @@ A, B = values(2)
 
 
 class Favouring(Rumours):
-    """Tells the least node only."""
+    """Sends only to the node with the smallest name."""
 
     def request(self, state: Gossip, command: Hashable) -> Step[Gossip] | None:
-        """As the class says."""
+        """Send the value to the smallest node."""
         assert isinstance(command, Value)
         return Step(replace(state, value=command), (Send(min(self.nodes), Rumour(command)),))
 
 
 class Broadcasting(Rumours):
-    """Tells all nodes at once, in the order of their names."""
+    """Sends to all nodes in one step, in the order of their names."""
 
     def request(self, state: Gossip, command: Hashable) -> Step[Gossip] | None:
-        """As the class says."""
+        """Send the value to the smallest node."""
         assert isinstance(command, Value)
         told = replace(state, value=command, told=frozenset(self.nodes))
         return Step(told, broadcast(self.nodes, Rumour(command)))
 
 
 class Prejudiced(Rumours):
-    """Only a ever moves it."""
+    """Handles only messages with the value a."""
 
     def receive(self, state: Gossip, source: NodeId, message: Rumour) -> Step[Gossip] | None:
-        """As the class says."""
+        """Send the value to the smallest node."""
         return Rumours.receive(self, state, source, message) if message.value == A else None
 
 
 class Impatient(Rumours):
-    """Only the first node tells anybody."""
+    """Only the first node sends."""
 
     def timers(self, state: Gossip) -> frozenset[Tell]:
-        """As the class says."""
+        """Send the value to the smallest node."""
         told = state.told if state.id == self.nodes[0] else frozenset(self.nodes)
         return frozenset(Rumours.timers(self, replace(state, told=told)))
 
@@ -56,31 +56,31 @@ class Leading(Rumours):
     """The first node starts with a value."""
 
     def start(self, node: NodeId) -> Step[Gossip]:
-        """As the class says."""
+        """Send the value to the smallest node."""
         return Step(Gossip(node, A if node == self.nodes[0] else None))
 
 
 class Stubborn(Rumours):
-    """The last node takes no requests."""
+    """The last node ignores requests."""
 
     def request(self, state: Gossip, command: Hashable) -> Step[Gossip] | None:
-        """As the class says."""
+        """Send the value to the smallest node."""
         return None if state.id == self.nodes[-1] else Rumours.request(self, state, command)
 
 
 class Deaf(Rumours):
-    """Takes a, whatever the request is."""
+    """Adopts the value a, whatever was requested."""
 
     def request(self, state: Gossip, command: Hashable) -> Step[Gossip] | None:
-        """As the class says."""
+        """Send the value to the smallest node."""
         return Rumours.request(self, state, A) if isinstance(command, Value) else None
 
 
 class Failing(Rumours):
-    """The first node cannot tell anybody, the others do not."""
+    """The first node's timer raises; the other timers do nothing."""
 
     def fire(self, state: Gossip, timer: Hashable) -> Step[Gossip]:
-        """As the class says."""
+        """Send the value to the smallest node."""
         if state.id == self.nodes[0]:
             raise KeyError(timer)
         return Step(state)
@@ -90,7 +90,7 @@ class FirstCome(ConsensusMonitor):
     """Records only decisions of the first node."""
 
     def record(self, history: Hashable, event: MonitorEvent) -> ConsensusHistory:
-        """As the class says."""
+        """Send the value to the smallest node."""
         assert isinstance(history, ConsensusHistory)
         if isinstance(event, Emitted) and event.node != N1:
             return history
@@ -98,26 +98,26 @@ class FirstCome(ConsensusMonitor):
 
 
 class Watchful(ConsensusMonitor):
-    """Watches messages leave, and records none."""
+    """Watches sends, but records nothing."""
 
     def watches(self, event: MonitorEvent) -> bool:
-        """As the class says."""
+        """Send the value to the smallest node."""
         return isinstance(event, Emitted) and isinstance(event.effect, Send)
 
     def record(self, history: Hashable, event: MonitorEvent) -> ConsensusHistory:
-        """As the class says."""
+        """Send the value to the smallest node."""
         assert isinstance(history, ConsensusHistory)
         return history
 
 
 def only_first(state: Gossip) -> Value | None:
-    """Show the value of the first node."""
+    """Observe the value of the first node only."""
     return state.value if state.id == N1 else None
 
 
 @always(Subject.HISTORY)
 def first_node_decides_nothing(history: ConsensusHistory) -> bool:
-    """Nothing is decided by the first node."""
+    """The first node never decides."""
     return all(decision.node != N1 for decision in history.decisions)
 
 
@@ -158,7 +158,7 @@ def a_is_proposed_first(before: ConsensusHistory, after: ConsensusHistory) -> bo
 
 
 def checked(*properties: Property) -> Callable[[int], Model]:
-    """Make rumours with these properties, which see the whole state of a node."""
+    """Return a gossip model function with these properties, over full node states."""
     return lambda nodes: replace(rumours(nodes), properties=properties, observe=lambda state: state)
 
 

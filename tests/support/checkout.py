@@ -1,4 +1,4 @@
-"""The source: around the tests, or named by ``make wheel``, which runs them beside a wheel."""
+"""Locate the source checkout, which ``make wheel`` names when it tests an installed wheel."""
 
 import os
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The tables in docs/explanation/claims.md, one for each topic. ``make claims`` writes them again."""
+"""The tables in docs/explanation/claims.md, one per topic. ``make claims`` regenerates them."""
 
 import re
 from collections import Counter
@@ -14,7 +14,7 @@ HEAD = "| | claim | verdict | shown by | more |\n|---:|---|---|---|---|\n"
 
 
 def tables() -> Iterator[str]:
-    """Write how many there are, and each topic."""
+    """Format the number of claims, and a table per topic."""
     verdicts = Counter(claim.verdict for topic in topics() for claim in topic.claims)
     counts = ", ".join(f"{verdicts[each]} {each}" for each in ClaimVerdict)
     yield f"\n{verdicts.total()} claims: {counts}.\n"
@@ -34,12 +34,12 @@ def _row(claim: Claim) -> str:
 
 
 def written() -> str:
-    """What stands between the marks now."""
+    """Return the text that is currently between the markers."""
     return PAGE.read_text().split(BEGIN)[1].split(END)[0]
 
 
 def write() -> None:
-    """Make the tables again."""
+    """Regenerate the tables."""
     before, rest = PAGE.read_text().split(BEGIN)
     PAGE.write_text(f"{before}{BEGIN}{''.join(tables())}{END}{rest.split(END)[1]}")
 

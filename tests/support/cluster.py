@@ -1,4 +1,4 @@
-"""The nodes of a protocol on a network that delivers messages at once, or not at all."""
+"""A test cluster whose network delivers each message immediately or drops it."""
 
 from collections import deque
 from collections.abc import Callable, Hashable
@@ -9,7 +9,7 @@ from paxiom.impl.protocol import Effect, Protocol, Reply, Send, Step
 
 
 class Cluster:
-    """All nodes of a protocol, and what they have done, in order."""
+    """The nodes of a protocol, and an ordered record of their effects."""
 
     def __init__(self, protocol: Protocol[Any, Any]) -> None:
         self.protocol: Any = protocol
@@ -20,7 +20,7 @@ class Cluster:
             self.take(node, protocol.start(node))
 
     def take(self, node: NodeId, step: Step[Any] | None) -> None:
-        """Take a step, and all that follow from it."""
+        """Apply a step, and every step that it triggers."""
         sent: deque[tuple[NodeId, Send]] = deque()
         while True:
             if step is not None:
@@ -39,7 +39,7 @@ class Cluster:
         self.take(node, self.protocol.fire(self.nodes[node], timer))
 
     def request(self, node: NodeId, command: Hashable) -> list[Any]:
-        """Send a request to a node, and return the answers of all nodes."""
+        """Send a request to a node, and return the replies of all nodes."""
         before = len(self.effects)
         self.take(node, self.protocol.request(self.nodes[node], command))
         return [each.value for _, each in self.effects[before:] if isinstance(each, Reply)]

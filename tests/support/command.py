@@ -1,4 +1,4 @@
-"""Running the command in tests."""
+"""Helpers for running the ``paxiom`` command in tests."""
 
 import os
 import subprocess
@@ -11,7 +11,7 @@ COMMAND = (sys.executable, "-P", "-c", "from paxiom.model_check.cli.main import 
 
 SMALL = ("paxos", "--nodes", "2", "--ballots", "2", "--reference")
 
-# A model without end, which interrupts the process that searches it.
+# : A model with infinitely many states, which interrupts the process that searches it.
 ENDLESS = """
 import os, signal
 from paxiom.impl.names import node_ids
@@ -64,7 +64,7 @@ def wrong():
 
 
 class Ran(NamedTuple):
-    """How a command ended."""
+    """The exit status and output of a command."""
 
     code: int
     out: str
@@ -75,7 +75,7 @@ Run = Callable[..., Ran]
 
 
 def spawn(*words: str, cwd: Path, **variables: str) -> Ran:
-    """Run the command in a process of its own."""
+    """Run the command in a subprocess."""
     ran = subprocess.run(  # noqa: S603 - our own command
         [*COMMAND, *words],
         cwd=cwd,
@@ -88,7 +88,7 @@ def spawn(*words: str, cwd: Path, **variables: str) -> Ran:
 
 
 def refused(ran: Ran) -> str:
-    """Return the message of a command that was refused, politely."""
+    """Assert that the command was rejected cleanly, and return its error message."""
     assert ran.code == 2
     assert ran.out == ""
     assert "Traceback" not in ran.err
@@ -96,6 +96,6 @@ def refused(ran: Ran) -> str:
 
 
 def write(path: str, text: str) -> str:
-    """Write a file in the directory that the command runs in, and give its path."""
+    """Write a file in the command's working directory, and return its path."""
     Path(path).write_text(text)
     return path

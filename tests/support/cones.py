@@ -1,4 +1,4 @@
-"""A counterexample without the steps that do not matter."""
+"""Slice a counterexample down to the causal cone of its violation."""
 
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import Violation
@@ -9,9 +9,10 @@ from paxiom.model_check.traces.story import story
 
 
 def by_what_matters(model: Model, violation: Violation) -> Violation | None:
-    """Take only the steps that matter; the last must violate the same property.
+    """Replay only the steps in the causal cone; the last must violate the same property.
 
-    The model's bounds are set aside: of some runs only the losses keep the network within its own.
+    The model's bounds are lifted, because some traces stay within the network's capacity only by
+    losing messages.
     """
     moments = story(trace_document(model, violation)).moments
     steps = [

@@ -1,4 +1,4 @@
-"""A file of a user's, with a small model: two nodes count to 3 and tell the last one."""
+"""A user's model file: two nodes count to 3 and notify the last node."""
 
 COUNTER = """
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Small protocols, and traces of them with everything that a trace can show."""
+"""Small protocols whose traces exercise every feature of the trace format."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -25,7 +25,7 @@ class Stubborn(Paxos):
 
 
 def text_of(trace: TraceDocument | dict[str, Any], width: int = 80) -> str:
-    """Show a trace in every detail."""
+    """Render a trace in full detail."""
     document = read(trace) if isinstance(trace, dict) else trace
     return as_text(trace_lines(document, width, View(Detail.DETAILS)))
 
@@ -38,7 +38,7 @@ def violation_of(model: Model) -> tuple[Result, dict[str, Any]]:
 
 @dataclass(frozen=True)
 class Count:
-    """A number on disk, and one that is not."""
+    """A persistent counter and a volatile one."""
 
     saved: int = 0
     heard: int = 0
@@ -46,7 +46,7 @@ class Count:
 
 @dataclass(frozen=True)
 class Shout(Effect):
-    """An effect of the user's own."""
+    """A user-defined effect."""
 
     words: str
 
@@ -55,12 +55,12 @@ BACK = 7  # what a node has heard after a restart
 
 
 class Trouble(Exception):  # noqa: N818
-    """What a handler raises."""
+    """The exception that a handler raises."""
 
 
 @dataclass(frozen=True)
 class Counter(Protocol[Count, str]):
-    """A request is counted on disk and announced to all nodes, which count what they hear."""
+    """Persists a count of requests and broadcasts each one; receivers count the messages."""
 
     nodes: tuple[NodeId, ...] = node_ids(2)
     limit: int = 9
@@ -116,7 +116,7 @@ def counting(prop: Any, *, limit: int = 9, **environment: Any) -> Model:
 
 
 def twice(prop: Any, *commands: str) -> Model:
-    """Two requests, and messages in order."""
+    """Two requests, with in-order delivery."""
     protocol = Counter()
     return Model(
         name="twice",
@@ -129,7 +129,7 @@ def twice(prop: Any, *commands: str) -> Model:
 
 
 def saying(message: object) -> dict[str, Any]:
-    """A trace in which the message received in step 2 is replaced."""
+    """Return a trace in which the message received in step 2 is replaced."""
     _, trace = violation_of(counting(silence))
     told = trace["steps"][1]["message"]
     for effect in trace["steps"][0]["effects"]:

@@ -1,8 +1,8 @@
-"""dBFT as dbft.tla has it: one step for each action of the specification, and of its name.
+"""dBFT as specified in dbft.tla: one step per action, under the same name.
 
 Source: github.com/nspcc-dev/dbft at 0ff31fd, formal-models/dbft/dbft.tla. Every guard reads all
-messages ever sent, to any node; no message is received. So the whole system is one node,
-and its actions are timers.
+messages ever sent, to any node; no message is received. So the whole system is one node, and its
+actions are timers.
 """
 
 from collections.abc import Iterator
@@ -17,8 +17,8 @@ from paxiom.spec.property import Subject, always, reachable
 Phase = Literal["initialized", "prepareSent", "commitSent", "cv", "blockAccepted", "bad", "dead"]
 Kind = Literal["PrepareRequest", "PrepareResponse", "Commit", "ChangeView"]
 Local = tuple[Phase, int]  # with the view
-Message = tuple[Kind, int, int]  # with its sender, and the view of that
-Sent = tuple[Message, ...]  # sorted: a frozenset would do, but takes the explorers longer
+Message = tuple[Kind, int, int]  # with its sender and the sender's view
+Sent = tuple[Message, ...]  # sorted: a frozenset would be slower to explore
 Action = tuple[str, int, Local, Message | None]  # a node, its new state, and what it sends
 
 
@@ -30,7 +30,7 @@ class System:
     sent: Sent = ()
 
     def count(self, *phases: Phase) -> int:
-        """Count the nodes in some phases."""
+        """Count the nodes in the given phases."""
         return sum(phase in phases for phase, _ in self.nodes)
 
 
@@ -44,7 +44,7 @@ class Dbft(Protocol[System, Never]):
     nodes: tuple[NodeId, ...] = (NodeId("dbft.tla"),)
 
     def __post_init__(self) -> None:
-        """Assume what the specification does."""
+        """Check the specification's assumptions."""
         assert self.size >= 4
         assert self.faulty | self.dead <= set(range(self.size))
         assert len(self.faulty | self.dead) <= self.most_faulty
@@ -82,7 +82,7 @@ class Dbft(Protocol[System, Never]):
                 yield "RMBeBad", node, ("bad", view), None
 
     def fire(self, state: System, timer: Any) -> Step[System]:
-        """Carry out one action."""
+        """Execute one action."""
         _, node, local, message = timer
         nodes = (*state.nodes[:node], local, *state.nodes[node + 1 :])
         sent = {*state.sent, message} if message else state.sent
@@ -117,7 +117,7 @@ class Dbft(Protocol[System, Never]):
             yield "RMReceiveChangeView", node, ("initialized", view + 1), None
 
     def may_return(self, sent: Sent, phase: Phase) -> bool:
-        """Whether a node that asked for the next view may go on in its own: more than F commit."""
+        """Whether a node that requested a view change may resume its view: more than F commit."""
         committed = {source for kind, source, _ in sent if kind == "Commit"}
         return phase == "cv" and len(committed) > self.most_faulty
 
@@ -126,7 +126,7 @@ class Dbft(Protocol[System, Never]):
         return ("PrepareRequest", view % self.size, view) in sent
 
     def misbehave(self, sent: Sent, node: int, view: int) -> Iterator[Action]:
-        """Send whatever was not sent yet, or go to the next view."""
+        """Send any message not yet sent, or move to the next view."""
         primary = view % self.size == node
         messages: tuple[tuple[str, Message], ...] = (
             ("RMFaultySendCV", ("ChangeView", node, view)),
@@ -174,7 +174,7 @@ def dbft(
         observe=lambda state: state,
         bounds=(
             Bound(
-                f"view <= {max_view}",  # also of messages, which bear the view of their sender
+                f"view <= {max_view}",  # also bounds messages, which carry their sender's view
                 lambda state: all(view <= max_view for _, view in state.nodes),
             ),
         ),

@@ -1,4 +1,4 @@
-"""Both explorers under one signature: every expectation of a whole search is put to both."""
+"""Both explorers behind one signature, so that tests of unreduced searches run on each."""
 
 from collections.abc import Callable
 from functools import partial

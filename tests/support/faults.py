@@ -1,4 +1,4 @@
-"""Environments with one fault, of each kind that protocols for honest nodes can bear."""
+"""Environments with a single fault, one for each non-Byzantine kind."""
 
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Faults
 

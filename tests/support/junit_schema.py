@@ -1,7 +1,7 @@
-"""What junit-10.xsd says of a JUnit file, as far as the files of paxiom go.
+"""The subset of junit-10.xsd that applies to paxiom's JUnit reports.
 
 Source: jenkinsci/xunit-plugin at 031e285, src/main/resources/org/jenkinsci/plugins/xunit/types/
-model/xsd/junit-10.xsd. Stricter in one thing: what a schema cannot say, that the counts are right.
+model/xsd/junit-10.xsd. It also checks that the counts are correct, which a schema cannot express.
 """
 
 import re
@@ -9,7 +9,7 @@ from xml.etree import ElementTree as ET
 
 TIME = re.compile(r"(([0-9]{0,3},)*[0-9]{3}|[0-9]{0,3})*(\.[0-9]*)?")  # SUREFIRE_TIME
 ENDED = {"type", "message"}
-# element -> its attributes required and optional, the elements in it, whether it may hold text
+# : element -> required attributes, optional attributes, child elements, whether text is allowed
 ELEMENTS: dict[str, tuple[set[str], set[str], set[str], bool]] = {
     "testsuites": (set(), {"name", "time", "tests", "failures", "errors"}, {"testsuite"}, False),
     "testsuite": (
@@ -46,7 +46,7 @@ ELEMENTS: dict[str, tuple[set[str], set[str], set[str], bool]] = {
 
 
 def read(content: bytes) -> ET.Element:
-    """Parse a JUnit file and hold it to the schema."""
+    """Parse a JUnit file and validate it against the schema."""
     root = ET.fromstring(content)  # noqa: S314 - we wrote it
     assert root.tag == "testsuites"
     for element in root.iter():

@@ -1,10 +1,9 @@
-"""How many states Lamport's Paxos has, counted without taking a step.
+"""Count the states of Lamport's Paxos combinatorially, without exploring them.
 
-What an acceptor may have done is, for each ballot, to have sent 1b or not, and 2b or not, all
-combinations alike: it can always have done so in the order of the ballots, 1b before 2b. A ballot
-has no 1a, or a 1a and no 2a, or a 2a for one value. A 2a needs a quorum whose 1b messages allow
-it, and what they report is what their senders have voted for in lower ballots. Nothing else ties
-the parts of a state together, and no part has to come before itself.
+In each ballot, an acceptor may or may not have sent 1b, and likewise 2b. Every combination is
+reachable, by sending in ballot order and 1b before 2b. A ballot has no 1a, a 1a but no 2a, or a 2a
+for one value. A 2a needs a quorum whose 1b messages allow it, and these report their senders' votes
+in lower ballots. There are no other constraints, and the dependencies are acyclic.
 """
 
 from collections import Counter
@@ -14,7 +13,7 @@ from math import comb, factorial, prod
 
 NOT_BEGUN, BEGUN = -2, -1  # a ballot without 1a, without 2a; else the value of its 2a
 Ballots = tuple[int, ...]
-Deeds = tuple[tuple[bool, ...], ...]  # of an acceptor, in each ballot: has it sent 1b, 2b?
+Deeds = tuple[tuple[bool, ...], ...]  # : per ballot: whether the acceptor has sent 1b, and whether it has sent 2b
 
 
 def states(acceptors: int, values: int, ballots: int, quorum: int) -> int:
@@ -29,7 +28,7 @@ def states(acceptors: int, values: int, ballots: int, quorum: int) -> int:
 
 
 def _deeds(begun: Ballots) -> Iterator[Deeds]:
-    """List what an acceptor may have done."""
+    """List the possible message histories of an acceptor."""
     choices = {NOT_BEGUN: [(False, False)], BEGUN: [(False, False), (True, False)]}
     both = list(product((False, True), repeat=2))
     return product(*(choices.get(each, both) for each in begun))
@@ -59,10 +58,10 @@ def states_of_one_ballot(acceptors: int, values: int, quorum: int) -> int:
 
 
 def states_of_two_ballots(acceptors: int, values: int, quorum: int) -> int:
-    """Count in closed form: the ballots by themselves, but for two values that exclude each other.
+    """Count in closed form: ballots are independent, unless their values conflict.
 
-    Another value is allowed in the second ballot only by a quorum that has sent 1b of it and no 2b
-    of the first; each other acceptor has sent neither, the one, the other, or both.
+    The second ballot may have another value only if a quorum has sent its 1b and no 2b of the first
+    ballot. Each remaining acceptor may have sent either message, both or neither.
     """
     sizes = range(quorum, acceptors + 1)
     either: int = 2**acceptors * sum(comb(acceptors, some) for some in sizes)

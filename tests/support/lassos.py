@@ -1,7 +1,7 @@
-"""A file of a user's, with models of which no run, or not every run, does what it should.
+"""A user's model file, with liveness violations.
 
-Nodes that let each other go first do so for ever. One that counts leaves the bounds. One that asks
-the other once waits for ever if the answer is lost.
+Nodes that yield to each other do so forever. A node that counts exceeds the bounds. A node that
+sends its request only once waits forever if the response is lost.
 """
 
 FOR_EVER = '''

@@ -1,8 +1,8 @@
-"""What fair runs of a small graph do, from the definition of a run.
+"""A brute-force liveness oracle for small graphs, straight from the definitions.
 
-What an infinite run does for ever is a set of steps that hang together: along them, each of their
-states is reached from every other; or it is no step at all, in one state. On a graph of a few
-steps, all sets can be tried. There are no components, no trimming and no search order here.
+The steps that a behaviour takes infinitely often form a strongly connected subgraph, or else it
+stutters in one state. On a small graph every set of steps can be tried, so this shares no SCC
+algorithm, trimming or search order with the code under test.
 """
 
 import json
@@ -26,7 +26,7 @@ CASES = json.loads((FOLDER / "cases.json").read_text())
 
 
 def graph_of(steps: str, fair: str) -> Graph:
-    """Read "0a1 1aX": a step of kind a from state 0 to 1, and one from 1 beyond the bounds."""
+    """Parse "0a1 1aX": action a leads from state 0 to 1, and from 1 out of bounds."""
     triples = [(int(text[0]), text[1], text[2:]) for text in steps.split()]
     found: list[list[tuple[int, str]]] = [[] for _ in range(10)]
     outside = set()
@@ -50,12 +50,12 @@ def random_graph(chance: random.Random) -> Graph:
 
 
 def edges(graph: Graph) -> list[Edge]:
-    """List the steps that change something."""
+    """List the non-stuttering steps."""
     return [(s, kind, to) for s, steps in enumerate(graph.steps) for to, kind in steps if to != s]
 
 
 def reached_from(state: int, steps: Iterable[Edge]) -> set[int]:
-    """Return the states that at least one step leads to."""
+    """Return the states reachable in one or more steps."""
     steps, found = list(steps), set[int]()
     while new := {to for s, _, to in steps if s in found | {state}} - found:
         found |= new
@@ -63,7 +63,7 @@ def reached_from(state: int, steps: Iterable[Edge]) -> set[int]:
 
 
 def lasting(graph: Graph) -> Iterator[tuple[set[int], Sequence[Edge]]]:
-    """Yield all that a run can do for ever: the states and the steps."""
+    """Yield each set of states and steps that a behaviour can repeat forever."""
     for state in range(len(graph.steps)):
         if state not in graph.beyond:
             yield {state}, ()
@@ -76,7 +76,7 @@ def lasting(graph: Graph) -> Iterator[tuple[set[int], Sequence[Edge]]]:
 
 
 def is_fair(graph: Graph, states: AbstractSet[int], steps: Iterable[Edge]) -> bool:
-    """Whether a run that does this for ever owes nothing."""
+    """Whether a behaviour that repeats these forever meets every fairness constraint."""
     taken = {kind for _, kind, _ in steps}
     for kind, how in graph.fairness.items():
         possible = [any(k == kind and s == state for s, k, _ in edges(graph)) for state in states]
@@ -88,7 +88,7 @@ def is_fair(graph: Graph, states: AbstractSet[int], steps: Iterable[Edge]) -> bo
 def is_violated(
     graph: Graph, question: str, after: AbstractSet[int] | None, goal: AbstractSet[int]
 ) -> bool:
-    """Whether some fair run violates the property."""
+    """Whether some fair behaviour violates the property."""
     steps = edges(graph)
     reached = {0} | reached_from(0, steps)
     inner = [(s, kind, to) for s, kind, to in steps if not {s, to} & goal]
@@ -108,7 +108,7 @@ def is_violated(
 
 
 def is_fair_violation(model: Model, violation: Violation) -> bool:
-    """Whether the loop of a run is closed and fair, and never satisfies the property."""
+    """Whether a lasso's cycle is closed and fair, and never satisfies the property."""
     prop = next(each for each in model.properties if each.name == violation.name)
     trace = violation.trace
     assert trace.cycle_start is not None

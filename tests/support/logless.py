@@ -1,10 +1,10 @@
-"""MongoDB's reconfiguration without a log, with the steps of its TLA+ specification.
+"""MongoDB's logless reconfiguration, with the actions of its TLA+ specification.
 
 Source: William Schultz, Siyuan Zhou, Ian Dardik, Stavros Tripakis, "Design and Analysis of a
 Logless Dynamic Reconfiguration Protocol", OPODIS 2021; github.com/will62794/logless-reconfig at
-05178a7, MongoLoglessDynamicRaft.tla: every action bears its name there.
+05178a7, MongoLoglessDynamicRaft.tla: actions have the same names.
 
-A leader changes the members by the rules of Ongaro's thesis, with its repair: a quorum must have
+A leader changes the members by the rules of Ongaro's thesis, with the later fix: a quorum must have
 the last configuration (ConfigQuorumCheck), and the leader's term (TermQuorumCheck).
 """
 
@@ -24,7 +24,7 @@ Config = frozenset[NodeId]
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """What the specification keeps of a server."""
+    """The specification's variables for one server."""
 
     config: Config
     term: int = 0
@@ -34,7 +34,7 @@ class Server:
 
     @property
     def newness(self) -> tuple[int, int]:
-        """By which configurations are compared (IsNewerConfig)."""
+        """The key that orders configurations (IsNewerConfig)."""
         return self.config_term, self.version
 
 
@@ -92,7 +92,7 @@ class Logless(Protocol[State, None]):
     # Actions.
 
     def timers(self, state: State) -> Iterator[Action]:
-        """Return the actions that are possible, once for each reason: so TLC counts them."""
+        """Return the enabled actions, once per choice of parameters, as TLC counts them."""
         of = dict(zip(self.servers, state, strict=True))
         for i, one in of.items():
             if one.leads:

@@ -1,4 +1,4 @@
-"""Long runs that cost little: a token travels around a ring of nodes."""
+"""Cheap long traces: a token travels around a ring of nodes."""
 
 from dataclasses import dataclass
 

@@ -1,4 +1,4 @@
-"""A search in several parts, each a thread of this process."""
+"""Run a partitioned search with one thread per partition."""
 
 import pickle
 from collections.abc import Sequence
@@ -14,7 +14,7 @@ from paxiom.model_check.model.model import Model
 
 
 class Threads(Communicator):
-    """Parts that exchange items over a table."""
+    """A communicator that exchanges items through a shared table."""
 
     def __init__(self, rank: int, table: list[Sequence[Any]], barrier: Barrier) -> None:
         super().__init__(rank, len(table))
@@ -29,7 +29,7 @@ class Threads(Communicator):
 
 
 def explore_in_parts(model: Model, parts: int, **how: Any) -> list[Result]:
-    """Return the result of each part; an option may be a list, with a value for each."""
+    """Return each partition's result; an option may be a list with a value per partition."""
     table: list[Sequence[Any]] = [[]] * parts
     barrier = Barrier(parts)
 
@@ -39,7 +39,7 @@ def explore_in_parts(model: Model, parts: int, **how: Any) -> list[Result]:
         try:
             return explore(model, workers=1, communicator=communicator, **own)
         except BaseException:
-            barrier.abort()  # nobody waits for this part
+            barrier.abort()  # release the other partitions
             raise
 
     with ThreadPoolExecutor(parts) as pool:
@@ -47,5 +47,5 @@ def explore_in_parts(model: Model, parts: int, **how: Any) -> list[Result]:
 
 
 def comparable(result: Result) -> Result:
-    """Leave out what parts may do several times."""
+    """Clear the fields that depend on the number of partitions or on timing."""
     return replace(result, machines=1, workers=1, seconds=0, compile_seconds=0, evaluations=0)

@@ -1,4 +1,4 @@
-"""Clusters in processes of their own, as ``paxiom cluster start`` makes them."""
+"""Clusters in subprocesses, started by ``paxiom cluster start``."""
 
 import os
 import signal
@@ -13,7 +13,7 @@ from support.command import COMMAND, Ran
 
 @contextmanager
 def cluster(folder: Path, *words: str) -> Iterator[subprocess.Popen[str]]:
-    """Run a cluster, and end it as a service manager does."""
+    """Run a cluster, and stop it as a service manager would."""
     command = [*COMMAND, "cluster", "start", *words]
     with subprocess.Popen(command, cwd=folder, stderr=subprocess.PIPE, text=True) as process:  # noqa: S603 - ours
         try:
@@ -38,7 +38,7 @@ def port_of_three() -> int:
 
 
 def patiently(command: Callable[[], Ran]) -> Ran:
-    """Repeat a command until the nodes that it needs have started."""
+    """Retry a command until the nodes that it needs have started."""
     while (ran := command()).code == 2:
         assert "no node answers" in ran.err
     return ran

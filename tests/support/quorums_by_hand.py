@@ -1,7 +1,7 @@
-"""The theorems about quorums a second time, in plain Python, for finite sets: the oracle.
+"""An oracle for the quorum theorems, in plain Python over finite sets.
 
-Each function gives, for one choice of sets and numbers, by how much each hypothesis is met, and by
-how much the conclusion is: what holds is at least 0. Nothing of paxiom.proofs is used.
+For one choice of sets and numbers, each function returns the slack of every hypothesis and of the
+conclusion; a statement holds if its slack is at least 0. Nothing from paxiom.proofs is used.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -21,7 +21,7 @@ def subsets(n: int) -> list[frozenset[int]]:
 def choices(
     n: int, names: tuple[str, ...], numbers: tuple[str, ...]
 ) -> Iterator[tuple[Choice, Numbers]]:
-    """Every choice of the sets but for the names of nodes, and of the numbers up to n + 1."""
+    """Enumerate the sets up to renaming of nodes, and the numbers up to n + 1."""
     first = [frozenset(range(1, size + 1)) for size in range(n + 1)]
     for sets in product(first, *[subsets(n)] * (len(names) - 1)):
         for values in product(range(n + 2), repeat=len(numbers)):

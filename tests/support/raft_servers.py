@@ -1,4 +1,4 @@
-"""Servers of Raft in any state, and the outcome of a message to one."""
+"""Build Raft servers in arbitrary states, and deliver messages to them."""
 
 from paxiom.impl.names import NodeId, Value, node_ids
 from paxiom.impl.protocol import Effect, Send, Step

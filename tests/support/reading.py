@@ -1,4 +1,4 @@
-"""A reader of formulas as :mod:`paxiom.spec.logic.text` writes them, to ask what was written."""
+"""A parser for formulas as :mod:`paxiom.spec.logic.text` prints them, for round-trip tests."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -25,7 +25,7 @@ TOKEN = re.compile(r"\s*(\w+'*|[^\s\w])")
 
 
 class Reader:
-    """Reads one formula; names mean what is bound last, or else a symbol of the system."""
+    """Parses one formula. A name refers to its innermost binding, or else to a symbol."""
 
     def __init__(self, system: System, source: str) -> None:
         self.system = system
@@ -34,26 +34,26 @@ class Reader:
         self.symbols = {**system.relations, **system.rigid}
 
     def read(self, free: Terms) -> Formula:
-        """Read all of it."""
+        """Parse the entire input."""
         formula = self.formula({each.name: each for each in free})
         assert self.tokens == [""], self.tokens
         return formula
 
     def found(self, token: str) -> bool:
-        """Take a token if it comes next."""
+        """Consume a token if it comes next."""
         if self.tokens[0] != token:
             return False
         self.tokens.pop(0)
         return True
 
     def require(self, token: str) -> None:
-        """Take a token that must come next."""
+        """Consume a token that must come next."""
         assert self.found(token), (token, self.tokens)
 
-    # From what binds least to what binds most.
+    # In order of increasing precedence.
 
     def formula(self, known: Mapping[str, Sort]) -> Formula:
-        """Read a quantifier, as far as it reaches, or an equivalence."""
+        """Parse a quantifier, which extends as far right as possible, or an equivalence."""
         for sign, kind in (("∀", ForAll), ("∃", Exists)):
             if self.found(sign):
                 bound = tuple(self.listed(self.declaration))
@@ -63,26 +63,26 @@ class Reader:
         return Iff(one, self.implication(known)) if self.found("↔") else one
 
     def implication(self, known: Mapping[str, Sort]) -> Formula:
-        """Read an implication; those to the right belong together."""
+        """Parse an implication, which associates to the right."""
         one = self.disjunction(known)
         return Implies(one, self.implication(known)) if self.found("→") else one
 
     def disjunction(self, known: Mapping[str, Sort]) -> Formula:
-        """Read alternatives."""
+        """Parse a disjunction."""
         parts = [self.conjunction(known)]
         while self.found("\N{LOGICAL OR}"):
             parts.append(self.conjunction(known))
         return parts[0] if len(parts) == 1 else Or(tuple(parts))
 
     def conjunction(self, known: Mapping[str, Sort]) -> Formula:
-        """Read what holds together."""
+        """Parse a conjunction."""
         parts = [self.atom(known)]
         while self.found("∧"):
             parts.append(self.atom(known))
         return parts[0] if len(parts) == 1 else And(tuple(parts))
 
     def atom(self, known: Mapping[str, Sort]) -> Formula:
-        """Read what nothing takes apart."""
+        """Parse an atom."""
         if self.found("¬"):
             return Not(self.atom(known))
         if self.found("("):
@@ -100,7 +100,7 @@ class Reader:
         return compared(one, sign, self.term(known))
 
     def term(self, known: Mapping[str, Sort]) -> Sort:
-        """Read a variable, a constant or what a function gives."""
+        """Parse a variable, a constant or a function application."""
         name = self.tokens.pop(0)
         if name in known:
             return known[name]
@@ -108,7 +108,7 @@ class Reader:
         return sort(name, self.arguments(known))
 
     def arguments(self, known: Mapping[str, Sort]) -> Terms:
-        """Read terms in parentheses; no parentheses, no terms."""
+        """Parse an optional argument list in parentheses."""
         if not self.found("("):
             return ()
         listed = tuple(self.listed(lambda: self.term(known)))
@@ -116,13 +116,13 @@ class Reader:
         return listed
 
     def declaration(self) -> Sort:
-        """Read a variable and its sort."""
+        """Parse a variable and its sort."""
         name = self.tokens.pop(0)
         self.require(":")
         return self.sorts[self.tokens.pop(0)](name)
 
     def listed(self, one: Callable[[], Sort]) -> list[Sort]:
-        """Read one or more, with commas between."""
+        """Parse a non-empty, comma-separated list."""
         found = [one()]
         while self.found(","):
             found.append(one())
@@ -130,7 +130,7 @@ class Reader:
 
 
 def compared(one: Sort, sign: str, other: Sort) -> Formula:
-    """Say how two terms compare."""
+    """Return the formula that compares two terms."""
     if sign in ("=", "≠"):
         return Equal(one, other) if sign == "=" else Not(Equal(one, other))
     assert isinstance(one, Ordered)

@@ -1,4 +1,4 @@
-"""What a reduced search must agree on with a whole one."""
+"""The results that partial-order reduction must preserve."""
 
 from typing import Any
 
@@ -6,7 +6,7 @@ from paxiom.model_check.explore.result import Result
 
 
 def telling(result: Result) -> dict[str, Any]:
-    """Return all that a reduced search must agree on with a whole one."""
+    """Return the fields on which a reduced and an unreduced search must agree."""
     violation = result.violation
     return {
         "verdict": result.verdict,
@@ -18,5 +18,5 @@ def telling(result: Result) -> dict[str, Any]:
 
 
 def coverage(result: Result) -> set[str]:
-    """Return the kinds of steps and faults that were taken, and the bounds that cut steps off."""
+    """Return the actions and faults that were covered, and the bounds that pruned steps."""
     return {kind for action in result.actions for kind in action.split(", ")} | set(result.pruned)

@@ -1,4 +1,4 @@
-"""A search that is stopped and resumed again and again."""
+"""A search that is repeatedly stopped and resumed."""
 
 from itertools import cycle
 from pathlib import Path

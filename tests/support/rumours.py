@@ -1,7 +1,7 @@
-"""A protocol without a leader or an order, symmetric in nodes and values: the good example.
+"""A leaderless gossip protocol that is symmetric in nodes and values.
 
-Each node hears a value from its client and tells it to each other node, in any order; it decides
-once it has heard its own value from all others.
+Each node gets a value from its client and sends it to every other node, in any order. It decides
+once it has received its own value from all the others.
 """
 
 from collections.abc import Hashable, Iterable
@@ -19,7 +19,7 @@ NO_FAULTS = Faults()
 
 @dataclass(frozen=True, slots=True)
 class Gossip:
-    """One node: its own value, whom it has told, and what it has heard from whom."""
+    """A node's value, the peers it has sent it to, and the values received from each."""
 
     id: NodeId
     value: Value | None = None
@@ -29,21 +29,21 @@ class Gossip:
 
 @dataclass(frozen=True, slots=True)
 class Rumour:
-    """Somebody's value."""
+    """A message with the sender's value."""
 
     value: Value
 
 
 @dataclass(frozen=True, slots=True)
 class Tell:
-    """The timer to tell ``peer``."""
+    """The timer that sends the value to ``peer``."""
 
     peer: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class Rumours(Protocol[Gossip, Rumour]):
-    """Nodes that tell each other what they heard."""
+    """Nodes that send each other their values."""
 
     nodes: tuple[NodeId, ...]
 
@@ -56,26 +56,26 @@ class Rumours(Protocol[Gossip, Rumour]):
         return Step(Gossip(node, record if isinstance(record, Value) else None))
 
     def request(self, state: Gossip, command: Hashable) -> Step[Gossip] | None:
-        """Take the first value."""
+        """Adopt the first value requested."""
         if state.value is not None or not isinstance(command, Value):
             return None
         return Step(replace(state, value=command), (Persist(command),))
 
     def timers(self, state: Gossip) -> Iterable[Tell]:
-        """Tell anybody who has not been told."""
+        """Enable a timer for each peer that has not been sent the value."""
         if state.value is None:
             return frozenset()
         return frozenset(map(Tell, set(self.nodes) - state.told - {state.id}))
 
     def fire(self, state: Gossip, timer: Hashable) -> Step[Gossip]:
-        """Tell one."""
+        """Send the value to one peer."""
         assert isinstance(timer, Tell)
         assert state.value is not None
         told = replace(state, told=state.told | {timer.peer})
         return Step(told, (Persist(state.value), Send(timer.peer, Rumour(state.value))))
 
     def receive(self, state: Gossip, source: NodeId, message: Rumour) -> Step[Gossip] | None:
-        """Remember who said what; decide when all others say what this node says."""
+        """Record the sender's value; decide once all peers have sent this node's value."""
         if state.value is None:
             return None
         heard = state.heard | {(source, message.value)}

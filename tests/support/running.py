@@ -1,4 +1,4 @@
-"""Nodes in this process, at addresses of this machine."""
+"""Run nodes in this process, on local addresses."""
 
 import asyncio
 import socket
@@ -22,7 +22,7 @@ from paxiom.impl.services.kv import KeyValueStore
 
 
 def free_addresses(count: int) -> list[str]:
-    """Return addresses at which nobody listens."""
+    """Return unused local addresses."""
     sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
     found = [f"127.0.0.1:{each.getsockname()[1]}" for each in sockets]
     for each in sockets:
@@ -33,13 +33,13 @@ def free_addresses(count: int) -> list[str]:
 def impatient(
     nodes: Sequence[NodeId] = (N1,), service: Service | None = None, protocol: str = "raft"
 ) -> Cluster:
-    """Return a cluster that elects a leader at once."""
+    """Return a cluster with timeouts short enough to elect a leader immediately."""
     made = cluster(service or KeyValueStore(), "test", tuple(nodes), protocol)
     return replace(made, timing=replace(made.timing, interval=0.01, election_timeout=(0.03, 0.06)))
 
 
 def config(data: Path, address: str, certificates: Path | None = None) -> NodeConfig:
-    """Return where the only node of a cluster runs."""
+    """Return the configuration of a single-node cluster's node."""
     known = Certificates(certificates) if certificates else None
     return NodeConfig(node=N1, peers={N1: address}, listen=address, data=data, certificates=known)
 
@@ -48,7 +48,7 @@ def config(data: Path, address: str, certificates: Path | None = None) -> NodeCo
 async def running(
     cluster: Cluster, *configs: NodeConfig, upgrade: bool = False
 ) -> AsyncIterator[list[Node]]:
-    """Run nodes, from when they listen."""
+    """Run nodes, entering the context once they are listening."""
     nodes = [Node(cluster, each, upgrade=upgrade) for each in configs]
     tasks = [asyncio.create_task(node.run()) for node in nodes]
     try:
@@ -63,7 +63,7 @@ async def running(
 
 
 def configs(data: Path, count: int = 3) -> list[NodeConfig]:
-    """Return where the nodes of a cluster run, each with a directory in ``data``."""
+    """Return a configuration per node, each with a data directory under ``data``."""
     peers = dict(zip(node_ids(count), free_addresses(count), strict=True))
     return [NodeConfig(node=n, peers=peers, listen=at, data=data / n) for n, at in peers.items()]
 

@@ -1,4 +1,4 @@
-"""Random runs of random protocols."""
+"""Random traces of random protocols."""
 
 from hypothesis import strategies as st
 
@@ -10,7 +10,7 @@ from support.random.protocols import random_models
 
 @st.composite
 def runs(draw: st.DrawFn) -> tuple[Model, Trace]:
-    """Draw a run of a random protocol in a random environment."""
+    """Draw a trace of a random protocol in a random environment."""
     model = draw(random_models(small=False))
     state = initial = initial_state(model)
     steps = []

@@ -46,7 +46,7 @@ def invariant(predicate: Callable[..., bool], subject: Subject = Subject.NODE) -
 
 
 def model_of(protocol: Protocol[Any, Any], *properties: Any, **parts: Any) -> Model:
-    """Make a model that observes whole states; by default, no state may be "bad"."""
+    """Make a model that observes full states; by default, no state may be "bad"."""
     parts.setdefault("observe", lambda state: state)
     properties = properties or (invariant(lambda state: bool(state != "bad")),)
     return Model(name="scripted", protocol=protocol, properties=properties, **parts)

@@ -1,14 +1,14 @@
-"""Whether a command prints what a page shows."""
+"""Compare a command's output with the output shown in the documentation."""
 
 import re
 
-# Times, which obligation took the longest, and lines of a source.
+# : Timings, the slowest obligation, and source line numbers.
 VARIES = re.compile(r"\w+: [^:]+ \(\d+\.\d+ s\)|\d+\.\d+ s|(?<=\.py:)\d+")
 ROOT = re.compile(r"\S*/(?=impl/)")
 
 
 def require_shown(told: str, out: str) -> None:
-    """Compare lines in their order; three dots stand for any. Times and places do not count."""
+    """Compare lines in order; "..." matches any lines. Timings and locations are ignored."""
     came = [_said(line) for line in out.splitlines()]
     at, gap = 0, False
     for line in map(_said, told.splitlines()):

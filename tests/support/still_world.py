@@ -1,4 +1,4 @@
-"""A world for one running node in which nothing happens by itself."""
+"""A fake clock, disk and network for one node, driven by the test."""
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
@@ -10,7 +10,7 @@ from paxiom.impl.runtime.ports import Done
 
 @dataclass
 class StillWorld:
-    """Time, a disk and a network that do nothing by themselves; ``told`` is what came out."""
+    """A clock, disk and network that advance only on request; ``outputs`` records sends."""
 
     time: float = 0
     calls: list[tuple[float, Callable[[], object]]] = field(default_factory=list)
@@ -44,7 +44,7 @@ class StillWorld:
         self.writes.append((content, done))
 
     def sync(self, error: OSError | None = None) -> None:
-        """Finish the write that is under way."""
+        """Complete the pending write."""
         ((content, done),) = self.writes
         self.writes.clear()
         if not error:
@@ -52,17 +52,17 @@ class StillWorld:
         done(error)
 
     def advance(self, seconds: float) -> None:
-        """Do all that is due within ``seconds``."""
+        """Run every callback that is due within ``seconds``."""
         end = self.time + seconds
         while due := [call for call in self.calls if call[0] <= end]:
             first = min(due, key=lambda call: call[0])
             self.calls.remove(first)
             self.time = max(self.time, first[0])
-            first[1]()  # which may take time
+            first[1]()  # the callback may advance the clock
         self.time = max(self.time, end)
 
     def tell(self) -> list[Any]:
-        """Return what came out since the last time."""
+        """Return and clear the recorded outputs."""
         told = self.told.copy()
         self.told.clear()
         return told

@@ -1,4 +1,4 @@
-"""Symmetry by brute force: every renaming of a group, on whole states, without the engine."""
+"""Symmetry by brute force: apply every renaming to global states, without the engine."""
 
 from itertools import permutations, product
 
@@ -9,7 +9,7 @@ from paxiom.model_check.semantics.global_state import GlobalState, initial_state
 
 
 def renamings(model: Model) -> list[Renaming]:
-    """List every renaming of the interchangeable labels, first the one that changes nothing."""
+    """List every renaming of the interchangeable labels, starting with the identity."""
     return [
         Renaming(
             model.name,
@@ -24,13 +24,13 @@ def renamings(model: Model) -> list[Renaming]:
 
 
 def renaming(model: Model, what: str) -> Renaming:
-    """Find a renaming by what it does."""
+    """Find a renaming by its description."""
     (found,) = [each for each in renamings(model) if str(each) == f"renaming {what}"]
     return found
 
 
 def reachable_states(model: Model) -> set[GlobalState]:
-    """Every state, without the engine."""
+    """Return all reachable states, without using the engine."""
     start = initial_state(model)
     seen, frontier = {start}, [start]
     while frontier:
@@ -41,7 +41,7 @@ def reachable_states(model: Model) -> set[GlobalState]:
 
 
 def canonical_orbit_count(model: Model, global_states: set[GlobalState]) -> int:
-    """Classes of ``global_states`` under every renaming, counted by picking them off one by one."""
+    """Count the orbits of ``global_states`` by removing one orbit at a time."""
     group, left, count = renamings(model), set(global_states), 0
     while left:
         state = left.pop()
@@ -53,7 +53,7 @@ def canonical_orbit_count(model: Model, global_states: set[GlobalState]) -> int:
 
 
 def orbit_count_by_burnside(model: Model, global_states: set[GlobalState]) -> int:
-    """As many orbits as states that a renaming leaves alone, on average over the group."""
+    """Count orbits by Burnside's lemma: the mean number of states that a renaming fixes."""
     group = renamings(model)
     fixed = sum(
         rename_state(model, rename, state) == state for state in global_states for rename in group

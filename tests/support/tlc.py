@@ -1,4 +1,4 @@
-"""What TLC reports, and our results in its terms."""
+"""TLC's statistics, and the conversion of our results to them."""
 
 from dataclasses import dataclass
 
@@ -7,10 +7,10 @@ from paxiom.model_check.explore.result import Result
 
 @dataclass(frozen=True, slots=True)
 class Counts:
-    """What TLC reports of a complete search.
+    """TLC's statistics for a complete search.
 
-    ``generated`` counts the initial state, every step, and the steps out of bounds; ``depth``
-    the states of the longest shortest path.
+    ``generated`` counts the initial state and every step, including those that leave the bounds.
+    ``depth`` counts the states of the longest shortest path.
     """
 
     distinct: int

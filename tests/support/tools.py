@@ -1,6 +1,6 @@
-"""Programs of others that read what we write; a test that needs one is skipped where it is not.
+"""Third-party tools that read our output. A test is skipped if its tool is not installed.
 
-With PAXIOM_REQUIRE_TOOLS=1 it fails there instead.
+With PAXIOM_REQUIRE_TOOLS=1 it fails instead.
 """
 
 import os
@@ -12,7 +12,7 @@ import pytest
 
 
 def tool(name: str, *words: str, stdin: bytes = b"") -> bytes:
-    """Run a program that must be content with its input; return what it writes."""
+    """Run a tool, assert that it succeeds, and return its output."""
     found = shutil.which(name) or missing(f"{name} is not installed")
     ran = subprocess.run(  # noqa: S603 - a program that a test names
         [found, *words], input=stdin, capture_output=True, check=False
@@ -23,7 +23,7 @@ def tool(name: str, *words: str, stdin: bytes = b"") -> bytes:
 
 
 def missing(what: str) -> NoReturn:
-    """Skip this test, or fail it where every tool must be there."""
+    """Skip the test, or fail it if all tools are required."""
     if os.environ.get("PAXIOM_REQUIRE_TOOLS") == "1":
         pytest.fail(what)
     pytest.skip(what)

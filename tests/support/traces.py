@@ -1,4 +1,4 @@
-"""Conversion of traces to the JSON of their files, which tests can change, and back."""
+"""Convert traces to and from the JSON of trace files, so that tests can edit them."""
 
 import json
 from typing import Any

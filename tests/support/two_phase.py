@@ -1,11 +1,11 @@
-"""Two-phase commit of examples/transaction_commit.py, and its counts by hand.
+"""Two-phase commit from examples/transaction_commit.py, and its counts derived by hand.
 
 While the transaction manager is undecided, each resource manager is independently in one of 4
-situations: working; aborted by choice; prepared; prepared and known to be. Of the first there
-are two ways on, of the last two one (Prepared may be received again). After a commit all were
-known to be prepared, and each is in one of 2: prepared or committed. After an abort each is in
-one of 6: working, aborted by choice or on message, prepared, known to be, and each of the last
-two aborted; each receives the abort message again and again, and the first has two more ways.
+situations: working; aborted by choice; prepared; prepared and known to be. The first enables two
+steps, and the last two enable one each (Prepared may be redelivered). After a commit, all were
+known to be prepared, and each is in one of 2: prepared or committed. After an abort, each is in one
+of 6: working, aborted by choice or on message, prepared, known to be, and each of the last two
+aborted. Each can receive the abort message repeatedly, and the first enables two more steps.
 """
 
 from math import comb
@@ -25,7 +25,7 @@ def states_by_hand(n: int) -> int:
 
 
 def transitions_by_hand(n: int) -> int:
-    """Steps from all these states: of each resource manager, then of the transaction manager."""
+    """Count the transitions: those of the resource managers, then the transaction manager's."""
     undecided = 4 * n * 4 ** (n - 1) + 4**n + 1
     return int(undecided + n * 2**n + 8 * n * 6 ** (n - 1))
 

@@ -1,4 +1,4 @@
-"""Walking through a model with whole states in plain Python, to compare simulations with."""
+"""Random walks over global states in plain Python, as a reference for the simulator."""
 
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
@@ -26,7 +26,7 @@ from paxiom.model_check.semantics.global_state import (
 
 
 def walked(model: Model, *, walks: int, depth: int, rarity: int = 1) -> list[list[GlobalState]]:
-    """The states that random walks come through, in order."""
+    """Return the states that random walks visit, in order."""
     shared = WalkTables(model, rarity)
     keys = np.arange(1, walks + 1, dtype=np.uint64) << np.uint64(40)
     batch = WalkBatch(shared, WalkCoverage(model, 2), keys, 0)
@@ -44,12 +44,12 @@ def walked(model: Model, *, walks: int, depth: int, rarity: int = 1) -> list[lis
 
 
 def possible(model: Model, state: GlobalState) -> list[Transition]:
-    """The steps that a walker may take: those that no bound cuts off."""
+    """Return the enabled steps that no bound prunes."""
     return [step for step in successors(model, state) if not step.pruned_by]
 
 
 def chances(model: Model, depth: int) -> dict[GlobalState, float]:
-    """How likely each state is after ``depth`` uniformly chosen steps, or at an end before."""
+    """Return each state's probability after ``depth`` uniform steps, or at an earlier end."""
     now = {initial_state(model): 1.0}
     for _ in range(depth):
         following: dict[GlobalState, float] = {}
@@ -79,7 +79,7 @@ def assert_uniform(model: Model, depth: int) -> None:
 
 
 def is_shown(model: Model, violation: Violation) -> bool:
-    """Whether the trace is a run of ``model`` that ends by violating the property."""
+    """Whether the trace is valid for ``model`` and ends in a violation of the property."""
     state, steps = initial_state(model), violation.trace.steps
     before = state
     for step in steps:

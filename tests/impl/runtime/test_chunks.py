@@ -14,7 +14,7 @@ from paxiom.impl.services.kv import KeyValueStore, Put
 from support.cluster import Cluster
 
 N1, _, N3 = NODES = node_ids(3)
-ENTRIES = 200  # more than a leader keeps for those that are a little behind
+ENTRIES = 200  # more than a leader retains for lagging followers
 
 
 def test_a_node_that_was_away_gets_a_large_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,4 @@
-"""Bytes for a closed set of types: whatever goes in comes back, and nothing else comes in."""
+"""The codec round-trips every value of a closed set of types, and rejects all others."""
 
 from collections.abc import Hashable, Mapping
 from dataclasses import InitVar, dataclass, field
@@ -21,14 +21,14 @@ from paxiom.impl.runtime.encoding.codec import Codec, MalformedError, Unsupporte
 
 
 class Colour(Enum):
-    """An enum, which is known by the names of its members."""
+    """An enum, which is encoded by member name."""
 
     RED = object()  # a value that no file could have
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Leaf:
-    """A dataclass whose arguments have names only."""
+    """A dataclass with keyword-only fields."""
 
     colour: Colour | None = None
     size: int = 0
@@ -36,7 +36,7 @@ class Leaf:
 
 @dataclass(frozen=True, slots=True)
 class Tree:
-    """A field of every kind, and itself."""
+    """A recursive type with a field of every kind."""
 
     name: NodeId | None
     weight: float

@@ -1,4 +1,4 @@
-"""Upgrades, old copies and forced new clusters lose nothing silently, on real files and sockets."""
+"""Upgrades, stale backups and forced new clusters never lose data silently (real I/O)."""
 
 import asyncio
 import json

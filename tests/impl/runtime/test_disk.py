@@ -1,4 +1,4 @@
-"""The journal's file on a real disk, also when that is full or broken."""
+"""The journal file on a real disk, including a full or failing one."""
 
 import fcntl
 import os
@@ -50,7 +50,7 @@ def test_a_file_grows_and_is_replaced(wait: Waiting, tmp_path: Path) -> None:
 def test_on_a_full_disk_the_file_stays_as_it_was(
     wait: Waiting, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A part fits, and the rest does not."""
+    """The write fits only in part."""
     assert wait(wait.disk.append, b"ab") is None
     assert wait.disk.reserve.exists()
     write = os.write

@@ -1,4 +1,4 @@
-"""The driver carries out effects in order, and none before what it rests on is on disk."""
+"""The driver executes effects in order, and only once the state they depend on is durable."""
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass
@@ -30,7 +30,7 @@ N1, N2 = node_ids(2)
 
 @dataclass(frozen=True, slots=True)
 class Scripted(LogProtocol[int, tuple[Effect, ...]]):
-    """A message says which effects its receiver has; a node counts those that it got."""
+    """Each message lists the effects for its receiver to emit; nodes count messages."""
 
     nodes: tuple[NodeId, ...] = (N1, N2)
 
@@ -110,13 +110,13 @@ def test_effects_wait_for_what_was_persisted_before_them(
 
 
 def test_all_records_of_one_step_are_written(world: StillWorld, driver: Driver[int]) -> None:
-    """Else a protocol that writes its record in two parts would look safer than it is."""
+    """Otherwise a protocol that persists its record in two parts would look safer than it is."""
     driver.add(Receive(N2, (Persist("a"), Reply(1), Persist("b"), Reply(2))))
     world.advance(0)
     world.sync()
     assert driver.journal.record == "a"
     assert world.tell() == [Reply(1)]
-    driver.add(Receive(N2, (Persist("c"),)))  # the write of b is under way
+    driver.add(Receive(N2, (Persist("c"),)))  # the write of b is in progress
     world.advance(0)
     world.sync()
     assert world.tell() == [Reply(2)]
@@ -157,7 +157,7 @@ def test_a_superseded_message_is_not_sent(world: StillWorld, driver: Driver[int]
 def test_timers(world: StillWorld, driver: Driver[int]) -> None:
     world.advance(0.95)
     assert world.tell() == [Reply("beat")] * 9
-    for _ in range(30):  # the leader is heard of, so patience does not end
+    for _ in range(30):  # hearing from the leader resets the election timeout
         driver.add(Receive(N2, ()))
         world.advance(0.5)
     assert Reply("wait") not in world.tell()
@@ -220,7 +220,7 @@ def test_on_a_full_disk_a_node_only_votes(world: StillWorld, driver: Driver[int]
 
 
 def test_after_a_pause_all_ticks_come_before_anything_else(world: StillWorld) -> None:
-    """Else a leader could read under a lease that has expired."""
+    """Otherwise a leader could serve reads under an expired lease."""
     driver = driver_in(world, tick=0.01)
     world.sync()
     world.advance(0.02)

@@ -1,4 +1,4 @@
-"""Several groups in one process: each operation goes to its own, and they share their syncs."""
+"""Several groups in one process: operations are routed by key, and groups share fsyncs."""
 
 import asyncio
 from dataclasses import dataclass, replace
@@ -37,7 +37,7 @@ class Countable:
     initial = KeyValueStore.initial
 
     def key(self, operation: Any) -> Any:
-        """Count has none."""
+        """Count has no key."""
         return getattr(operation, "key", None)
 
     def apply(
@@ -122,7 +122,7 @@ def test_a_full_disk_is_reported_to_each_group() -> None:
 
 
 def test_every_group_takes_one_snapshot_for_each_file() -> None:
-    """Also one that writes seldom, and never when the file is full."""
+    """Including a group that rarely writes, and never when the file is full."""
     world = StillWorld()
     often, seldom, _ = shared(world).parts
 
@@ -141,7 +141,7 @@ def test_every_group_takes_one_snapshot_for_each_file() -> None:
 
 @pytest.mark.thorough
 def test_clients_find_the_groups(tmp_path: Path) -> None:
-    """Also one that does not have the service; three nodes find their data again."""
+    """Including a client without the service's code; three nodes recover their data."""
     names = node_ids(3)
     store = replace(impatient(names, Countable()), groups=3)
     addresses = dict(zip(names, free_addresses(3), strict=True))

@@ -1,4 +1,4 @@
-"""The journal gives back the last record, whatever happened to the end of its file."""
+"""The journal recovers the last record, whatever happened to the tail of its file."""
 
 from collections.abc import Hashable
 from dataclasses import dataclass, field, replace
@@ -24,7 +24,7 @@ codec = Codec(Server, Difference)
 
 @dataclass
 class Memory:
-    """A disk that is done at once; ``sizes`` has where each write ended."""
+    """A disk whose writes complete immediately; ``sizes`` holds the end offset of each."""
 
     content: bytes = b""
     sizes: list[int] = field(default_factory=list)
@@ -49,7 +49,7 @@ def journal(disk: Memory) -> Journal:
 
 
 def ignore(_: OSError | None) -> None:
-    """What a test does when a write is done."""
+    """Ignore the completion of a write."""
 
 
 entries = st.lists(st.builds(Entry, st.integers(1, 3), st.binary(max_size=9)), max_size=4)
@@ -63,7 +63,7 @@ records = st.builds(
 
 @given(st.lists(records, min_size=1, max_size=6), st.integers(0, 200), st.integers(0, 99))
 def test_any_end_may_be_cut_off(written: list[Stable], limit: int, cut: int) -> None:
-    """A crash in the last write leaves the record before it, and the journal goes on from there."""
+    """A crash during the last write leaves the previous record, and the journal continues."""
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(Journal, "small", limit)
         disk = Memory()
@@ -116,7 +116,7 @@ def test_a_torn_write_is_logged(caplog: pytest.LogCaptureFixture) -> None:
 
 
 def test_clients_cannot_write_entries() -> None:
-    """A torn entry with what looks like an entry in a command is still a torn entry."""
+    """A torn entry is still detected if a command inside it looks like an entry."""
     disk = Memory()
     own = journal(disk)
     own.write(Stable(1), ignore)

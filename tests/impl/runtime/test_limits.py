@@ -1,4 +1,4 @@
-"""Authorization, and the limits that keep clients and strangers from ending a node."""
+"""Authorization, and the limits that keep clients and unknown peers from crashing a node."""
 
 import asyncio
 import resource

@@ -1,4 +1,4 @@
-"""Nodes on real connections and files: whatever arrives, and whatever is in a folder."""
+"""Nodes on real sockets and files, with arbitrary input and data directory contents."""
 
 import asyncio
 import struct
@@ -49,7 +49,7 @@ def with_a_node(directory: Path, talk: Talk, **options: Any) -> None:
 
 
 def test_a_connection_that_is_closed_before_it_begins_does_not_stay() -> None:
-    """As when a node ends just after it has accepted one."""
+    """As when a node stops just after accepting a connection."""
 
     async def run() -> bool:
         early = Connection()
@@ -93,7 +93,7 @@ class Counter:
         ("raft", Node.stop),
         ("raft", Node.leave),
         ("multi-paxos", Node.stop),
-        ("vr", Node.leave),  # it cannot hand over, and stops
+        ("vr", Node.leave),  # it cannot transfer leadership, and stops
     ],
 )
 def test_each_call_counts_once_though_the_leader_stops(
@@ -341,7 +341,7 @@ def refused(directory: Path, cluster: Cluster) -> str:
 
 
 async def nothing(_: str) -> None:
-    """Say nothing."""
+    """Send nothing."""
 
 
 def test_a_data_directory_belongs_to_one_node(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""A node tells its clients the answers, or where to ask."""
+"""A server responds to its clients, or redirects them."""
 
 from dataclasses import dataclass, field
 from random import Random
@@ -28,7 +28,7 @@ STAMP = SyncStamp(boot=1, recovered=0, synced=0)
 
 @dataclass
 class OneServer:
-    """A server in a world whose disk is fast; ``answers`` are what it tells its clients."""
+    """A server with a fast disk; ``answers`` holds its responses to clients."""
 
     nodes: int = 1
     service: Service = field(default_factory=KeyValueStore)
@@ -50,7 +50,7 @@ class OneServer:
         )
 
     def advance(self, seconds: float = 0) -> None:
-        """Let time pass, and write whatever is to be written."""
+        """Advance the clock, and complete all pending writes."""
         self.world.advance(seconds)
         while self.world.writes:
             self.world.sync()
@@ -66,7 +66,7 @@ class OneServer:
         return [each for node, (_, each) in told if node == to and not isinstance(each, Ping)]
 
     def ask(self, client: Client, number: int, operation: Any) -> Any:
-        """Make a request, and return the answer."""
+        """Send a request, and return the response."""
         self.server.request(Request(client, number, operation), "line")
         self.advance()
         ((connection, answer),) = self.answers
@@ -107,7 +107,7 @@ def test_reads_take_neither_an_entry_of_the_log_nor_a_write_to_disk() -> None:
 
 
 def test_a_follower_serves_reads_once_it_has_a_read_index() -> None:
-    """One answer is enough, if that to an earlier question is lost."""
+    """One response is enough, even if the response to an earlier request is lost."""
     one = OneServer(3)
     one.advance()
     one.receive(N2, AppendEntries(9, 0, 0, (), 0))
@@ -133,14 +133,14 @@ def test_requests_of_one_turn_are_one_entry() -> None:
 
 
 def test_a_new_leader_writes_the_time() -> None:
-    """Else the first sessions would expire when another one does."""
+    """Otherwise the first sessions would expire as soon as another leader writes the time."""
     one = leader()
     one.ask(STRANGER, 1, Open())
     assert one.server.driver.state.machine.time == int(one.world.date())
 
 
 def test_the_first_session_does_not_expire_at_once() -> None:
-    """Its client asks too early, and again when the node leads, but has not yet written that."""
+    """Its client asks too early, and again before the new leader has written the time."""
     one = OneServer()
     one.advance()
     one.ask(STRANGER, 1, Open())
@@ -189,7 +189,7 @@ class Slow:
 
 
 def test_a_slow_service_holds_back_requests() -> None:
-    """As many as it can apply between two heartbeats may wait: here, one."""
+    """Only as many requests may wait as it can apply between two heartbeats: here, one."""
     world = StillWorld()
     one = leader(one=OneServer(service=Slow(world), world=world))
     name = one.ask(STRANGER, 1, Open()).value

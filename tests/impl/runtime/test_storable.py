@@ -1,4 +1,4 @@
-"""Whatever a service makes of its state is either rejected or preserved exactly."""
+"""Any service state is either rejected or preserved exactly."""
 
 import asyncio
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""Clusters in a simulated world whose members change all the time: nothing is lost."""
+"""Simulated clusters lose no data under continual membership changes."""
 
 from dataclasses import replace
 from functools import partial
@@ -69,7 +69,7 @@ def kv(protocol: type[Membership] = FullRaft) -> Cluster:
 
 
 def reconfiguring(seed: int, protocol: type[Membership] = FullRaft) -> SimulationResult:
-    """Without restores: in the configuration of an old copy, the node alone may be a quorum."""
+    """No restores: in an old backup's configuration, the node alone may be a quorum."""
     drawn = schedule(KeyValueStore(), seed)
     given = (
         each for each in drawn if not (isinstance(each, FaultEvent) and each.fault == "restore")

@@ -1,4 +1,4 @@
-"""Real processes under real faults: what clients see is linearizable."""
+"""Real processes under real faults: the clients' history is linearizable."""
 
 import asyncio
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Recorded histories in files: ours, and those of others."""
+"""History files, in our format and in third-party formats."""
 
 import os
 from dataclasses import replace
@@ -170,7 +170,7 @@ def test_appends_take_effect_in_one_order(file: Path, text: str, *, expected: bo
 
 
 def test_fifty_clients_that_append_are_no_trouble(file: Path) -> None:
-    """What is read shows the order, so none of the 50! others is tried."""
+    """The reads determine the order, so the other 50! orders are never tried."""
     appends = [f'{n} :invoke :append "<{n}>"' for n in range(50)]
     text = "".join(f"<{n}>" for n in reversed(range(50)))
     reads = ["50 :invoke :get nil", f'50 :ok :get "{text}"']

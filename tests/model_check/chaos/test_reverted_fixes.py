@@ -48,7 +48,7 @@ class Scenario(Simulation):
         )
 
     def ask(self, operation: Any, client: int = 0, timeout: float = 5) -> bool:
-        """Make a call, wait for its end, and return whether it was answered."""
+        """Make a call, wait for it to finish, and return whether it got a response."""
         number = len(self.recorder.events)
         self.call(client, operation, timeout)
         while not self.is_free(client):
@@ -277,7 +277,7 @@ def sessions_are_only_numbered(patch: Patch) -> None:
 
 
 def a_session_expires_before_a_retry() -> None:
-    """The write is applied, and its answer lost."""
+    """The write is applied, and its response is lost."""
     scenario = Scenario()
     scenario.ask(Get("x"))
     scenario.cuts.add((scenario.first.name, scenario.clients[0][0].name))

@@ -1,4 +1,4 @@
-"""Services in several groups, in a simulated world: each goes on when another has no leader."""
+"""Simulated sharded services: each group stays available while another has no leader."""
 
 from collections.abc import Callable
 from functools import partial
@@ -23,7 +23,7 @@ KEY_OF = {group_of(STORE.service, Put(key, ""), GROUPS): key for key in KEYS}
 
 
 class Busy(Simulation):
-    """For four seconds, each group has a client that writes all the time."""
+    """Each group has a client that writes continuously for four seconds."""
 
     def __init__(self, seed: int) -> None:
         super().__init__(STORE, seed, clients=GROUPS)

@@ -1,4 +1,4 @@
-"""Reads under leases in a simulated world: they are old only if clocks drift too far."""
+"""Simulated lease reads are stale only if clock drift exceeds the bound."""
 
 from dataclasses import replace
 from functools import partial
@@ -17,10 +17,10 @@ SAFE = (LEASE["lease_ticks"] - 1) / (LEASE["lease_ticks"] - LEASE["margin"])
 
 
 class Skewed(Simulation):
-    """One client reads at a leader that the others do not reach, and one writes elsewhere.
+    """One client reads at a partitioned leader, while another writes elsewhere.
 
-    The leader does not notice, so that only its lease keeps it from reading old values, and others
-    stand for election as soon as they may. Their clocks run ``ratio`` times as fast as its own.
+    The leader does not notice the partition, so only its lease prevents stale reads. The others
+    campaign as early as they may, and their clocks run ``ratio`` times as fast as the leader's.
     """
 
     def __init__(self, seed: int, ratio: float) -> None:
@@ -43,7 +43,7 @@ class Skewed(Simulation):
         self.heal()
 
     def go_on(self, client: int, machine: Machine) -> None:
-        """Call this machine again and again."""
+        """Call this machine repeatedly."""
         if self.is_free(client):
             self.clients[client][0].core.best = machine.name
             self.call(client, Put("x", str(self.world.now)) if client else Get("x"))
@@ -53,7 +53,7 @@ class Skewed(Simulation):
 
 @pytest.fixture
 def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let clients wait for hardly anything."""
+    """Give clients very short timeouts."""
     monkeypatch.setattr(client_core, "ATTEMPT", 0.02)
     monkeypatch.setattr(client_core, "PAUSE", 0.002)
 

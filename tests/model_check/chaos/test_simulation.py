@@ -1,4 +1,4 @@
-"""Clusters in a simulated world: nothing is lost, and without some of the rules that is noticed."""
+"""Simulated clusters lose no data, and the simulation catches mutants that do."""
 
 import os
 import re
@@ -44,7 +44,7 @@ def kv(nodes: int = 3, protocol: AnyProtocol | None = None, **options: Any) -> C
 
 
 class ReadsItsOwnState(Server):
-    """A node that leads, or thinks so, answers reads by itself."""
+    """A node that believes it is the leader serves reads from its local state."""
 
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
         if isinstance(request.operation, Get) and self.leader == self.node:
@@ -118,7 +118,7 @@ print(run(cluster(KeyValueStore(), "kv", node_ids(3)), 7).simulation.recorder.ev
 
 @pytest.mark.thorough
 def test_a_seed_gives_the_same_run_in_every_process() -> None:
-    """Also in one that orders sets differently."""
+    """Even in a process that iterates over sets in another order."""
     runs = [
         subprocess.run(  # noqa: S603 - our own code
             [sys.executable, "-c", RUN_ONCE],
@@ -158,7 +158,7 @@ WITHOUT_A_RULE: dict[str, tuple[Cluster, type[Server]]] = {
 @pytest.mark.thorough
 @pytest.mark.parametrize("rule", WITHOUT_A_RULE)
 def test_a_missing_rule_is_noticed(rule: str) -> None:
-    """Of the first 200 schedules, some show what it is for."""
+    """Some of the first 200 schedules catch each mutant."""
     running, server = WITHOUT_A_RULE[rule]
 
     assert any(run(running, seed, server=server).is_wrong for seed in range(200))
@@ -181,7 +181,7 @@ def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
 
 
 def test_a_stale_read_is_shown() -> None:
-    """The others do not reach the old leader, which does not know that there is a new one."""
+    """The old leader is partitioned, and does not know that there is a new one."""
     simulation = Simulation(
         kv(protocol=SkipsCheckQuorum), seed=1, clients=2, server=ReadsItsOwnState
     )
@@ -208,7 +208,7 @@ def test_a_stale_read_is_shown() -> None:
 
 
 class OnTheWire(Machine):
-    """Its messages are written as on a real network."""
+    """Its messages are serialized, as on a real network."""
 
     def send(self, to: NodeId, message: Hashable, group: int) -> None:
         cluster = self.simulation.cluster
@@ -217,7 +217,7 @@ class OnTheWire(Machine):
 
 
 class OverWires(Simulation):
-    """Machines that write their messages."""
+    """Machines that serialize their messages."""
 
     machine = OnTheWire
 
@@ -241,7 +241,7 @@ operations = (
 
 @pytest.mark.thorough
 class TestStore(simulated(KeyValueStore(), operations).TestCase):  # type: ignore[misc]  # made at run time
-    """Hypothesis chooses what clients call, and what goes wrong."""
+    """Hypothesis chooses the clients' calls and the faults."""
 
 
 class ReadsNothing(Server):

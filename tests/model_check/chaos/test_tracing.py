@@ -1,4 +1,4 @@
-"""Simulated runs that go wrong can be looked at step by step."""
+"""A failing simulation can be inspected as a trace."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -19,7 +19,7 @@ from support.command import Run
 
 @pytest.mark.thorough
 def test_a_lost_write_becomes_a_trace(tmp_path: Path) -> None:
-    """All nodes lose their power when a client has its answer, and before they have written."""
+    """All nodes lose power after a client gets its response, but before their writes finish."""
     running = cluster(KeyValueStore(), "kv", node_ids(3), without=("R13", RespondsBeforePersisting))
     simulation = TracedSimulation(running, seed=1, clients=1)
     simulation.elect()
@@ -51,7 +51,7 @@ def test_a_lost_write_becomes_a_trace(tmp_path: Path) -> None:
 
 
 def test_a_trace_ends_with_the_first_non_linearizable_response() -> None:
-    """Although another call on the same key was under way, and returned later."""
+    """Even though another call on the same key was in progress, and returned later."""
     running = cluster(KeyValueStore(), "kv", node_ids(3))
     simulation = TracedSimulation(running, seed=6, clients=2)
     simulation.elect()
@@ -74,7 +74,7 @@ def test_a_trace_ends_with_the_first_non_linearizable_response() -> None:
 
 
 def test_a_schedule_is_shortened() -> None:
-    """To what is needed, here 3 and 17."""
+    """Only the necessary elements remain, here 3 and 17."""
     calls = tuple(ScheduledCall(number, 0, None) for number in range(40))
     needed = calls[3], calls[17]
 

@@ -1,4 +1,4 @@
-"""The same command gives the same result, whatever Python's hash seed and however many workers."""
+"""A command's result does not depend on the hash seed or the number of workers."""
 
 import json
 import os

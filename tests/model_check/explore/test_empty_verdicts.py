@@ -38,7 +38,7 @@ class Hello:
 
 @dataclass(frozen=True)
 class Greeter(Protocol[Any, Any]):
-    """The first node says ``word`` once; the second one knows ``known``."""
+    """The first node sends ``word`` once; the second one handles ``known``."""
 
     word: Any = "hello"
     known: Any = "hello"
@@ -137,7 +137,7 @@ def test_a_timer_that_does_nothing(explore: Explore) -> None:
 
 
 class Mute(Greeter):
-    """Names no timer, so that nothing ever happens."""
+    """Enables no timer, so nothing ever happens."""
 
     def timers(self, state: str) -> Iterable[Any]:
         return ()

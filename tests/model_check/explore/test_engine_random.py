@@ -19,7 +19,7 @@ MAX_STATES = 2_000
 @pytest.mark.thorough
 @given(random_models())
 def test_engine_and_reference_agree(model: Model) -> None:
-    """States, transitions, depth, actions, cuts, examples, verdict, property, length."""
+    """States, transitions, depth, actions, pruned steps, examples, verdict, property, length."""
     oracle = reference.explore(model, max_states=MAX_STATES)
     assume(exhausted(oracle))
 

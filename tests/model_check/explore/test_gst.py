@@ -61,7 +61,7 @@ class ProposesAPromisedEpoch(Zab):
     """A leader that proposes the highest epoch promised, which nobody promises again."""
 
     def next_epoch(self, named: Named) -> int:
-        """Do not go above it."""
+        """Reuse the highest promised epoch."""
         return max(1, *(promised for _, promised in named.promises))
 
 

@@ -48,7 +48,7 @@ LARGE: dict[Size, int] = {
 def deepest(size: Size) -> int:
     """Count the steps of a longest behaviour without stuttering.
 
-    A 1a and a 2a of each ballot, and of each acceptor a 1b and a 2b.
+    A 1a and a 2a of each ballot, and a 1b and a 2b of each acceptor.
     """
     acceptors, _, ballots, _ = size
     return ballots * (2 + 2 * acceptors)
@@ -121,5 +121,5 @@ def test_the_closed_forms_agree(acceptors: int, quorum: int, values: int) -> Non
 
     assert states(acceptors, values, 1, quorum) == one
     assert states(acceptors, values, 2, quorum) == states_of_two_ballots(acceptors, values, quorum)
-    if values == 1:  # nothing ties one ballot to another
+    if values == 1:  # the ballots are independent
         assert states(acceptors, 1, 2, quorum) == one**2

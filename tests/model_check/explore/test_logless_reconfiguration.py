@@ -13,7 +13,7 @@ from support.tlc import Counts, as_tlc_counts
 
 
 class NoTermCheck(Logless):
-    """A leader changes the members though no quorum may know its term: TermQuorumCheck is TRUE."""
+    """A leader reconfigures without a quorum that knows its term: TermQuorumCheck is TRUE."""
 
     def term_quorum_check(self, of: Servers, leader: Server) -> list[Config]:
         return [leader.config]

@@ -62,7 +62,7 @@ class Normal:
 
 @dataclass(frozen=True, slots=True)
 class Built:
-    """Is not called with its fields."""
+    """Its constructor does not take its fields."""
 
     holder: NodeId = field(init=False)
     text: InitVar[str]

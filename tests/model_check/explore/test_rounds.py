@@ -56,7 +56,7 @@ class VotesInEvenTerms(Raft):
     """A server that grants votes in every other term only."""
 
     def may_grant_vote(self, server: Server, candidate: str, request: RequestVote) -> bool:
-        """Look at more than the order of terms."""
+        """Depend on the parity of the term."""
         return request.term % 2 == 0 and Raft.may_grant_vote(self, server, candidate, request)  # type: ignore[arg-type]
 
 
@@ -71,7 +71,7 @@ def test_a_property_that_depends_on_round_numbers_is_rejected() -> None:
 
     @always_eventually(Subject.NODES)
     def some_server_is_in_term_3(terms: tuple[int, ...]) -> bool:
-        """Rounds are more than an order to this property."""
+        """This property depends on round numbers, not only on their order."""
         return 3 in terms
 
     checked = replace(

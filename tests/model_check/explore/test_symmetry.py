@@ -133,7 +133,7 @@ class Switches(Rumours):
     """Each node picks a value and sends nothing."""
 
     def timers(self, state: Gossip) -> tuple[()]:
-        """Tell nobody."""
+        """Enable no timers."""
         return ()
 
 
@@ -174,7 +174,7 @@ class Watches(Rumours):
         return () if state.told else (Tell(state.id),)
 
     def fire(self, state: Gossip, timer: Hashable) -> Step[Gossip]:
-        """Tell nobody."""
+        """Enable no timers."""
         return Step(replace(state, told=frozenset({state.id})))
 
     def tick(self, state: Gossip) -> Step[Gossip]:

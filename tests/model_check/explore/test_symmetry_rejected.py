@@ -56,10 +56,10 @@ def test_at_most_sixteen_labels_are_interchangeable() -> None:
 
 
 class Refusing(Rumours):
-    """No node can take requests."""
+    """Every node rejects requests."""
 
     def request(self, state: Gossip, command: Hashable) -> Step[Gossip] | None:
-        """As the class says."""
+        """Reject the request."""
         raise KeyError(state.id, command)
 
 
@@ -124,14 +124,14 @@ class Faulty(Rumours):
     question: tuple[Hashable, ...] = ()
 
     def receive(self, state: Gossip, source: NodeId, message: Rumour) -> Step[Gossip] | None:
-        """As the class says."""
+        """Reject the request."""
         step = Rumours.receive(self, state, source, message)
         if (state, source, message) == Faulty.question:
             return None if step else Step(state)
         return step
 
     def fire(self, state: Gossip, timer: Hashable) -> Step[Gossip]:
-        """As the class says."""
+        """Reject the request."""
         return (
             Step(state) if (state, timer) == Faulty.question else Rumours.fire(self, state, timer)
         )

@@ -7,15 +7,15 @@ from dataclasses import dataclass, fields
 class Bounds:
     """Constants, faults and CONSTRAINT; None means no bound.
 
-    TLC counts only the states inside its CONSTRAINT and goes on only from these. ``history`` keeps
-    the history variables (elections, allLogs, voterLog, and mlog in messages); without it they
-    stay empty, as if they were not there.
+    TLC counts only the states inside its CONSTRAINT and expands only those. ``history`` keeps the
+    history variables (elections, allLogs, voterLog, and mlog in messages); without it they stay
+    empty, as if they were not there.
     """
 
     servers: int = 2
     max_term: int = 2
     max_log: int = 1
-    max_in_flight: int | None = 2  # messages in the bag, copies included
+    max_in_flight: int | None = 2  # messages in the bag, counting duplicates
     max_copies: int | None = 1  # of each message
     values: int = 1
     restart: bool = False

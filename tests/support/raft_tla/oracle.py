@@ -1,8 +1,8 @@
 """The semantics of raft.tla in plain Python, and a breadth-first search over them: an oracle.
 
-Source: github.com/ongardie/raft.tla at 6ecbdbc, raft.tla; every action bears its name there. It is
-written apart from support/raft_tla.py, so that the two can accuse each other, and without thought
-of speed. Servers are numbered from 0, indexes into logs from 1 as in the specification.
+Source: github.com/ongardie/raft.tla at 6ecbdbc, raft.tla; actions have the same names. It is
+independent of :mod:`support.raft_tla.protocol`, so that each checks the other, and is not
+optimized. Servers are numbered from 0, indexes into logs from 1 as in the specification.
 """
 
 from collections import Counter
@@ -19,7 +19,7 @@ Bag = frozenset[tuple["Message", int]]
 
 
 class Message(NamedTuple):
-    """A record of the bag; the fields that a type of message does not have are None."""
+    """A message in the bag; fields that its type lacks are None."""
 
     mtype: str
     mterm: int
@@ -228,7 +228,7 @@ def handle_request_vote_request(
 def handle_request_vote_response(
     s: State, i: int, j: int, m: Message, *, history: bool
 ) -> Iterator[State]:
-    """HandleRequestVoteResponse(i, j, m); what voterLog has for j is not overwritten."""
+    """HandleRequestVoteResponse(i, j, m); an existing voterLog entry for j is kept."""
     if m.mterm != s.current_term[i]:
         return
     granted, logs = s.votes_granted[i], s.voter_log[i]
@@ -335,7 +335,7 @@ def drop_message(s: State, m: Message) -> Iterator[State]:
 
 
 def successors(bounds: Bounds, s: State) -> Iterator[State]:
-    """Next: one state for each way to take each action, equal ones included, as TLC generates."""
+    """Next: one state per action instance, including duplicates, as TLC generates them."""
     history, servers = bounds.history, range(bounds.servers)
     logs = s.all_logs | set(s.log) if history else s.all_logs
     for after in _steps(bounds, s, servers, history=history):
@@ -366,7 +366,7 @@ def _steps(bounds: Bounds, s: State, servers: range, *, history: bool) -> Iterat
 
 
 def bounded(bounds: Bounds, s: State) -> bool:
-    """Whether TLC keeps ``s`` under its CONSTRAINT: counts it, and goes on from it."""
+    """Whether ``s`` satisfies the CONSTRAINT, so that TLC counts and expands it."""
     copies = [count for _, count in s.messages]
     return (
         max(s.current_term) <= bounds.max_term

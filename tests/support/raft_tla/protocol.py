@@ -1,8 +1,8 @@
-"""Raft as raft.tla has it: one step for each action of the specification.
+"""Raft as specified in raft.tla: one step per action.
 
-Source: github.com/ongardie/raft.tla at 6ecbdbc, raft.tla. Its bag of messages is bounded as a
-whole, and a server may react to a message that stays in the bag; our networks know neither and
-are not bent to. So the whole system is one node, and its actions are timers.
+Source: github.com/ongardie/raft.tla at 6ecbdbc, raft.tla. Its bag of messages has a global bound,
+and a server may react to a message that stays in the bag; paxiom's networks support neither. So the
+whole system is one node, and its actions are timers.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -39,7 +39,7 @@ from support.raft_tla.server import (
     change,
 )
 
-Bag = frozenset[tuple[Message, int]]  # messages, with the number of copies of each
+Bag = frozenset[tuple[Message, int]]  # : messages, with their multiplicities
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +68,7 @@ class System:
 
 @dataclass(frozen=True, slots=True)
 class RaftTla(Protocol[System, Message]):
-    """The specification, its faults and history variables switched on or off."""
+    """The specification, with optional faults and history variables."""
 
     bounds: Bounds
     servers: tuple[ServerId, ...]
@@ -96,7 +96,7 @@ class RaftTla(Protocol[System, Message]):
                 yield DropMessage(message)
 
     def fire(self, state: System, timer: Hashable) -> Step[System]:
-        """Next, of one action."""
+        """Next, for one action."""
         match timer:
             case DuplicateMessage(message):
                 after = replace(state, bag=more(state.bag, message))
@@ -158,7 +158,7 @@ def more(bag: Bag, message: Message) -> Bag:
 
 
 def less(bag: Bag, message: Message) -> Bag:
-    """Take a copy away (WithoutMessage)."""
+    """Remove a copy (WithoutMessage)."""
     copies = dict(bag)
     left = copies.pop(message) - 1
     return frozenset({**copies, message: left}.items() if left else copies.items())
@@ -169,7 +169,7 @@ def less(bag: Bag, message: Message) -> Bag:
 
 @dataclass(frozen=True, slots=True)
 class Shown:
-    """What properties see of a server."""
+    """The part of a server that properties observe."""
 
     name: ServerId
     leads: bool
@@ -178,7 +178,7 @@ class Shown:
     committed: Log
 
 
-Shows = tuple[frozenset[Shown]]  # of the one node: every server
+Shows = tuple[frozenset[Shown]]  # : the single node's observation: every server
 
 
 @always(Subject.NODES)
@@ -190,13 +190,13 @@ def election_safety(shows: Shows) -> bool:
 
 @always(Subject.NODES)
 def log_matching(shows: Shows) -> bool:
-    """Two logs that have the same term at an index are the same up to that index."""
+    """Logs with the same term at an index are identical up to that index."""
     return all(raft.log_matching(*pair) for pair in combinations(shows[0], 2))
 
 
 @always(Subject.NODES)
 def leader_completeness(shows: Shows) -> bool:
-    """A leader has what servers of its term and of earlier ones know to be committed."""
+    """A leader has every entry that a server of its term or an earlier one has committed."""
     return all(
         leader.log[: len(other.committed)] == other.committed
         for leader, other in permutations(shows[0], 2)
@@ -206,7 +206,7 @@ def leader_completeness(shows: Shows) -> bool:
 
 @always(Subject.NODES)
 def state_machine_safety(shows: Shows) -> bool:
-    """What two servers know to be committed is the same as far as both know it."""
+    """The committed prefixes of any two servers agree."""
     return all(
         one.committed == other.committed[: len(one.committed)]
         for one, other in permutations(shows[0], 2)
@@ -227,7 +227,7 @@ def all_servers_commit(shows: Shows) -> bool:
 
 
 def show(system: System) -> frozenset[Shown]:
-    """Show every server."""
+    """Observe every server."""
     return frozenset(
         Shown(each.name, each.role is Role.LEADER, each.term, each.log, each.log[: each.commit])
         for each in system.servers

@@ -1,4 +1,4 @@
-"""What one server of raft.tla does: each action as a change of that server and of the bag.
+"""The actions of raft.tla, each as an update of one server and of the message bag.
 
 Source: github.com/ongardie/raft.tla at 6ecbdbc, raft.tla; messages and actions are named as there.
 """
@@ -11,7 +11,7 @@ from paxiom.spec.properties.raft import Entry
 
 
 class ServerId(Label):
-    """The name of a server, which is no node: all of them live in one."""
+    """A server's name. It is not a NodeId, because all servers live in one node."""
 
     __slots__ = ()
 
@@ -55,12 +55,12 @@ class Server:
 
 
 def booted(name: ServerId, servers: tuple[ServerId, ...]) -> Server:
-    """Init, of one server."""
+    """Init, for one server."""
     return Server(name, everywhere(servers, 1), everywhere(servers, 0))
 
 
 def everywhere(servers: tuple[ServerId, ...], index: int) -> Indexes:
-    """Make the function that is ``index`` for each of ``servers``."""
+    """Return the function that maps each of ``servers`` to ``index``."""
     return frozenset((each, index) for each in servers)
 
 
@@ -74,7 +74,7 @@ def put(indexes: Indexes, server: ServerId, index: int) -> Indexes:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestVoteRequest:
-    """A candidate asks for a vote, of itself too."""
+    """A candidate requests a vote, also from itself."""
 
     source: ServerId
     to: ServerId
@@ -84,7 +84,7 @@ class RequestVoteRequest:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestVoteResponse:
-    """A vote, or none."""
+    """Grants or denies a vote."""
 
     source: ServerId
     to: ServerId
@@ -95,7 +95,7 @@ class RequestVoteResponse:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AppendEntriesRequest:
-    """At most one entry; ``log`` is history."""
+    """Carries at most one entry; ``log`` is a history variable."""
 
     source: ServerId
     to: ServerId
@@ -109,7 +109,7 @@ class AppendEntriesRequest:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AppendEntriesResponse:
-    """The index up to which logs agree; ``match`` is 0 without success."""
+    """The index up to which the logs match; ``match`` is 0 on failure."""
 
     source: ServerId
     to: ServerId
@@ -148,14 +148,14 @@ class RequestVote:
 
 @dataclass(frozen=True, slots=True)
 class BecomeLeader:
-    """Lead, having a quorum of votes."""
+    """Become leader with a quorum of votes."""
 
     server: ServerId
 
 
 @dataclass(frozen=True, slots=True)
 class ClientRequest:
-    """Take up a client's value."""
+    """Append a client's value."""
 
     server: ServerId
     value: Value
@@ -208,7 +208,7 @@ class Election:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """What an action does: to its server, to the bag, and to the history of elections."""
+    """The effect of an action on its server, the bag and the election history."""
 
     server: Server
     sent: Message | None = None
@@ -217,7 +217,7 @@ class Change:
 
 
 def change(server: Server, action: Action) -> Change | None:
-    """Carry out ``action`` at ``server``; None if it is not enabled there."""
+    """Execute ``action`` at ``server``; return None if it is not enabled."""
     leads, names = server.role is Role.LEADER, tuple(name for name, _ in server.next)
     match action:
         case Restart():

@@ -1,4 +1,4 @@
-"""States of support/raft_tla.py as those of the oracle, to be compared."""
+"""Translate states of :mod:`support.raft_tla.protocol` into the oracle's, for comparison."""
 
 from typing import Any
 

@@ -1,8 +1,8 @@
-"""Random formulas in random finite structures, and what they mean, said a second time.
+"""Random formulas over random finite structures, with reference semantics.
 
-``truth`` follows the definition of each connective over whole structures and compiles nothing: the
-judge of all that reads, rewrites, prints or lowers formulas. Variables are bound again within
-their own scope, and different ones have the same name, as often as chance has it.
+``truth`` evaluates each connective by its definition and compiles nothing. It is the oracle for all
+code that parses, rewrites, prints or lowers formulas. The generator often rebinds a variable within
+its own scope, and gives distinct variables the same name.
 """
 
 from collections.abc import Callable, Mapping
@@ -41,15 +41,15 @@ from paxiom.spec.logic.system import System, total_order
 
 
 class Red(Sort):
-    """A thing."""
+    """A sort."""
 
 
 class Blue(Sort):
-    """Another thing."""
+    """Another sort."""
 
 
 class Rank(Ordered):
-    """A thing that is ordered."""
+    """An ordered sort."""
 
 
 SORTS: tuple[type[Sort], ...] = (Red, Blue, Rank)
@@ -59,7 +59,7 @@ Values = Mapping[int, int]  # of variables, by identity
 
 @dataclass(frozen=True, eq=False)
 class Case:
-    """A formula about ``parameters``, which stand for ``values``, in a state of a scope."""
+    """A formula with ``parameters`` bound to ``values``, and a state to evaluate it in."""
 
     scope: Scope
     state: State
@@ -68,17 +68,17 @@ class Case:
     formula: Formula
 
     def evaluated(self) -> bool:
-        """Ask the evaluator."""
+        """Evaluate with the evaluator under test."""
         holds = self.scope.compiled(self.formula, self.parameters)
         return bool(holds(self.state, *self.values))
 
     def judged(self) -> bool:
-        """Ask the definition."""
+        """Evaluate with the reference semantics."""
         numbers = dict(zip(map(id, self.parameters), self.values, strict=True))
         return truth(self.formula, self.scope, self.state, numbers)
 
     def judged_everywhere(self) -> list[Row]:
-        """Ask the definition what the parameters may stand for."""
+        """Evaluate with the reference semantics, under every assignment of the parameters."""
         every = self.scope.elements(self.parameters)
         return [row for row in every if replace(self, values=row).judged()]
 
@@ -87,7 +87,7 @@ class Case:
 
 
 def truth(formula: Formula, scope: Scope, state: State, values: Values) -> bool:
-    """Say whether ``formula`` is true."""
+    """Return whether ``formula`` is true."""
 
     def holds(part: Formula) -> bool:
         return truth(part, scope, state, values)
@@ -123,14 +123,14 @@ def truth(formula: Formula, scope: Scope, state: State, values: Values) -> bool:
 
 
 def value(term: Sort, scope: Scope, values: Values) -> int:
-    """Give the element that a term is."""
+    """Return the element that a term denotes."""
     if term.arguments is None:
         return values[id(term)]
     return scope.functions[term.name][tuple(value(each, scope, values) for each in term.arguments)]
 
 
 def holding(name: str, scope: Scope, state: State) -> Rows:
-    """Say of what a relation holds."""
+    """Return the tuples for which a relation holds."""
     if name.endswith(LE):
         size = scope.sizes[Rank]
         return frozenset((one, other) for other in range(size) for one in range(other + 1))
@@ -143,7 +143,7 @@ def holding(name: str, scope: Scope, state: State) -> Rows:
 
 @st.composite
 def systems(draw: st.DrawFn) -> System:
-    """Draw symbols: relations, rigid ones, functions; Rank has its order."""
+    """Draw a signature: mutable and rigid relations, functions, and the order on Rank."""
 
     def some(least: int, most: int) -> tuple[type[Sort], ...]:
         return tuple(draw(st.lists(st.sampled_from(SORTS), min_size=least, max_size=most)))
@@ -176,7 +176,7 @@ def systems(draw: st.DrawFn) -> System:
 
 @st.composite
 def scopes(draw: st.DrawFn, most: int = 3) -> Scope:
-    """Draw symbols, and what is rigid of them in a finite size."""
+    """Draw a signature, and a finite interpretation of its rigid symbols."""
     system = draw(systems())
     sizes = {sort: draw(st.sampled_from((2, 1, most))) for sort in SORTS}
     rigid = {
@@ -192,14 +192,14 @@ def scopes(draw: st.DrawFn, most: int = 3) -> Scope:
 
 
 def rows(sorts: tuple[type[Sort], ...], sizes: Mapping[type[Sort], int]) -> list[Row]:
-    """List all that terms of these sorts may be."""
+    """List all tuples of elements of these sorts."""
     return list(product(*(range(sizes[sort]) for sort in sorts)))
 
 
 def some_rows(
     sorts: tuple[type[Sort], ...], sizes: Mapping[type[Sort], int]
 ) -> st.SearchStrategy[Rows]:
-    """Draw where a relation holds: anywhere, all alike."""
+    """Draw the tuples of a relation, uniformly."""
     every = rows(sorts, sizes)
     chosen = st.integers(0, 2 ** len(every) - 1)
     return chosen.map(lambda bits: frozenset(r for at, r in enumerate(every) if bits >> at & 1))
@@ -213,7 +213,7 @@ def states(scope: Scope) -> st.SearchStrategy[State]:
 
 @st.composite
 def cases(draw: st.DrawFn, most: int = 3, depth: int = 3) -> Case:
-    """Draw a formula and where to ask it."""
+    """Draw a formula and a state to evaluate it in."""
     scope = draw(scopes(most))
     parameters = tuple(sort(name) for sort, name in zip(SORTS, NAMES, strict=True))
     return Case(
@@ -227,7 +227,7 @@ def cases(draw: st.DrawFn, most: int = 3, depth: int = 3) -> Case:
 
 @st.composite
 def namesakes(draw: st.DrawFn) -> Case:
-    """Draw a case in which a quantifier inside another binds a variable of the same name."""
+    """Draw a case in which an inner quantifier shadows the name of an outer variable."""
     case = draw(cases(depth=0))
     sort = draw(st.sampled_from(SORTS))
     outer, inner = sort("x"), sort("x")
@@ -238,7 +238,7 @@ def namesakes(draw: st.DrawFn) -> Case:
 
 @st.composite
 def updates(draw: st.DrawFn, case: Case) -> dict[str, Update]:
-    """Draw what becomes of some relations, in terms of the parameters too."""
+    """Draw updates of some relations, which may mention the parameters."""
     made: dict[str, Update] = {}
     for name, each in case.scope.system.relations.items():
         if draw(st.booleans()):
@@ -250,7 +250,7 @@ def updates(draw: st.DrawFn, case: Case) -> dict[str, Update]:
 
 @st.composite
 def formulas(draw: st.DrawFn, system: System, known: Terms, depth: int) -> Formula:
-    """Draw a formula about variables that are ``known``, one of each sort at least."""
+    """Draw a formula over the ``known`` variables, which include one of each sort."""
 
     def part(more: Terms = ()) -> Formula:
         return draw(formulas(system, (*known, *more), depth - 1))
@@ -297,7 +297,7 @@ Drawn = TypeVar("Drawn")
 
 
 def falls(drawing: st.SearchStrategy[Drawn], holds: Callable[[Drawn], bool]) -> bool:
-    """Say whether random drawing finds that something does not hold, as of a mutant it must."""
+    """Return whether random testing finds a counterexample, as it must for a mutant."""
     without_shrinking = settings(
         max_examples=3_000, phases=[Phase.generate], database=None, derandomize=True, deadline=None
     )

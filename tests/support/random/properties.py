@@ -1,6 +1,6 @@
-"""What random protocols are observed by: monitors, what nodes show, and properties of both.
+"""Monitors, observations and properties for random protocols.
 
-See :mod:`support.random_protocols`. Nothing here tells one node or value from another.
+See :mod:`support.random.protocols`. Everything here is symmetric in nodes and values.
 """
 
 from collections.abc import Callable, Hashable
@@ -18,7 +18,7 @@ PHASES = 3
 
 
 class Visible(Protocol):
-    """What of a node's state can be shown."""
+    """The observable part of a node's state."""
 
     @property
     def phase(self) -> int:
@@ -27,13 +27,13 @@ class Visible(Protocol):
 
     @property
     def kept(self) -> Value | None:
-        """A value, if it has one."""
+        """The stored value, if any."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """History: how many of the events watched there were, up to three, and all decisions."""
+    """History variable: the number of watched events, capped at three, and all decisions."""
 
     count: int = 0
     last: str = ""
@@ -47,15 +47,15 @@ class TallyMonitor(Monitor):
     kinds: frozenset[str]
 
     def initial(self) -> Tally:
-        """Nothing yet."""
+        """Return the empty history."""
         return Tally()
 
     def watches(self, event: MonitorEvent) -> bool:
-        """Whether it is of one of the kinds."""
+        """Whether the event is of a watched kind."""
         return self._kind(event) in self.kinds
 
     def record(self, history: Hashable, event: MonitorEvent) -> Tally:
-        """Count it; remember a decision."""
+        """Count the event, and record it if it is a decision."""
         assert isinstance(history, Tally)
         decisions = history.decisions
         if isinstance(event, Emitted) and isinstance(event.effect, Decide):
@@ -71,12 +71,12 @@ class TallyMonitor(Monitor):
 
 
 def show_phase(state: Visible) -> int:
-    """Show the phase."""
+    """Observe the phase."""
     return state.phase
 
 
 def show_phase_and_value(state: Visible) -> tuple[int, Value | None]:
-    """Show the phase, and the value kept."""
+    """Observe the phase and the stored value."""
     return state.phase, state.kept
 
 
@@ -85,12 +85,12 @@ Shown = int | tuple[int, Value | None] | None
 
 
 def phase_of(shown: Shown) -> int:
-    """The phase that a node shows, or -1 while it is down."""
+    """Return a node's observed phase, or -1 while it is down."""
     return -1 if shown is None else shown if isinstance(shown, int) else shown[0]
 
 
 def of_nodes(limit: int, phase: int) -> dict[str, Callable[..., bool]]:
-    """Make predicates of what all nodes show."""
+    """Make predicates over the observations of all nodes."""
     return {
         f"fewer than {limit} nodes in phase {phase}": lambda nodes: (
             sum(phase_of(node) == phase for node in nodes) < limit
@@ -114,7 +114,7 @@ def of_history(limit: int) -> dict[str, Callable[..., bool]]:
 
 
 def of_all(limit: int, phase: int) -> dict[str, Callable[..., bool]]:
-    """Make predicates of both."""
+    """Make predicates over the nodes and the history."""
     return {
         f"fewer than {limit} events and nodes in phase {phase}": lambda nodes, tally: (
             tally.count + sum(phase_of(node) == phase for node in nodes) < limit
@@ -156,13 +156,13 @@ def of_history_steps(limit: int) -> dict[str, Callable[..., bool]]:
 
 
 def negated(predicate: Callable[..., bool]) -> Callable[..., bool]:
-    """Say the opposite."""
+    """Negate a predicate."""
     return lambda *seen: not predicate(*seen)
 
 
 @st.composite
 def properties_of_runs(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[Property, ...]:
-    """Draw one or two properties of whole runs over what there is."""
+    """Draw one or two temporal properties over the available observations."""
     limit, phase = draw(st.integers(1, 4)), draw(st.integers(0, PHASES - 1))
     found = [(Subject.NODES, each) for each in of_nodes(limit, phase).items() if shown]
     found += [(Subject.HISTORY, each) for each in of_history(limit).items() if history]
@@ -185,7 +185,7 @@ def properties_of_runs(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[
 
 @st.composite
 def properties(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[Property, ...]:
-    """Draw a few properties over what there is; some will not hold."""
+    """Draw a few properties over the available observations; some will not hold."""
     limit, phase = draw(st.sampled_from((3, 2, 4, 3, 1))), draw(st.integers(0, PHASES - 1))
     found = [(Subject.NODES, each) for each in of_nodes(limit, phase).items() if shown]
     found += [(Subject.HISTORY, each) for each in of_history(limit).items() if history]

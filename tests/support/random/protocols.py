@@ -1,14 +1,14 @@
-"""Random small protocols in random environments, for comparing one explorer with another.
+"""Random small protocols in random environments, for differential testing of the explorers.
 
-A protocol is a table: what a node does on an event, by its phase. A node ignores an event without
-an entry. Every reaction that changes something spends one of a node's few steps, so that every
-state space is finite and small; a reaction that does nothing is a step to the same state.
+A protocol is a table from event and phase to reaction; a node ignores events without an entry.
+Every reaction that changes something uses up part of the node's step budget, which keeps the state
+space small. A reaction that does nothing is a stuttering step.
 
-With symmetry the table is all there is: it is the same for every node, speaks of nodes only as
-source, self and others, and of values only as the one kept and the one received. Without, it may
-differ from node to node, single out the first node, and tell the first value from the rest.
+A symmetric protocol has one table for all nodes. It refers to nodes only as source, self and
+others, and to values only as stored and received. An asymmetric one may have a table per node, and
+may single out the first node or the first value.
 
-How many steps is found by trying, with the reference explorer: as many as it can visit in a moment.
+The step budget is the largest for which the reference explorer finishes quickly.
 """
 
 from collections.abc import Hashable, Iterable, Mapping
@@ -44,7 +44,7 @@ from support.random.properties import (
 
 STEPS_MAX = 5  # per node
 STATES_MAX = 800
-FEW_STATES = 200  # if each of them is the start of infinite runs
+FEW_STATES = 200  # if each of them starts infinite behaviours
 NAMES = values(2)
 
 
@@ -52,7 +52,7 @@ NAMES = values(2)
 
 
 class Event(Enum):
-    """What a reaction is to."""
+    """The kinds of event that trigger a reaction."""
 
     HEAR_0 = "hear 0"
     HEAR_1 = "hear 1"
@@ -62,7 +62,7 @@ class Event(Enum):
 
 
 class Whom(Enum):
-    """Where a message goes."""
+    """The recipients of a message."""
 
     SOURCE = "source"
     SELF = "self"
@@ -71,7 +71,7 @@ class Whom(Enum):
 
 
 class What(Enum):
-    """The effects."""
+    """The kinds of effect."""
 
     SEND = "send"
     SAVE = "save"
@@ -80,7 +80,7 @@ class What(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Do:
-    """One effect to carry out; a message is of one of two kinds and carries the value kept."""
+    """One effect. A message is of one of two kinds, and carries the stored value."""
 
     what: What
     whom: Whom
@@ -89,7 +89,7 @@ class Do:
 
 @dataclass(frozen=True, slots=True)
 class Reaction:
-    """What a node does: take over the value received, remember the source, carry out effects."""
+    """A node's response to an event: adopt the value, remember the source, emit effects."""
 
     phase: int = 0
     take: bool = False
@@ -100,7 +100,7 @@ class Reaction:
 
 
 Case = tuple[Event, int, bool]  # event, phase, and whether the value received is the known one
-Table = Mapping[Case | Event, Reaction | None]  # of an event: in all cases that are not named
+Table = Mapping[Case | Event, Reaction | None]  # an event's default, for cases without an entry
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,14 +113,14 @@ class Note:
 
 @dataclass(frozen=True, slots=True)
 class Poke:
-    """The timer to do something about ``peer``."""
+    """A timer that concerns ``peer``."""
 
     peer: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """A node's state; also what it saves."""
+    """A node's state, which is also its persistent record."""
 
     id: NodeId
     phase: int
@@ -131,45 +131,45 @@ class Node:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TableProtocol(ByzantineProtocol[Node, Note]):
-    """Nodes that do what ``tables`` say: one for all of them, or one for each."""
+    """Nodes driven by ``tables``: one shared table, or one per node."""
 
     nodes: tuple[NodeId, ...]
     tables: tuple[Table, ...]
     starts: tuple[Reaction, ...]  # like the tables
     steps: int
-    partial: bool  # whether the first value is special, rather than the value kept
-    tireless: bool = False  # whether steps without effects cost nothing, so that there are loops
+    partial: bool  # whether the first value is special, not the stored one
+    tireless: bool = False  # whether steps without effects are free, which allows cycles
 
     def start(self, node: NodeId) -> Step[Node]:
-        """Begin in the phase and with the effects given."""
+        """Start in the given phase, with the given effects."""
         begun = self.starts[self._table(node)]
         state = Node(node, begun.phase, self.steps)
         return Step(state, self._effects(state, node, begun))
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Node]:
-        """Continue from what was saved, or begin again, without a word."""
+        """Resume from the persisted record, or start over without sending anything."""
         if isinstance(record, Node):
             return Step(record)
         return Step(Node(node, self.starts[self._table(node)].phase, self.steps))
 
     def quietly_started(self) -> "TableProtocol":
-        """Return the protocol without the effects of the first boots."""
+        """Return the protocol without its start-up effects."""
         return replace(self, starts=tuple(replace(each, effects=()) for each in self.starts))
 
     def receive(self, state: Node, source: NodeId, message: Note) -> Step[Node] | None:
-        """Look up what to do about a message; without a sender, it is as one's own."""
+        """Look up the reaction to a message; an anonymous one counts as the node's own."""
         event = Event.HEAR_1 if message.kind else Event.HEAR_0
         return self._react(event, state, source or state.id, message.value)
 
     def timers(self, state: Node) -> Iterable[Hashable]:
-        """Offer what the table has a reaction to."""
+        """Enable the timers that have an entry in the table."""
         ticking = self._reaction(Event.TICK, state, state.kept) is not None
         poking = self._reaction(Event.POKE, state, state.kept) is not None
         peers = self.others(state.id) if poking else ()
         return frozenset([*(["tick"] if ticking else []), *map(Poke, peers)])
 
     def fire(self, state: Node, timer: Hashable) -> Step[Node]:
-        """Look up what to do about a timer."""
+        """Look up the reaction to a timer."""
         poked = isinstance(timer, Poke)
         event = Event.POKE if poked else Event.TICK
         step = self._react(event, state, timer.peer if poked else state.id, state.kept)  # type: ignore[attr-defined]
@@ -177,11 +177,11 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
         return step
 
     def byzantine_messages(self, node: NodeId) -> Iterable[Note]:
-        """Sign every note."""
+        """A Byzantine node can send any note."""
         return {Note(kind, value) for kind in (0, 1) for value in (None, *NAMES)}
 
     def request(self, state: Node, command: Hashable) -> Step[Node] | None:
-        """Look up what to do about a request."""
+        """Look up the reaction to a request."""
         assert isinstance(command, Value)
         return self._react(Event.ASK, state, state.id, command)
 
@@ -241,7 +241,7 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
 
 
 def reactions(whom: tuple[Whom, ...], *, starting: bool = False) -> st.SearchStrategy[Reaction]:
-    """Draw a reaction that sends to those named; ``starting`` is to be within all bounds."""
+    """Draw a reaction with the given recipients; a ``starting`` one stays within bounds."""
     do = st.builds(
         Do,
         what=st.sampled_from([What.SEND, What.SEND, What.SEND, What.SAVE, What.DECIDE]),
@@ -274,7 +274,7 @@ def tables(whom: tuple[Whom, ...]) -> st.SearchStrategy[Table]:
 def protocols(
     draw: st.DrawFn, *, nodes: tuple[NodeId, ...], alike: bool, values_alike: bool
 ) -> TableProtocol:
-    """Draw a protocol; nodes that are alike do not single out the first."""
+    """Draw a protocol; symmetric nodes do not single out the first."""
     whom = [Whom.SOURCE, Whom.SELF, Whom.OTHERS, *([] if alike else [Whom.FIRST])]
     count = 1 if alike or draw(st.booleans()) else len(nodes)
     return TableProtocol(
@@ -289,7 +289,7 @@ def protocols(
 
 
 def networks() -> st.SearchStrategy[Network]:
-    """Draw a network: any delivery, with or without losses, a budget of them, and senders."""
+    """Draw a network: its delivery order, losses, loss budget, and whether senders are known."""
     lossy = st.sampled_from([(False, None), (False, None), (True, None), (True, 1)])
     return st.builds(
         lambda delivery, loss, senders: Network(
@@ -305,7 +305,7 @@ def networks() -> st.SearchStrategy[Network]:
 
 
 def faults() -> st.SearchStrategy[Faults]:
-    """Draw at most one kind of fault, more seldom two, mostly none."""
+    """Draw faults: usually none, sometimes one kind, rarely two."""
     return st.sampled_from(
         [
             Faults(),
@@ -328,7 +328,7 @@ def bounds() -> st.SearchStrategy[tuple[Bound, ...]]:
 
 @st.composite
 def models_with_loops(draw: st.DrawFn) -> Model:
-    """Draw a model with properties of whole runs, which may go on for ever."""
+    """Draw a model with temporal properties and possibly infinite behaviours."""
     model = draw(random_models(small=False))
     assert isinstance(model.protocol, TableProtocol)
     protocol = replace(model.protocol, tireless=True)
@@ -344,7 +344,7 @@ def models_with_loops(draw: st.DrawFn) -> Model:
     )
     try:
         return replace(enlarged(model, protocol, FEW_STATES), properties=asked)
-    except ModelError:  # too many messages at once to begin with
+    except ModelError:  # the initial messages exceed the capacity
         reject()
 
 
@@ -355,7 +355,7 @@ def random_models(
     """Draw a model; a ``symmetric`` one has interchangeable nodes, values or both.
 
     A ``small`` one has at most ``max_states`` states, and drawing it costs a search of as many.
-    One that is not ``small`` is for single runs: nobody could visit all its states in a moment.
+    Other models are too large to explore, and are meant for single traces.
     """
     nodes = node_ids(draw(st.integers(2 if symmetric else 1, 3)))
     alike, values_alike = False, False
@@ -365,7 +365,7 @@ def random_models(
     network = Network(delivery=Delivery.DUPLICATING) if struck.byzantine else draw(networks())
     kinds = draw(st.frozensets(st.sampled_from(["Requested", "Received", "Send", "Decide"])))
     protocol = draw(protocols(nodes=nodes, alike=alike, values_alike=values_alike))
-    if struck.byzantine:  # a monitor must not see what nodes do before it is known who is faulty
+    if struck.byzantine:  # a monitor must not see any step before the Byzantine nodes are chosen
         protocol = protocol.quietly_started()
     asked = nodes if alike else nodes[: draw(st.integers(1, len(nodes)))]
     observe = draw(st.sampled_from((show_nothing, *OBSERVERS)))
@@ -391,7 +391,7 @@ def random_models(
 
 
 def enlarged(model: Model, protocol: TableProtocol, most: int) -> Model:
-    """Give the nodes as many steps as leave the state space small; refuse what is never small."""
+    """Raise the step budget while the state space stays small; reject models that never are."""
     fitting = None
     for steps in range(1, STEPS_MAX + 1):
         tried = replace(model, protocol=replace(protocol, steps=steps))

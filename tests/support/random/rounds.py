@@ -1,7 +1,7 @@
-"""Random small protocols that count rounds: nodes compare them, remember some, and start new ones.
+"""Random small protocols whose nodes compare, remember and start rounds.
 
-What a node does with a message depends on how its round compares with the node's own, and with one
-that it remembers: so gaps between rounds would show if they mattered.
+A node's reaction depends on how the message's round compares with its current round and with a
+remembered one. This exposes any dependence on the gaps between rounds.
 """
 
 from collections.abc import Mapping
@@ -36,7 +36,7 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class Reaction:
-    """What to do with a message: enter its round, remember it, remember one's own, answer."""
+    """A reaction to a message: enter its round, remember it or the current one, reply."""
 
     enter: bool
     keep: bool
@@ -49,7 +49,7 @@ Table = Mapping[tuple[Order, Order], Reaction | None]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Counting(Protocol[Node, Call]):
-    """Nodes that do what a table says about the order of rounds."""
+    """Nodes driven by a table that is indexed by the order of rounds."""
 
     table: Table
     nodes: tuple[NodeId, ...] = node_ids(2)
@@ -68,7 +68,7 @@ class Counting(Protocol[Node, Call]):
         return Step(after, tuple(Send(to, Call(after.round)) for to in self.others(state.id)))
 
     def receive(self, state: Node, source: NodeId, message: Call) -> Step[Node] | None:
-        """Look up what to do."""
+        """Look up the reaction."""
         reaction = self.table[
             compared(message.round, state.round), compared(message.round, state.kept)
         ]
@@ -95,7 +95,7 @@ def both_are_marked(marks: tuple[bool, ...]) -> bool:
 
 
 def counting_models() -> st.SearchStrategy[Model]:
-    """Draw a protocol; its rounds have no limit."""
+    """Draw a protocol with unbounded rounds."""
     reaction = st.builds(Reaction, st.booleans(), st.booleans(), st.booleans(), st.booleans())
     orders = [(one, other) for one in (-1, 0, 1) for other in (-1, 0, 1)]
     tables = st.fixed_dictionaries(dict.fromkeys(orders, st.none() | reaction))

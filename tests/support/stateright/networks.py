@@ -31,12 +31,12 @@ class Pong:
 
 @dataclass(frozen=True, slots=True)
 class PingPong(Protocol[int, Ping | Pong]):
-    """Each counts the messages that carry its own count, and answers them; one begins."""
+    """Each node counts and answers messages that carry its current count; the first starts."""
 
     nodes: tuple[NodeId, ...] = NODES
 
     def start(self, node: NodeId) -> Step[int]:
-        """Count nothing; one sends the first ping."""
+        """Start at zero; the first node sends a ping."""
         return Step(0, (Send(TWO, Ping(0)),) if node == ONE else ())
 
     def receive(self, state: int, source: NodeId, message: Ping | Pong) -> Step[int] | None:
@@ -58,7 +58,7 @@ def ping_pong(highest: int, network: Network) -> Model:
 
     @reachable(Subject.NODES)
     def can_reach_max(counts: tuple[int, ...]) -> bool:
-        """Both count as far as they may."""
+        """Both counts reach the maximum."""
         return set(counts) == {highest}
 
     return Model(
@@ -73,14 +73,14 @@ def ping_pong(highest: int, network: Network) -> Model:
 
 @dataclass(frozen=True, slots=True)
 class Mailing(Protocol[tuple[str, ...], str]):
-    """One sends ``letters`` to two, who keeps those it wants in the order in which they come."""
+    """The first node sends ``letters``; the second keeps the wanted ones in arrival order."""
 
     letters: tuple[str, ...]
     wanted: frozenset[str]
     nodes: tuple[NodeId, ...] = NODES
 
     def start(self, node: NodeId) -> Step[tuple[str, ...]]:
-        """One sends all at once."""
+        """The first node sends all letters in one step."""
         return Step((), tuple(Send(TWO, each) for each in self.letters) if node == ONE else ())
 
     def receive(
@@ -96,7 +96,7 @@ class Mailing(Protocol[tuple[str, ...], str]):
 
 
 def mailing(letters: tuple[str, ...], wanted: frozenset[str], network: Network) -> Model:
-    """Two can keep, as far as anyone knows, any of the letters in any order: which, is seen."""
+    """Return a model whose reachability properties show which arrival orders are possible."""
     orders = [order for size in range(len(letters) + 1) for order in permutations(letters, size)]
     return Model(
         name="mailing",
@@ -108,7 +108,7 @@ def mailing(letters: tuple[str, ...], wanted: frozenset[str], network: Network) 
 
 
 def keeps(order: tuple[str, ...]) -> Property:
-    """Make the property that two can keep exactly these letters in this order."""
+    """Make the property that the second node can keep exactly these letters in this order."""
     name = " ".join(order)
     description = f"Two has kept: {name}."
     return Property(

@@ -1,7 +1,7 @@
 """Stateright's Paxos example: a register that can be written once, by single-decree Paxos.
 
 Source: github.com/stateright/stateright at ab8c8be (0.31.0), examples/paxos.rs; see
-:mod:`support.stateright_register`. A server that is given a value starts a ballot at once, and
+:mod:`support.stateright.register`. A server that is given a value starts a ballot at once, and
 counts its own promise and vote without sending them. A decided server answers gets and nothing
 else; an undecided one does not answer gets.
 """
@@ -50,7 +50,7 @@ class Accepted:
 
 @dataclass(frozen=True, slots=True)
 class Decided:
-    """Leader to the other servers: this is the outcome."""
+    """The leader announces the chosen value to the other servers."""
 
     ballot: Ballot
     proposal: Proposal
@@ -58,7 +58,7 @@ class Decided:
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """A server: the ballot it is in; as a leader; as an acceptor."""
+    """A server's ballot, leader state and acceptor state."""
 
     number: int
     ballot: Ballot = (0, 0)
@@ -78,7 +78,7 @@ class PaxosSystem(RegisterSystem):
         return Server(number)
 
     def serve(self, server: Server, source: int, message: Any) -> Step[Server] | None:
-        """React to what is of interest in this state; all else is ignored."""
+        """Handle the messages that are relevant in this state, and ignore the rest."""
         if server.decided:
             return self._answer(server, source, message)
         match message:
@@ -139,7 +139,7 @@ class PaxosSystem(RegisterSystem):
         return Step(server, broadcast(self.other_servers(server.number), accept))
 
     def _on_accepted(self, server: Server, source: int) -> Step[Server]:
-        """When a quorum has just voted, tell the servers and the client."""
+        """When a quorum has just voted, notify the servers and the client."""
         server = replace(server, accepts=server.accepts | {source})
         if len(server.accepts) != self.majority:
             return Step(server)

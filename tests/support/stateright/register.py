@@ -1,14 +1,14 @@
 """Stateright's register examples: what its single-copy, ABD and Paxos examples have in common.
 
 Source: github.com/stateright/stateright at ab8c8be (0.31.0), src/actor/register.rs,
-src/actor/model.rs, src/semantics/linearizability.rs. Only the facts are taken: what is a message,
-a state, a step, so that the counts must be the same.
+src/actor/model.rs, src/semantics/linearizability.rs. Only the definitions of messages, states and
+steps are reproduced, so that the counts must match.
 
-Nodes are numbered: servers first, then clients. The k-th client (from 0) puts 'A' + k at the
-server of its own number modulo the number of servers, further puts 'Z' - k and at last a get at
-the next servers in turn, each when the one before is answered. Its calls are recorded when it
-sends them, the responses when it takes them up. A message that changes nothing and causes none is
-not delivered there; taking no notice is the same here.
+Nodes are numbered: servers first, then clients. The k-th client (from 0) puts 'A' + k at the server
+of its own number modulo the number of servers, further puts 'Z' - k and at last a get at the next
+servers in turn, each when the one before is answered. Its calls are recorded when it sends them,
+the responses when it handles them. Stateright does not deliver a message that has no effect;
+ignoring it is equivalent here.
 """
 
 from abc import abstractmethod
@@ -62,7 +62,7 @@ class GetOk:
 
 @dataclass(frozen=True, slots=True)
 class Client:
-    """A client: the request it waits for, and how many it has made."""
+    """A client's outstanding request, and its request count."""
 
     number: int
     awaiting: int | None
@@ -79,26 +79,26 @@ class RegisterSystem(Protocol[Any, Any]):
 
     @property
     def nodes(self) -> tuple[NodeId, ...]:  # type: ignore[override]
-        """Servers s0, s1, ..., then clients, numbered on."""
+        """Servers s0, s1, ..., then clients, which continue the numbering."""
         servers = tuple(NodeId(f"s{number}") for number in range(self.servers))
         numbers = range(self.servers, self.servers + self.clients)
         return servers + tuple(NodeId(f"c{number}") for number in numbers)
 
     @abstractmethod
     def boot(self, number: int) -> Hashable:
-        """First state of the server ``number``."""
+        """Return the initial state of server ``number``."""
 
     @abstractmethod
     def serve(self, server: Any, source: int, message: Any) -> Step[Any] | None:
         """React to a message to a server."""
 
     def other_servers(self, number: int) -> tuple[NodeId, ...]:
-        """The servers but this one."""
+        """Return all servers except this one."""
         return self.nodes[:number] + self.nodes[number + 1 : self.servers]
 
     @property
     def majority(self) -> int:
-        """How many servers are more than half."""
+        """The size of a majority of the servers."""
         return self.servers // 2 + 1
 
     def start(self, node: NodeId) -> Step[Any]:
@@ -107,7 +107,7 @@ class RegisterSystem(Protocol[Any, Any]):
         return Step(self.boot(number)) if number < self.servers else self._ask(number, 0)
 
     def receive(self, state: Any, source: NodeId, message: Any) -> Step[Any] | None:
-        """Servers serve; clients go on to the next request."""
+        """Servers handle the message; clients send their next request."""
         if not isinstance(state, Client):
             return self.serve(state, self.nodes.index(source), message)
         match message:
@@ -136,7 +136,7 @@ class CallMonitor(Monitor):
         return Calls()
 
     def watches(self, event: MonitorEvent) -> bool:
-        """Requests sent, responses taken up."""
+        """Watch requests when they are sent, and responses when they are handled."""
         match event:
             case Emitted(_, Send(_, Put() | Get())) | Received(_, _, PutOk() | GetOk()):
                 return True
@@ -168,7 +168,7 @@ def some_value_is_read(calls: Calls) -> bool:
 
 
 def register_model(name: str, system: RegisterSystem) -> Model:
-    """The system on Stateright's network of these counts: unordered, not duplicating."""
+    """Model the system on the network of Stateright's counts: unordered, not duplicating."""
     return Model(
         name=f"{name}, {system.servers} servers, {system.clients} clients",
         protocol=system,

@@ -1,7 +1,7 @@
 """Stateright's other two registers: a single copy, and the one of Attiya, Bar-Noy and Dolev.
 
-Sources: github.com/stateright/stateright at ab8c8be (0.31.0), examples/single-copy-register.rs
-and examples/linearizable-register.rs; see :mod:`support.stateright_register`.
+Sources: github.com/stateright/stateright at ab8c8be (0.31.0), examples/single-copy-register.rs and
+examples/linearizable-register.rs; see :mod:`support.stateright.register`.
 """
 
 from dataclasses import dataclass, replace
@@ -16,7 +16,7 @@ Stamp = tuple[int, int]  # logical clock, server
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SingleCopySystem(RegisterSystem):
-    """Servers that each keep a value, and do not talk: a register only if there is just one."""
+    """Independent servers with one value each; linearizable only with a single server."""
 
     def boot(self, number: int) -> tuple[()]:
         """Nothing written."""
@@ -42,7 +42,7 @@ class SingleCopySystem(RegisterSystem):
 
 @dataclass(frozen=True, slots=True)
 class Query:
-    """Ask for a server's value and its stamp."""
+    """Request a server's value and timestamp."""
 
     request: int
 
@@ -58,7 +58,7 @@ class AckQuery:
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """Ask to keep a value, unless a higher stamp is known."""
+    """Ask a server to store a value, unless it has a higher timestamp."""
 
     request: int
     stamp: Stamp
@@ -67,7 +67,7 @@ class Record:
 
 @dataclass(frozen=True, slots=True)
 class AckRecord:
-    """Answer a record."""
+    """Acknowledge a Record."""
 
     request: int
 
@@ -84,7 +84,7 @@ class Querying:
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """Phase 2: have a majority keep the value; then answer PutOk, or GetOk of what was read."""
+    """Phase 2: store the value at a majority, then reply with PutOk or GetOk."""
 
     request: int
     client: int
@@ -94,7 +94,7 @@ class Recording:
 
 @dataclass(frozen=True, slots=True)
 class Replica:
-    """A server: its value with its stamp, and what it is doing for a client."""
+    """A server's value and timestamp, and the client operation in progress."""
 
     number: int
     stamp: Stamp
@@ -102,16 +102,16 @@ class Replica:
     phase: Querying | Recording | None = None
 
     def keep(self, stamp: Stamp, value: str | None) -> "Replica":
-        """Take over a value with a higher stamp."""
+        """Adopt a value with a higher timestamp."""
         return replace(self, stamp=stamp, value=value) if stamp > self.stamp else self
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReplicatedSystem(RegisterSystem):
-    """Servers that keep copies of the register."""
+    """Servers that replicate the register."""
 
     def boot(self, number: int) -> Replica:
-        """Nothing written, with the lowest stamp of its own."""
+        """Start unwritten, with this server's lowest timestamp."""
         return Replica(number, (0, number))
 
     def serve(self, server: Replica, source: int, message: Any) -> Step[Replica] | None:
