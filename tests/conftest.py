@@ -18,7 +18,7 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis.internal.conjecture import providers
 
 from paxiom.model_check.cli.main import main
-from support.command import Ran, Run
+from support.command import CommandResult, Run
 
 # An example may be a whole search. So there are no deadlines (the first call of a kernel compiles
 # it), and no explaining of failures, which traces every line of every search while shrinking.
@@ -80,13 +80,13 @@ def paxiom(
     monkeypatch.setattr(sys, "path", list(sys.path))
     monkeypatch.delenv("COLUMNS", raising=False)
 
-    def run_it(*words: str, stdin: bytes = b"") -> Ran:
+    def run_it(*words: str, stdin: bytes = b"") -> CommandResult:
         monkeypatch.setattr(sys, "argv", ["paxiom", *words])
         monkeypatch.setattr(sys, "stdin", TextIOWrapper(BytesIO(stdin)))
         with pytest.raises(SystemExit) as exited:
             main()
         told = capsys.readouterr()
         code = exited.value.code
-        return Ran(code if isinstance(code, int) else 0, told.out, told.err)
+        return CommandResult(code if isinstance(code, int) else 0, told.out, told.err)
 
     return run_it

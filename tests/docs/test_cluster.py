@@ -11,7 +11,7 @@ import pytest
 
 from support.checkout import SOURCE
 from support.command import spawn
-from support.processes import cluster, patiently, port_of_three
+from support.processes import cluster, port_of_three, retry_until_up
 from support.shown import require_shown
 
 PAGE = (SOURCE / "docs/tutorial/cluster.md").read_text()
@@ -46,7 +46,7 @@ def test_the_page_leads_to_a_running_service(tmp_path: Path) -> None:
             assert PID.sub("", running.stderr.readline()) == PID.sub("", f"{shown}\n")
         for words, answer in calls:
             call = [*shlex.split(words), "--endpoints", f"127.0.0.1:{port}"]
-            require_shown(answer, patiently(partial(spawn, *call, cwd=tmp_path)).out)
+            require_shown(answer, retry_until_up(partial(spawn, *call, cwd=tmp_path)).out)
         assert output_of(client.replace("7001", str(port)), tmp_path) == "cem\n"
     assert output_of(embedded.replace("7011", str(port)), tmp_path) == "dee\n"
     (tmp_path / "test_theatre.py").write_text(tests)

@@ -7,7 +7,7 @@ from paxiom.impl.names import NodeId, node_ids
 
 
 @pytest.mark.parametrize(("count", "rounds", "messages"), [(4, 1, 9), (7, 2, 156), (10, 3, 3_609)])
-def test_oral_messages_are_as_many_as_the_paper_says(
+def test_the_number_of_oral_messages_matches_the_paper(
     count: int, rounds: int, messages: int
 ) -> None:
     """(n-1) + (n-1)(n-2) + ... + (n-1)...(n-m-1), and all obey."""

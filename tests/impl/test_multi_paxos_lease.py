@@ -57,20 +57,20 @@ def voted(server: LeasedServer, slot: int) -> Step[Server] | None:
 # --- who grants -----------------------------------------------------------------------------------
 
 
-def test_a_promise_keeps_others_out_for_a_term() -> None:
+def test_a_promise_excludes_others_for_the_lease_duration() -> None:
     granter = after(LEASED.receive(LeasedServer(N3), N1, Prepare(FIRST, 1)))
 
     assert LEASED.receive(ticked(granter, 4), N2, Prepare(SECOND, 1)) is None
     assert LEASED.receive(ticked(granter, 5), N2, Prepare(SECOND, 1)) is not None
 
 
-def test_a_grant_does_not_keep_its_holder_out() -> None:
+def test_a_grant_does_not_exclude_its_holder() -> None:
     granter = after(LEASED.receive(LeasedServer(N3), N1, Prepare(FIRST, 1)))
 
     assert LEASED.receive(granter, N1, Prepare(Ballot(2, N1), 1)) is not None
 
 
-def test_a_vote_grants_for_another_term() -> None:
+def test_a_vote_renews_the_grant() -> None:
     granter = ticked(after(LEASED.receive(LeasedServer(N3), N1, Prepare(FIRST, 1))), 4)
 
     granter = after(LEASED.receive(granter, N1, Accept(1, FIRST, "a")))
@@ -78,7 +78,7 @@ def test_a_vote_grants_for_another_term() -> None:
     assert granter.grant == Grant(N1, 5)
 
 
-def test_a_restarted_acceptor_promises_nothing_for_a_term() -> None:
+def test_a_restarted_acceptor_promises_nothing_for_the_lease_duration() -> None:
     server = after(LEASED.recover(N3, Stable()))
 
     assert LEASED.receive(ticked(server, 4), N1, Prepare(FIRST, 1)) is None
@@ -92,7 +92,7 @@ def test_a_restarted_leader_holds_no_lease() -> None:
 # --- who holds ------------------------------------------------------------------------------------
 
 
-def test_a_leader_holds_its_lease_for_less_than_the_term() -> None:
+def test_a_leader_holds_its_lease_for_less_than_the_lease_duration() -> None:
     assert elected().lease == 3
 
 

@@ -152,7 +152,7 @@ def met(pair: QuorumPair, enough: Callable[[set[NodeId]], bool]) -> bool:
 
 
 @pytest.mark.parametrize("members", range(1, 8))
-def test_flexible_quorums_meet_exactly_if_their_sizes_exceed_the_members(members: int) -> None:
+def test_flexible_quorums_intersect_iff_their_sizes_exceed_the_members(members: int) -> None:
     """Howard, Malkhi and Spiegelman, "Flexible Paxos" (2016): sizes q1 + q2 > n."""
     names = node_ids(members)
     for one, other in product(range(1, members + 1), repeat=2):
@@ -215,7 +215,7 @@ def test_weighted_majorities_intersect(weights: tuple[int, ...]) -> None:
 # --- availability -------------------------------------------------------------------------------
 
 
-def test_the_number_of_stops_that_each_system_tolerates() -> None:
+def test_the_number_of_crash_stops_that_each_system_tolerates() -> None:
     """Counted by hand."""
     assert [majorities(node_ids(n)).tolerates() for n in range(1, 10)] == [
         *(0, 0, 1, 1, 2, 2, 3, 3, 4)

@@ -206,7 +206,7 @@ def test_an_equal_term_is_a_term_to_vote_in() -> None:
     }
 
 
-def test_a_second_candidate_of_an_equal_term_gets_no_answer() -> None:
+def test_a_second_candidate_of_an_equal_term_gets_no_response() -> None:
     assert RAFT.receive(server(far(), vote=N3), N2, RequestVote(far(), 0, 0)) is None
 
 
@@ -227,7 +227,7 @@ def test_entries_of_equal_terms_match() -> None:
     assert sent(step) == {N2: AppendEntriesResponse(1000, success=True, index=2)}
 
 
-def test_an_entry_of_an_equal_term_is_committed_by_an_answer_of_an_equal_term() -> None:
+def test_an_entry_of_an_equal_term_is_committed_by_a_response_of_an_equal_term() -> None:
     state = leader(far(), (Entry(far(), X),), Peer(N2, 1), Peer(N3, 1))
 
     assert receive(state, AppendEntriesResponse(far(), success=True, index=1)).state.commit == 1

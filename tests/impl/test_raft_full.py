@@ -50,7 +50,7 @@ def test_new_members_have_granted_no_lease(protocol: Any, answers: int) -> None:
     assert read() == answers
 
 
-def test_a_witness_takes_no_place_that_needs_data() -> None:
+def test_a_witness_takes_no_role_that_needs_data() -> None:
     cluster = Cluster(FullRaft(nodes=(N1, N2, N3), quorum=majority((N1, N2, N3)), witnesses=(N2,)))
     cluster.fire(N1, Timer.ELECTION)
     leader = cluster.nodes[N1]

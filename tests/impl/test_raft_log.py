@@ -117,7 +117,7 @@ def test_a_conflict_may_follow_matching_entries() -> None:
     assert step.state.log == (E1, E1, E3)
 
 
-def test_a_conflict_after_the_first_entry_of_all_leaves_that_one() -> None:
+def test_a_conflict_at_the_second_entry_keeps_the_first() -> None:
     assert receive(server(2, (E1, E1)), append(2, (0, 0), E1, E2)).state.log == (E1, E2)
 
 
@@ -184,7 +184,7 @@ def test_a_rejection_never_backs_up_below_match_index() -> None:
     assert step.state.role == Leader(frozenset({Peer(N2, 2, 1), Peer(N3, 4)}))
 
 
-def test_answers_from_an_old_term_are_ignored() -> None:
+def test_responses_from_an_old_term_are_ignored() -> None:
     known = leader(3, (E1, E2), Peer(N2, 1), Peer(N3, 3))
 
     assert RAFT.receive(known, N2, AppendEntriesResponse(2, success=True, index=2)) is None

@@ -90,7 +90,7 @@ def test_a_learner_receives_the_log_and_does_not_count(cluster: Cluster) -> None
     assert cluster.nodes[N1].commit < cluster.nodes[N1].last_index
 
 
-def test_members_are_no_command_for_the_service(cluster: Cluster) -> None:
+def test_a_configuration_entry_is_not_applied_to_the_service(cluster: Cluster) -> None:
     cluster.request(N1, ConfChange(add=of(N4)))
 
     applied = [each.entry for _, each in cluster.effects if isinstance(each, Apply)]
@@ -117,7 +117,7 @@ def test_a_new_leader_first_commits_an_entry() -> None:
     assert "in its term" in rejection(made, ConfChange(add=of(N4)))
 
 
-def test_a_leader_hands_over_to_a_voter() -> None:
+def test_a_leader_transfers_leadership_to_a_voter() -> None:
     made = Cluster(FullRaft(nodes=NODES, quorum=majority(NODES[:2])))
     made.fire(N1, Timer.ELECTION)
     made.request(N1, ConfChange(learners=of(N4)))

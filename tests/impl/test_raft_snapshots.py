@@ -165,7 +165,7 @@ def test_a_late_or_repeated_chunk_is_ignored() -> None:
     assert again.effects == ()
 
 
-def test_a_transfer_that_breaks_off_is_taken_up_again() -> None:
+def test_an_interrupted_transfer_is_resumed() -> None:
     cluster = Cluster(Replicated(log=RAFT, service=Queue()))
     cluster.is_lost = lambda send: send.to == N3
     cluster.fire(N1, Timer.ELECTION)

@@ -16,7 +16,7 @@ def leaders(cluster: Cluster) -> list[NodeId]:
     return [node for node, effect in cluster.effects if isinstance(effect, Lead)]
 
 
-def test_another_server_leads_as_soon_as_the_leader_is_asked_to_hand_over() -> None:
+def test_a_leadership_transfer_elects_another_server_immediately() -> None:
     cluster = Cluster(TransferRaft(nodes=NODES, quorum=majority(NODES)))
     cluster.fire(N1, Timer.ELECTION)
     cluster.request(N1, TransferLeadership())

@@ -85,13 +85,13 @@ def answers(*requests: Request) -> list[Hashable]:
 OPEN = Request(ME, 1, Open())
 
 
-def test_an_exception_is_the_answer_also_to_a_retry() -> None:
+def test_a_retry_gets_the_same_exception() -> None:
     refused = Failure("ValueError", "-1 is negative")
     requests = OPEN, Request(C1, 1, 3), Request(C1, 2, -1), Request(C1, 2, -1), Request(C1, 3, 1)
     assert answers(*requests) == [C1, 3, refused, refused, 4]
 
 
-def test_an_earlier_request_than_the_last_is_forgotten() -> None:
+def test_only_the_last_request_of_a_session_is_remembered() -> None:
     assert answers(OPEN, Request(C1, 2, 3), Request(C1, 1, 3)) == [C1, 3, SessionExpired()]
 
 
@@ -105,7 +105,7 @@ def test_time_does_not_go_back() -> None:
     assert answers(time_is(20), time_is(1), OPEN, time_is(25), Request(C1, 1, 3))[-1] == 3
 
 
-def test_no_name_is_given_twice() -> None:
+def test_session_ids_are_never_reused() -> None:
     assert answers(OPEN, time_is(11), OPEN) == [C1, None, Client("me2")]
 
 
@@ -139,7 +139,7 @@ class UnprintableError(Exception):
     [RecursionError(), MemoryError(), SystemExit(2), UnprintableError(), OSError("\ud800" * 9999)],
     ids=lambda error: type(error).__name__,
 )
-def test_any_exception_of_apply_is_a_storable_answer(error: BaseException) -> None:
+def test_any_exception_of_apply_is_a_storable_response(error: BaseException) -> None:
     class Raises:
         initial = 0
 
@@ -178,7 +178,7 @@ def test_a_read_only_operation_must_not_write() -> None:
     )
 
 
-def test_an_exit_from_a_signal_handler_is_no_answer() -> None:
+def test_an_exit_from_a_signal_handler_is_not_a_response() -> None:
     signals = [SystemExit(0)]
 
     class Interrupted:

@@ -43,7 +43,7 @@ OPERATIONS = st.one_of(
 
 
 @given(st.lists(OPERATIONS))
-def test_the_key_value_store_answers_as_a_dict_does(operations: list[Any]) -> None:
+def test_the_key_value_store_behaves_like_a_dict(operations: list[Any]) -> None:
     store: dict[str, str] = {}
     assert answers(KeyValueStore(), operations) == [on_a_dict(store, each) for each in operations]
 

@@ -79,7 +79,7 @@ def test_a_replica_ignores_other_orders() -> None:
     assert ZYZ.receive(executed, N1, OrderRequest(0, B)) is None
 
 
-def test_three_equal_answers_are_a_certificate() -> None:
+def test_three_matching_responses_are_a_certificate() -> None:
     """The replica's own included, and none counted twice."""
     executed = receive(
         ZYZ.start(N2).state, (N1, OrderRequest(0, A)), (N1, SpecResponse(0, A))

@@ -28,7 +28,7 @@ from paxiom.spec.logic.formulas import (
 )
 from paxiom.spec.logic.structure import Row, Scope
 from paxiom.spec.logic.system import Action, Spec, action, invariant, safety, when
-from support.random.logic import Case, cases, falls, holding, namesakes, rows
+from support.random.logic import Case, cases, holding, is_falsified, rows, shadowing_cases
 
 SOON = SolverLimits(resources=1_000_000)  # the formulas that Z3 can answer take a hundredth of it
 
@@ -73,9 +73,9 @@ def by_z3(case: Case, lowers: type[Lowering] = Lowering) -> bool:
 
 
 @pytest.mark.thorough
-@given(cases() | namesakes())
+@given(cases() | shadowing_cases())
 def test_z3_evaluator_and_definition_agree(case: Case) -> None:
-    assert by_z3(case) == case.evaluated() == case.judged()
+    assert by_z3(case) == case.evaluated() == case.expected()
 
 
 # --- the structure said in the language itself -------------------------------------------------
@@ -114,7 +114,7 @@ def diagram(case: Case) -> tuple[Terms, tuple[Formula, ...]]:
 @pytest.mark.thorough
 @given(cases(most=2, depth=2))
 def test_cvc5_reads_the_smtlib_of_z3(case: Case) -> None:
-    said = case.formula if case.judged() else Not(case.formula)
+    said = case.formula if case.expected() else Not(case.formula)
     elements, known = diagram(case)
     obligation = Obligation("random", known, said, (*elements, *case.parameters))
 
@@ -157,14 +157,14 @@ def test_a_smallest_structure_is_found(case: Case) -> None:
     elements, known = diagram(case)
     found = smallest(system, (*known, case.formula), (*elements, *case.parameters))
 
-    assert (found is not None) == case.judged()
+    assert (found is not None) == case.expected()
     if found:
         assert found.sizes == case.scope.sizes
         scope = Scope(system, found.sizes, found.rigid, found.functions)
         values = found.values[len(elements) :]
         assert Case(
             scope, tuple(found.relations.values()), case.parameters, values, case.formula
-        ).judged()
+        ).expected()
 
 
 # --- that these tests would notice --------------------------------------------------------------
@@ -244,4 +244,6 @@ class Outer(Lowering):
     ],
 )
 def test_a_wrong_translation_is_noticed(broken: type[Lowering]) -> None:
-    assert falls(cases() | namesakes(), lambda case: by_z3(case, broken) == case.judged())
+    assert is_falsified(
+        cases() | shadowing_cases(), lambda case: by_z3(case, broken) == case.expected()
+    )

@@ -19,9 +19,9 @@ from hypothesis import strategies as st
 
 from paxiom import Delivery, Model, Subject, check
 from paxiom.model_check.explore import reference
-from support.agreement import essence, exhausted
+from support.agreement import exhausted, summary
 from support.random.protocols import random_models
-from support.reduction import telling
+from support.reduction import preserved
 from support.resuming import explore_in_stages
 from support.scripted import invariant
 
@@ -88,8 +88,8 @@ def test_stopping_and_resuming_changes_nothing(model: Model, rounds: int) -> Non
 
     # A search that stops in the middle of a level reports the first violation that it has found.
     compared = ("verdict", "length") if expected.violation else ("verdict", "examples", "warnings")
-    assert [telling(result)[key] for key in compared] == [
-        telling(expected)[key] for key in compared
+    assert [preserved(result)[key] for key in compared] == [
+        preserved(expected)[key] for key in compared
     ]
 
 
@@ -99,7 +99,7 @@ def test_diagnostics_change_nothing(model: Model) -> None:
     diagnosed = reference.explore(model, max_states=200)
     bare = unwrap(reference.explore)(model, max_states=200)
 
-    assert essence(bare) == essence(replace(diagnosed, warnings=()))
+    assert summary(bare) == summary(replace(diagnosed, warnings=()))
 
 
 SEARCH_ALL = """

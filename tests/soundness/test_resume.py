@@ -22,8 +22,8 @@ from paxiom import (
     step,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from support.agreement import essence
-from support.reduction import telling
+from support.agreement import summary
+from support.reduction import preserved
 from support.resuming import explore_in_stages
 from support.scripted import N1, N2, invariant, model_of
 
@@ -84,7 +84,7 @@ def test_resuming_across_restarts(model: Model, rounds: int, tmp_path: Path) -> 
     result, stages = explore_in_stages(model, tmp_path, rounds)
 
     assert stages > 1
-    assert telling(result) == telling(check(model, reduce=False))
+    assert preserved(result) == preserved(check(model, reduce=False))
 
 
 @pytest.mark.thorough
@@ -94,4 +94,4 @@ def test_no_state_of_an_abandoned_search_is_resumed(name: str, tmp_path: Path) -
     for rounds in (7, 11, 17):
         result, _ = explore_in_stages(MODELS[name], tmp_path / str(rounds), rounds)
 
-        assert essence(result) == essence(uninterrupted)
+        assert summary(result) == summary(uninterrupted)

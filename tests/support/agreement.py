@@ -8,7 +8,7 @@ from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model
 
 
-def essence(result: Result) -> dict[str, Any]:
+def summary(result: Result) -> dict[str, Any]:
     """Return the fields of a result on which the two explorers must agree."""
     violation = result.violation
     return {
@@ -31,7 +31,7 @@ def exhausted(result: Result) -> bool:
     return result.verdict is not Verdict.INCOMPLETE
 
 
-def stands(result: Result) -> bool:
+def no_violation(result: Result) -> bool:
     """Whether the search finished without a violation; examples may be out of bounds."""
     return result.verdict in (Verdict.HOLDS, Verdict.UNREACHED)
 
@@ -40,14 +40,14 @@ def both_hold(model: Model, max_states: int | None = None) -> None:
     """Assert that the reference explorer finds no violation, and that the engine agrees."""
     oracle = reference.explore(model, max_states=max_states)
 
-    assert stands(oracle)
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
+    assert no_violation(oracle)
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
 
 
 def holds(model: Model) -> int:
     """Assert that the model holds and has its examples; return the number of states."""
     result = explore(model, reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
     return result.states

@@ -63,7 +63,7 @@ def wrong():
 """
 
 
-class Ran(NamedTuple):
+class CommandResult(NamedTuple):
     """The exit status and output of a command."""
 
     code: int
@@ -71,10 +71,10 @@ class Ran(NamedTuple):
     err: str
 
 
-Run = Callable[..., Ran]
+Run = Callable[..., CommandResult]
 
 
-def spawn(*words: str, cwd: Path, **variables: str) -> Ran:
+def spawn(*words: str, cwd: Path, **variables: str) -> CommandResult:
     """Run the command in a subprocess."""
     ran = subprocess.run(  # noqa: S603 - our own command
         [*COMMAND, *words],
@@ -84,10 +84,10 @@ def spawn(*words: str, cwd: Path, **variables: str) -> Ran:
         text=True,
         check=False,
     )
-    return Ran(ran.returncode, ran.stdout, ran.stderr)
+    return CommandResult(ran.returncode, ran.stdout, ran.stderr)
 
 
-def refused(ran: Ran) -> str:
+def refused(ran: CommandResult) -> str:
     """Assert that the command was rejected cleanly, and return its error message."""
     assert ran.code == 2
     assert ran.out == ""

@@ -47,17 +47,17 @@ class Dbft(Protocol[System, Never]):
         """Check the specification's assumptions."""
         assert self.size >= 4
         assert self.faulty | self.dead <= set(range(self.size))
-        assert len(self.faulty | self.dead) <= self.most_faulty
+        assert len(self.faulty | self.dead) <= self.max_faulty
 
     @property
-    def most_faulty(self) -> int:
+    def max_faulty(self) -> int:
         """F."""
         return (self.size - 1) // 3
 
     @property
     def quorum(self) -> int:
         """M."""
-        return self.size - self.most_faulty
+        return self.size - self.max_faulty
 
     def start(self, node: NodeId) -> Step[System]:
         """Init."""
@@ -76,9 +76,9 @@ class Dbft(Protocol[System, Never]):
             elif phase != "dead":
                 yield from self.prepare(state.sent, node, phase, view)
                 yield from self.decide(state.sent, node, phase, view)
-            if node in self.dead and state.count("dead") < self.most_faulty:
+            if node in self.dead and state.count("dead") < self.max_faulty:
                 yield "RMDie", node, ("dead", view), None
-            if node in self.faulty and state.count("bad") < self.most_faulty:
+            if node in self.faulty and state.count("bad") < self.max_faulty:
                 yield "RMBeBad", node, ("bad", view), None
 
     def fire(self, state: System, timer: Any) -> Step[System]:
@@ -119,7 +119,7 @@ class Dbft(Protocol[System, Never]):
     def may_return(self, sent: Sent, phase: Phase) -> bool:
         """Whether a node that requested a view change may resume its view: more than F commit."""
         committed = {source for kind, source, _ in sent if kind == "Commit"}
-        return phase == "cv" and len(committed) > self.most_faulty
+        return phase == "cv" and len(committed) > self.max_faulty
 
     def proposed(self, sent: Sent, view: int) -> bool:
         """PrepareRequestSentOrReceived."""

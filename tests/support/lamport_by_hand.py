@@ -13,21 +13,23 @@ from math import comb, factorial, prod
 
 NOT_BEGUN, BEGUN = -2, -1  # a ballot without 1a, without 2a; else the value of its 2a
 Ballots = tuple[int, ...]
-Deeds = tuple[tuple[bool, ...], ...]  # : per ballot: whether the acceptor has sent 1b, and whether it has sent 2b
+Deeds = tuple[
+    tuple[bool, ...], ...
+]  # : per ballot: whether the acceptor has sent 1b, and whether it has sent 2b
 
 
 def states(acceptors: int, values: int, ballots: int, quorum: int) -> int:
     """Count the distinct states, any ``quorum`` of the acceptors being a quorum."""
     found = 0
     for begun in product((NOT_BEGUN, BEGUN, *range(values)), repeat=ballots):
-        for group in combinations_with_replacement(tuple(_deeds(begun)), acceptors):
+        for group in combinations_with_replacement(tuple(_histories(begun)), acceptors):
             if all(_allowed(begun, at, group, quorum) for at in range(ballots)):
                 alike = Counter(group).values()
                 found += factorial(acceptors) // prod(map(factorial, alike))
     return found
 
 
-def _deeds(begun: Ballots) -> Iterator[Deeds]:
+def _histories(begun: Ballots) -> Iterator[Deeds]:
     """List the possible message histories of an acceptor."""
     choices = {NOT_BEGUN: [(False, False)], BEGUN: [(False, False), (True, False)]}
     both = list(product((False, True), repeat=2))
@@ -38,7 +40,7 @@ def _allowed(begun: Ballots, at: int, group: tuple[Deeds, ...], quorum: int) -> 
     """Whether some quorum's 1b messages allow the 2a of a ballot, if there is one."""
     if begun[at] in (NOT_BEGUN, BEGUN):
         return True
-    reported = [_last_vote(deeds, at) for deeds in group if deeds[at][0]]
+    reported = [_last_vote(histories, at) for histories in group if histories[at][0]]
     for highest in set(reported):
         enough = sum(each <= highest for each in reported) >= quorum
         if enough and (highest == -1 or begun[highest] == begun[at]):
@@ -46,8 +48,8 @@ def _allowed(begun: Ballots, at: int, group: tuple[Deeds, ...], quorum: int) -> 
     return False
 
 
-def _last_vote(deeds: Deeds, before: int) -> int:
-    return max((at for at in range(before) if deeds[at][1]), default=-1)
+def _last_vote(histories: Deeds, before: int) -> int:
+    return max((at for at in range(before) if histories[at][1]), default=-1)
 
 
 def states_of_one_ballot(acceptors: int, values: int, quorum: int) -> int:

@@ -33,7 +33,7 @@ class Server:
     config_term: int = 0
 
     @property
-    def newness(self) -> tuple[int, int]:
+    def config_order(self) -> tuple[int, int]:
         """The key that orders configurations (IsNewerConfig)."""
         return self.config_term, self.version
 
@@ -81,7 +81,7 @@ class Logless(Protocol[State, None]):
 
     def config_quorum_check(self, of: Servers, leader: Server) -> list[Config]:
         """The quorums that have the leader's configuration."""
-        have = {node for node, each in of.items() if each.newness == leader.newness}
+        have = {node for node, each in of.items() if each.config_order == leader.config_order}
         return [each for each in quorums(leader.config) if each <= have]
 
     def term_quorum_check(self, of: Servers, leader: Server) -> list[Config]:
@@ -105,11 +105,12 @@ class Logless(Protocol[State, None]):
             for quorum in quorums(one.config):
                 voters = [of[each] for each in quorum]
                 if i in quorum and all(
-                    each.term <= one.term and one.newness >= each.newness for each in voters
+                    each.term <= one.term and one.config_order >= each.config_order
+                    for each in voters
                 ):
                     yield "BecomeLeader", i, quorum
             for j, other in of.items():
-                if not other.leads and one.newness > other.newness:
+                if not other.leads and one.config_order > other.config_order:
                     yield "SendConfig", i, j
                 if one.term > other.term:
                     yield "UpdateTerms", i, j

@@ -8,7 +8,7 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.targets.search import SearchOptions
-from support.agreement import stands
+from support.agreement import no_violation
 
 
 def each(
@@ -41,5 +41,5 @@ def assert_holds(model: Model) -> None:
     """The model holds exhaustively, and every ``reachable`` property has an example."""
     result = explore(model)
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())

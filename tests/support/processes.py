@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from support.command import COMMAND, Ran
+from support.command import COMMAND, CommandResult
 
 
 @contextmanager
@@ -37,7 +37,7 @@ def port_of_three() -> int:
     raise AssertionError("all ports are in use")
 
 
-def patiently(command: Callable[[], Ran]) -> Ran:
+def retry_until_up(command: Callable[[], CommandResult]) -> CommandResult:
     """Retry a command until the nodes that it needs have started."""
     while (ran := command()).code == 2:
         assert "no node answers" in ran.err

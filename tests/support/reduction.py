@@ -5,7 +5,7 @@ from typing import Any
 from paxiom.model_check.explore.result import Result
 
 
-def telling(result: Result) -> dict[str, Any]:
+def preserved(result: Result) -> dict[str, Any]:
     """Return the fields on which a reduced and an unreduced search must agree."""
     violation = result.violation
     return {

@@ -30,7 +30,7 @@ def free_addresses(count: int) -> list[str]:
     return found
 
 
-def impatient(
+def with_short_timeouts(
     nodes: Sequence[NodeId] = (N1,), service: Service | None = None, protocol: str = "raft"
 ) -> Cluster:
     """Return a cluster with timeouts short enough to elect a leader immediately."""

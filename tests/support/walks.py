@@ -48,7 +48,7 @@ def possible(model: Model, state: GlobalState) -> list[Transition]:
     return [step for step in successors(model, state) if not step.pruned_by]
 
 
-def chances(model: Model, depth: int) -> dict[GlobalState, float]:
+def probabilities(model: Model, depth: int) -> dict[GlobalState, float]:
     """Return each state's probability after ``depth`` uniform steps, or at an earlier end."""
     now = {initial_state(model): 1.0}
     for _ in range(depth):
@@ -70,7 +70,7 @@ def assert_uniform(model: Model, depth: int) -> None:
     """
     walks = 20_000
     ends = Counter(path[-1] for path in walked(model, walks=walks, depth=depth))
-    expected = chances(model, depth)
+    expected = probabilities(model, depth)
 
     assert set(ends) <= set(expected)
     for state, chance in expected.items():
@@ -78,7 +78,7 @@ def assert_uniform(model: Model, depth: int) -> None:
         assert abs(ends[state] - walks * chance) <= 5 * deviation + 1e-6
 
 
-def is_shown(model: Model, violation: Violation) -> bool:
+def is_counterexample(model: Model, violation: Violation) -> bool:
     """Whether the trace is valid for ``model`` and ends in a violation of the property."""
     state, steps = initial_state(model), violation.trace.steps
     before = state

@@ -17,7 +17,7 @@ N1, _, N3 = NODES = node_ids(3)
 ENTRIES = 200  # more than a leader retains for lagging followers
 
 
-def test_a_node_that_was_away_gets_a_large_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_lagging_node_gets_a_large_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(chunks, "SIZE", 1_000)
     store = Cluster(cluster(KeyValueStore(), "kv", NODES).replicated)
     store.is_lost = lambda send: send.to == N3

@@ -20,9 +20,9 @@ from paxiom.impl.runtime.cluster import LIFETIME, codec_of_clients
 from paxiom.impl.runtime.messages import NotLeader, Welcome
 from paxiom.impl.service import Open, Response, SessionExpired
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from support.fake_world import FakeWorld
 from support.processes import cluster
-from support.running import configs, free_addresses, impatient, running
-from support.still_world import StillWorld
+from support.running import configs, free_addresses, running, with_short_timeouts
 
 N1, N2 = node_ids(2)
 WELCOME = Welcome("kv", ((N1, "a"), (N2, "b")))
@@ -33,7 +33,7 @@ class Scripted:
     """A core whose connections open after ``delay`` seconds; the test answers for the nodes."""
 
     delay: float = 0
-    world: StillWorld = field(default_factory=StillWorld)
+    world: FakeWorld = field(default_factory=FakeWorld)
     sent: list[tuple[str, Any]] = field(default_factory=list)
     outcomes: list[Any] = field(default_factory=list)
 
@@ -129,7 +129,7 @@ def test_a_client_whose_fields_differ_from_the_service_is_rejected(tmp_path: Pat
 
     async def run() -> None:
         old = AsyncClient(codec_of_clients(swapped), [where.listen], None, 60)
-        async with running(impatient(), where), old:
+        async with running(with_short_timeouts(), where), old:
             with pytest.raises(ConnectionError, match=r"Put\(value, key\) has become Put\(key"):
                 await old.welcome()
 

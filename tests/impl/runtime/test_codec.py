@@ -79,7 +79,7 @@ def trees(children: st.SearchStrategy[tuple[Tree, ...]]) -> st.SearchStrategy[Tr
 
 @pytest.mark.thorough
 @given(trees(st.lists(trees(st.just(())), max_size=2).map(tuple)))
-def test_every_value_comes_back(tree: Tree) -> None:
+def test_every_value_round_trips(tree: Tree) -> None:
     assert codec.decoder(Tree)(codec.encode(tree)) == tree
 
 
@@ -110,7 +110,7 @@ def test_messages_of_protocols() -> None:
     assert own.decoder(Server)(own.encode(server)) == server
 
 
-def test_a_type_that_no_hint_names_is_refused() -> None:
+def test_a_type_that_no_hint_names_is_rejected() -> None:
     raft_only = Codec(raft.Message)
     with pytest.raises(UnsupportedTypeError, match="type Request cannot be sent"):
         raft_only.encode(Entry(1, Request(Client("c1"), 1)))
@@ -121,7 +121,7 @@ def test_a_type_that_no_hint_names_is_refused() -> None:
         raft_only.decoder(raft.Message)(raft_only.encode(Entry(1)))
 
 
-def test_a_field_of_the_wrong_type_is_refused() -> None:
+def test_a_field_of_the_wrong_type_is_rejected() -> None:
     tag = "RequestVoteResponse"
     for wrong in ([tag, "1", True], [tag, 1, 1], [tag, 1], [tag, 1, True, 2], [tag]):
         with pytest.raises(MalformedError):
@@ -133,12 +133,12 @@ def test_fields_with_defaults_may_be_missing() -> None:
     assert codec.decoder(Tree)(old) == Tree(None, 1.5, 3, (1, "a"))
 
 
-def test_hints_of_mutable_types_are_refused() -> None:
+def test_hints_of_mutable_types_are_rejected() -> None:
     with pytest.raises(UnsupportedTypeError, match=r"list\[int\] cannot be sent or stored"):
         Codec(tuple[list[int], ...])
 
 
-def test_two_types_of_one_name_are_refused() -> None:
+def test_two_types_of_one_name_are_rejected() -> None:
     other: type = dataclass(frozen=True)(type("Leaf", (), {}))
     other.__module__ = Leaf.__module__
     with pytest.raises(TypeError, match="two types called Leaf"):

@@ -24,7 +24,7 @@ from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.targets.models import import_file
-from support.running import configs, impatient, running, state_of, until
+from support.running import configs, running, state_of, until, with_short_timeouts
 
 N1, N2, N3 = NODES = node_ids(3)
 
@@ -65,7 +65,9 @@ class Versions:
         sys.modules.pop("bank_limits", None)
         (self.directory / "bank_limits.py").write_text(f"LIMIT = {limit}")
         (self.directory / "bank.py").write_text(BANK.replace(old, new))
-        made = impatient(node_ids(nodes), import_file(self.directory / "bank.py").Bank(), protocol)
+        made = with_short_timeouts(
+            node_ids(nodes), import_file(self.directory / "bank.py").Bank(), protocol
+        )
         assert made.code
         return made
 
@@ -104,7 +106,7 @@ def files(directory: Path) -> dict[str, bytes]:
     [{"old": "<=", "new": "<"}, {"limit": 1_000}, {"old": "= Account()", "new": "= Account(5)"}],
     ids=["apply", "imported module", "initial state"],
 )
-def test_changed_code_is_refused(version: Versions, tmp_path: Path, change: Any) -> None:
+def test_changed_code_is_rejected(version: Versions, tmp_path: Path, change: Any) -> None:
     where = configs(tmp_path, 1)
     deposit(version(), where, 5_000)
     before = files(where[0].data)
@@ -113,7 +115,9 @@ def test_changed_code_is_refused(version: Versions, tmp_path: Path, change: Any)
     assert files(where[0].data) == before
 
 
-def test_comments_and_docstrings_are_no_change_but_configuration_is(version: Versions) -> None:
+def test_configuration_counts_as_a_change_but_comments_and_docstrings_do_not(
+    version: Versions,
+) -> None:
     first = version()
     assert version('"""Takes any deposit."""', '"""Other words."""  # remark\n').code == first.code
     vars(first.service)["limits"] = {"day": [1, 2]}
@@ -151,7 +155,7 @@ def test_an_upgrade_replays_nothing_even_for_a_node_that_was_behind(
     assert deposit(new, where[1:], 9) == 5_010
 
 
-def test_an_upgrade_is_refused_after_a_crash(version: Versions, tmp_path: Path) -> None:
+def test_an_upgrade_is_rejected_after_a_crash(version: Versions, tmp_path: Path) -> None:
     (where,), old = configs(tmp_path, 1), version()
 
     async def crash() -> None:
@@ -174,7 +178,7 @@ def test_an_upgrade_is_refused_after_a_crash(version: Versions, tmp_path: Path) 
         ("Account", "Ledger", "cannot decode"),
     ],
 )
-def test_an_upgrade_that_would_misread_the_snapshot_is_refused(
+def test_an_upgrade_that_would_misread_the_snapshot_is_rejected(
     version: Versions, tmp_path: Path, old: str, new: str, reason: str
 ) -> None:
     where = configs(tmp_path, 1)
@@ -201,10 +205,10 @@ def test_a_directory_of_an_older_format_is_left_untouched(
 
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("protocol", ["raft", "multi-paxos"])
-def test_a_node_restored_from_an_old_copy_stops_and_shows_in_the_status(
+def test_a_node_restored_from_a_stale_backup_stops_and_shows_in_the_status(
     tmp_path: Path, protocol: str
 ) -> None:
-    (first, second, _), cluster = configs(tmp_path), impatient(NODES, protocol=protocol)
+    (first, second, _), cluster = configs(tmp_path), with_short_timeouts(NODES, protocol=protocol)
 
     async def run() -> None:
         async with running(cluster, first) as (peer,):
@@ -232,13 +236,15 @@ async def force(config: NodeConfig) -> list[str]:
     """Force a new cluster, with no address but the node's own, and return who was asked."""
     asked: list[str] = []
     alone = replace(config, peers={config.node: config.listen})
-    await force_new_cluster(impatient(NODES), impatient([config.node]), alone, asked.append)
+    await force_new_cluster(
+        with_short_timeouts(NODES), with_short_timeouts([config.node]), alone, asked.append
+    )
     return asked
 
 
 @pytest.mark.thorough
 def test_a_new_cluster_is_forced_only_without_a_live_majority(tmp_path: Path) -> None:
-    (first, second, third), cluster = configs(tmp_path), impatient(NODES)
+    (first, second, third), cluster = configs(tmp_path), with_short_timeouts(NODES)
 
     async def run() -> None:
         async with running(cluster, first):
@@ -261,7 +267,10 @@ def test_a_new_cluster_is_forced_only_without_a_live_majority(tmp_path: Path) ->
             f"n1 at {first.listen} is down",
             f"n2 at {second.listen} is down",
         ]
-        async with running(impatient([N3]), third), connect(KeyValueStore, third.listen) as store:
+        async with (
+            running(with_short_timeouts([N3]), third),
+            connect(KeyValueStore, third.listen) as store,
+        ):
             assert await store.call(Get("x")) == "1"
             with pytest.raises(RefusedError, match="n3 respond"):
                 await force(first)
@@ -269,11 +278,11 @@ def test_a_new_cluster_is_forced_only_without_a_live_majority(tmp_path: Path) ->
     asyncio.run(run())
 
 
-def test_a_new_cluster_is_refused_if_an_address_is_unknown(tmp_path: Path) -> None:
+def test_a_new_cluster_is_rejected_if_an_address_is_unknown(tmp_path: Path) -> None:
     first, *_ = configs(tmp_path)
 
     async def run() -> None:
-        async with running(impatient(NODES), replace(first, peers={N1: first.listen})):
+        async with running(with_short_timeouts(NODES), replace(first, peers={N1: first.listen})):
             pass
         with pytest.raises(RefusedError, match="the address of n2 is unknown"):
             await force(first)

@@ -50,7 +50,7 @@ def test_digests_follow_equality_and_can_be_updated(shared: Any, one: Any, other
 
 
 @pytest.mark.parametrize("mixin", [tuple, make_dataclass("Size", ["size"], frozen=False)])
-def test_an_enum_with_parts_has_one_digest_however_it_is_reached(mixin: type) -> None:
+def test_a_composite_enum_has_one_digest_however_it_is_reached(mixin: type) -> None:
     make: Any = Enum
     small, large = make("Box", {"SMALL": (1,), "LARGE": (2,)}, type=mixin)
     assert (digest(small) + digest_change(small, large)) % MODULUS == digest(large)

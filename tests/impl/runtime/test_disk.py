@@ -47,7 +47,7 @@ def test_a_file_grows_and_is_replaced(wait: Waiting, tmp_path: Path) -> None:
     assert sum(wait.disk.syncs.counts) == 4
 
 
-def test_on_a_full_disk_the_file_stays_as_it_was(
+def test_a_full_disk_leaves_the_file_unchanged(
     wait: Waiting, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The write fits only in part."""

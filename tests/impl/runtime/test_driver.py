@@ -23,7 +23,7 @@ from paxiom.impl.runtime.driver import (
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.encoding.differences import Difference
 from paxiom.impl.runtime.timing import Timing
-from support.still_world import StillWorld
+from support.fake_world import FakeWorld
 
 N1, N2 = node_ids(2)
 
@@ -59,7 +59,7 @@ class Scripted(LogProtocol[int, tuple[Effect, ...]]):
         return N2
 
 
-def driver_in(world: StillWorld, **options: Any) -> Driver[int]:
+def driver_in(world: FakeWorld, **options: Any) -> Driver[int]:
     timing = Timing(
         regular=frozenset({"beat"}), cumulative=(str,), election_timeout=(1, 2), **options
     )
@@ -72,60 +72,60 @@ def driver_in(world: StillWorld, **options: Any) -> Driver[int]:
         network=world,
         journal=Journal(world, Codec(Difference), random),
         random=random,
-        perform=world.told.append,
+        perform=world.outputs.append,
     )
 
 
 @pytest.fixture
-def world() -> StillWorld:
-    return StillWorld()
+def world() -> FakeWorld:
+    return FakeWorld()
 
 
 @pytest.fixture
-def driver(world: StillWorld) -> Driver[int]:
+def driver(world: FakeWorld) -> Driver[int]:
     driver = driver_in(world)
     world.sync()
-    assert world.tell() == [LeaderChanged(N2)]
+    assert world.take_outputs() == [LeaderChanged(N2)]
     return driver
 
 
 def test_effects_wait_for_what_was_persisted_before_them(
-    world: StillWorld, driver: Driver[int]
+    world: FakeWorld, driver: Driver[int]
 ) -> None:
     driver.add(Receive(N2, (Reply(1), Persist("a"), Reply(2))))
     driver.add(Receive(N2, (Reply(3), Persist("b"), Send(N2, 4))))
     world.advance(0)
-    assert world.tell() == [Reply(1)]
+    assert world.take_outputs() == [Reply(1)]
     assert len(world.writes) == 1, "one write for the turn"
     driver.add(Receive(N2, (Reply(5), Persist("c"), Reply(6))))
     world.advance(0)
-    assert world.tell() == []
+    assert world.take_outputs() == []
     world.sync()
-    assert world.tell() == [Reply(2), Reply(3), (N2, 4), Reply(5)]
+    assert world.take_outputs() == [Reply(2), Reply(3), (N2, 4), Reply(5)]
     assert driver.journal.record == "b"
     world.sync()
-    assert world.tell() == [Reply(6)]
+    assert world.take_outputs() == [Reply(6)]
     assert driver.state == 3
     assert not world.writes
 
 
-def test_all_records_of_one_step_are_written(world: StillWorld, driver: Driver[int]) -> None:
+def test_all_records_of_one_step_are_written(world: FakeWorld, driver: Driver[int]) -> None:
     """Otherwise a protocol that persists its record in two parts would look safer than it is."""
     driver.add(Receive(N2, (Persist("a"), Reply(1), Persist("b"), Reply(2))))
     world.advance(0)
     world.sync()
     assert driver.journal.record == "a"
-    assert world.tell() == [Reply(1)]
+    assert world.take_outputs() == [Reply(1)]
     driver.add(Receive(N2, (Persist("c"),)))  # the write of b is in progress
     world.advance(0)
     world.sync()
-    assert world.tell() == [Reply(2)]
+    assert world.take_outputs() == [Reply(2)]
     world.sync()
     assert driver.journal.record == "c"
 
 
 def test_the_log_is_compacted_when_its_file_is_full(
-    world: StillWorld, driver: Driver[int], monkeypatch: pytest.MonkeyPatch
+    world: FakeWorld, driver: Driver[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(Scripted, "timers", lambda *_: (SNAPSHOT,))
     monkeypatch.setattr(Scripted, "fire", lambda _, state, timer: Step(state, (Persist(timer),)))
@@ -139,93 +139,93 @@ def test_the_log_is_compacted_when_its_file_is_full(
     assert driver.journal.record == SNAPSHOT
 
 
-def test_a_node_that_sends_to_itself_receives_that(world: StillWorld, driver: Driver[int]) -> None:
+def test_a_node_receives_its_messages_to_itself(world: FakeWorld, driver: Driver[int]) -> None:
     driver.add(Receive(N2, (Persist("a"), Send(N1, (Reply("myself"),)))))
     world.advance(0)
     world.sync()
     world.advance(0)
-    assert world.tell() == [Reply("myself")]
+    assert world.take_outputs() == [Reply("myself")]
 
 
-def test_a_superseded_message_is_not_sent(world: StillWorld, driver: Driver[int]) -> None:
+def test_a_superseded_message_is_not_sent(world: FakeWorld, driver: Driver[int]) -> None:
     sends = Send(N2, "old"), Send(N2, 1), Send(N2, "new"), Send(N2, 2)
     driver.add(Receive(N2, sends))
     world.advance(0)
-    assert world.tell() == [(N2, 1), (N2, 2), (N2, "new")]
+    assert world.take_outputs() == [(N2, 1), (N2, 2), (N2, "new")]
 
 
-def test_timers(world: StillWorld, driver: Driver[int]) -> None:
+def test_timers(world: FakeWorld, driver: Driver[int]) -> None:
     world.advance(0.95)
-    assert world.tell() == [Reply("beat")] * 9
+    assert world.take_outputs() == [Reply("beat")] * 9
     for _ in range(30):  # hearing from the leader resets the election timeout
         driver.add(Receive(N2, ()))
         world.advance(0.5)
-    assert Reply("wait") not in world.tell()
+    assert Reply("wait") not in world.take_outputs()
     world.advance(1.5)
-    assert world.tell().count(Reply("wait")) == 1
+    assert world.take_outputs().count(Reply("wait")) == 1
 
 
-def test_a_timer_restarted_in_the_same_turn_does_not_fire(
-    world: StillWorld, driver: Driver[int]
+def test_a_timer_restarted_in_the_same_batch_does_not_fire(
+    world: FakeWorld, driver: Driver[int]
 ) -> None:
     """As after a pause, in which both the heartbeat and the deadline have passed."""
     world.time = 10
     driver.add(Receive(N2, ()))
     driver.add(TimerFired("wait"))
     world.advance(0)
-    assert Reply("wait") not in world.tell()
+    assert Reply("wait") not in world.take_outputs()
 
 
-def test_ignored_commands_are_reported(world: StillWorld, driver: Driver[int]) -> None:
+def test_ignored_commands_are_reported(world: FakeWorld, driver: Driver[int]) -> None:
     driver.add(ClientCommand(None))
     driver.add(ClientCommand("x"))
     world.advance(0)
-    assert world.tell() == [Ignored(None), Reply("x")]
+    assert world.take_outputs() == [Ignored(None), Reply("x")]
 
 
-def test_a_restart_finds_the_last_record(world: StillWorld, driver: Driver[int]) -> None:
+def test_a_restart_finds_the_last_record(world: FakeWorld, driver: Driver[int]) -> None:
     driver.add(Receive(N2, (Persist("a"),)))
     world.advance(0)
     world.sync()
     driver.add(Receive(N2, (Persist("b"), Reply("b"))))
     world.advance(0)
-    world.told.clear()
+    world.outputs.clear()
     driver_in(world)
-    assert world.tell() == [Reply("recovered a"), LeaderChanged(N2)]
+    assert world.take_outputs() == [Reply("recovered a"), LeaderChanged(N2)]
 
 
-def test_a_node_stops_when_its_disk_fails(world: StillWorld, driver: Driver[int]) -> None:
+def test_a_node_stops_when_its_disk_fails(world: FakeWorld, driver: Driver[int]) -> None:
     driver.add(Receive(N2, (Persist("a"), Reply("a"))))
     world.advance(0)
     with pytest.raises(OSError, match="broken"):
         world.sync(OSError(EIO, "broken"))
-    assert world.tell() == []
+    assert world.take_outputs() == []
 
 
-def test_on_a_full_disk_a_node_only_votes(world: StillWorld, driver: Driver[int]) -> None:
-    world.room = False
+def test_on_a_full_disk_a_node_only_votes(world: FakeWorld, driver: Driver[int]) -> None:
+    world.has_free_space = False
     driver.add(Receive(N2, (Persist("a" * 1000), Reply("large"))))
     world.advance(0)
     world.sync(OSError(ENOSPC, "full"))
-    assert world.tell() == [Reply("recovered started")]
+    assert world.take_outputs() == [Reply("recovered started")]
     driver.add(Receive(N2, (Persist("b" * 1000), Reply("large"))))
     driver.add(Receive(N2, (Persist("c"), Reply("small"))))
     driver.add(ClientCommand("x"))
     world.advance(10)
     world.sync()
-    assert world.tell() == [Reply("small"), Ignored("x")], "and no timer has fired"
-    world.room = True
+    assert world.take_outputs() == [Reply("small"), Ignored("x")], "and no timer has fired"
+    world.has_free_space = True
     world.advance(1.5)
-    assert Reply("beat") in world.tell()
+    assert Reply("beat") in world.take_outputs()
 
 
-def test_after_a_pause_all_ticks_come_before_anything_else(world: StillWorld) -> None:
+def test_after_a_pause_all_ticks_come_before_anything_else(world: FakeWorld) -> None:
     """Otherwise a leader could serve reads under an expired lease."""
     driver = driver_in(world, tick=0.01)
     world.sync()
     world.advance(0.02)
-    assert world.tell().count(Reply("tick")) == 2
+    assert world.take_outputs().count(Reply("tick")) == 2
     driver.add(ClientCommand("read"))
     world.time += 0.03  # in which nothing is done
     driver.run_batch()
-    assert world.tell() == [*[Reply("tick")] * 3, Reply("read")]
+    assert world.take_outputs() == [*[Reply("tick")] * 3, Reply("read")]

@@ -20,8 +20,8 @@ from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.service import Failure
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from support.running import free_addresses, impatient, running
-from support.still_world import StillWorld
+from support.fake_world import FakeWorld
+from support.running import free_addresses, running, with_short_timeouts
 
 # --- which group ----------------------------------------------------------------------------------
 
@@ -61,7 +61,7 @@ def test_all_groups_get_keys() -> None:
 
 
 @pytest.mark.parametrize("key", [None, 1.5, ("a", "b"), frozenset("ab")])
-def test_keys_that_may_differ_between_processes_are_refused(key: Any) -> None:
+def test_keys_that_may_differ_between_processes_are_rejected(key: Any) -> None:
     refused = group_of(Countable(), Get(key), 2)
     assert isinstance(refused, Failure)
     assert f"has the key {key!r}, and not text, bytes or an integer" in refused.reason
@@ -70,13 +70,13 @@ def test_keys_that_may_differ_between_processes_are_refused(key: Any) -> None:
 # --- one journal ----------------------------------------------------------------------------------
 
 
-def shared(world: StillWorld) -> SharedJournal:
+def shared(world: FakeWorld) -> SharedJournal:
     journal = Journal(world, Codec(Stable, Difference), Random(1))  # noqa: S311 - it shall not be random
     return SharedJournal(journal, world, 3)
 
 
-def test_records_of_one_turn_are_synced_together() -> None:
-    world, told = StillWorld(), list[Any]()
+def test_records_of_one_batch_are_synced_together() -> None:
+    world, told = FakeWorld(), list[Any]()
     first, second, third = shared(world).parts
     first.write(Stable(0), lambda _: told.append(0))
     second.write(Stable(1), lambda _: told.append(1))
@@ -91,7 +91,7 @@ def test_records_of_one_turn_are_synced_together() -> None:
 
 
 def test_a_change_of_one_group_is_a_small_write() -> None:
-    world = StillWorld()
+    world = FakeWorld()
     first, second, _ = shared(world).parts
     long = Stable(1, None, tuple(Entry(1, number) for number in range(1000)))
     for part in (first, second):
@@ -106,7 +106,7 @@ def test_a_change_of_one_group_is_a_small_write() -> None:
 
 
 def test_a_full_disk_is_reported_to_each_group() -> None:
-    world, told = StillWorld(), list[Any]()
+    world, told = FakeWorld(), list[Any]()
     first, second, _ = shared(world).parts
     for part in (first, second):
         part.write(Stable(1), told.append)
@@ -123,7 +123,7 @@ def test_a_full_disk_is_reported_to_each_group() -> None:
 
 def test_every_group_takes_one_snapshot_for_each_file() -> None:
     """Including a group that rarely writes, and never when the file is full."""
-    world = StillWorld()
+    world = FakeWorld()
     often, seldom, _ = shared(world).parts
 
     def write(part: Any) -> bool:
@@ -143,7 +143,7 @@ def test_every_group_takes_one_snapshot_for_each_file() -> None:
 def test_clients_find_the_groups(tmp_path: Path) -> None:
     """Including a client without the service's code; three nodes recover their data."""
     names = node_ids(3)
-    store = replace(impatient(names, Countable()), groups=3)
+    store = replace(with_short_timeouts(names, Countable()), groups=3)
     addresses = dict(zip(names, free_addresses(3), strict=True))
     configs = [
         NodeConfig(node=name, peers=addresses, listen=address, data=tmp_path / name)

@@ -62,7 +62,7 @@ records = st.builds(
 
 
 @given(st.lists(records, min_size=1, max_size=6), st.integers(0, 200), st.integers(0, 99))
-def test_any_end_may_be_cut_off(written: list[Stable], limit: int, cut: int) -> None:
+def test_the_file_may_be_truncated_anywhere(written: list[Stable], limit: int, cut: int) -> None:
     """A crash during the last write leaves the previous record, and the journal continues."""
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(Journal, "small", limit)
@@ -81,7 +81,7 @@ def test_any_end_may_be_cut_off(written: list[Stable], limit: int, cut: int) -> 
         assert journal(disk).record == written[0]
 
 
-def test_a_bit_flip_anywhere_is_corruption_and_no_torn_write() -> None:
+def test_a_bit_flip_anywhere_is_corruption_not_a_torn_write() -> None:
     disk = Memory()
     own = journal(disk)
     assert own.is_new
@@ -152,18 +152,18 @@ values: st.SearchStrategy[Any] = st.recursive(
 
 @pytest.mark.thorough
 @given(values, values)
-def test_a_difference_makes_the_new_value(old: Hashable, new: Hashable) -> None:
+def test_applying_a_delta_gives_the_new_value(old: Hashable, new: Hashable) -> None:
     assert patch(old, difference(old, new)) == new
 
 
-def test_an_entry_at_the_end_of_a_log_is_a_small_difference() -> None:
+def test_appending_to_a_log_is_a_small_delta() -> None:
     log = tuple(Entry(1, number) for number in range(1000))
     old = Stable(1, None, log)
     new = replace(old, log=(*log, Entry(2)))
     assert len(codec.encode(difference(old, new))) < 50
 
 
-def test_equal_values_of_a_service_are_not_taken_for_each_other() -> None:
+def test_equal_values_of_a_service_are_not_conflated() -> None:
     old = Entry(1, Request(Client("c"), 1, (1, frozenset({1}))))
     new = Entry(2, Request(Client("c"), 1, (True, frozenset({1.0}), 3)))
     assert repr(patch(old, difference(old, new))) == repr(new)

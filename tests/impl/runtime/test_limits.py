@@ -41,11 +41,11 @@ from support.running import (
     N1,
     configs,
     free_addresses,
-    impatient,
     issue_certificates,
     running,
     state_of,
     until,
+    with_short_timeouts,
 )
 
 encode = codec_of_clients(Get).encode
@@ -63,7 +63,7 @@ async def raw_client(address: str) -> Connection:
 
 def test_a_client_certificate_allows_client_operations_only(tmp_path: Path) -> None:
     issue_certificates(tls := tmp_path / "tls", "n1", "alice")
-    (where,), cluster, alice = configs(tmp_path, 1), impatient(), NodeId("alice")
+    (where,), cluster, alice = configs(tmp_path, 1), with_short_timeouts(), NodeId("alice")
     add_alice = ConfChange(learners=frozenset({alice}), addresses=((alice, "127.0.0.1:1"),))
 
     async def refusal(name: NodeId) -> str:
@@ -103,7 +103,10 @@ def test_a_client_that_may_sign_cannot_issue_itself_a_nodes_certificate(tmp_path
 
     async def run() -> None:
         async with (
-            running(impatient(), replace(where, certificates=Certificates(tmp_path / "tls-n1"))),
+            running(
+                with_short_timeouts(),
+                replace(where, certificates=Certificates(tmp_path / "tls-n1")),
+            ),
             connect(KeyValueStore, where.listen, certificates=tmp_path / "tls-forged") as client,
         ):
             with pytest.raises(RefusedError, match="needs the certificate of a node"):
@@ -120,7 +123,7 @@ def test_data_is_private(tmp_path: Path, *, is_volume: bool) -> None:
         where.data.chmod(0o755)
 
     async def run() -> None:
-        async with running(impatient(), where):
+        async with running(with_short_timeouts(), where):
             pass
 
     asyncio.run(run())
@@ -132,7 +135,7 @@ def test_data_is_private(tmp_path: Path, *, is_volume: bool) -> None:
 
 @pytest.mark.thorough
 def test_a_node_that_missed_a_change_learns_of_the_new_member_and_its_move(tmp_path: Path) -> None:
-    (first, second, third), cluster = configs(tmp_path), impatient(node_ids(3))
+    (first, second, third), cluster = configs(tmp_path), with_short_timeouts(node_ids(3))
     n4, (old, new) = NodeId("n4"), free_addresses(2)
 
     def fourth(at: str) -> NodeConfig:
@@ -175,7 +178,7 @@ def test_bad_requests_fail_at_once_and_change_nothing(tmp_path: Path) -> None:
 
     async def run() -> None:
         async with (
-            running(impatient(service=Echo()), where) as (node,),
+            running(with_short_timeouts(service=Echo()), where) as (node,),
             connect(Echo, where.listen, timeout=60) as client,
         ):
             for operation in bad:
@@ -195,7 +198,7 @@ def test_closing_a_client_closes_its_sessions(tmp_path: Path) -> None:
     (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
-        async with running(impatient(), where) as (node,):
+        async with running(with_short_timeouts(), where) as (node,):
             driver = node.servers[0].driver
             async with connect(KeyValueStore, where.listen) as store:
                 await asyncio.gather(*(store.call(Put("x", "1")) for _ in range(300)))
@@ -211,7 +214,7 @@ def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_sta
 
     async def run() -> None:
         async with (
-            running(impatient(), where) as (node,),
+            running(with_short_timeouts(), where) as (node,),
             connect(KeyValueStore, where.listen) as store,
         ):
             await store.call(Put("x", "v" * 1_000_000))
@@ -242,7 +245,7 @@ def test_requests_repeated_on_another_connection_do_not_block_the_first(
     (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
-        async with running(impatient(), where) as (node,):
+        async with running(with_short_timeouts(), where) as (node,):
             lines = [await raw_client(where.listen) for _ in range(2)]
             await until(lambda: len(node.gateway.clients) == 2 and node.status().leader)
             for line in lines:
@@ -263,7 +266,7 @@ def test_a_full_server_takes_no_large_request_from_any_connection(
     (where,), seen = configs(tmp_path, 1), list[int]()
 
     async def run() -> None:
-        async with running(impatient(), where) as (node,):
+        async with running(with_short_timeouts(), where) as (node,):
             (own,), lines = node.servers, [await raw_client(where.listen) for _ in range(8)]
             await until(lambda: len(node.gateway.clients) == 8 and own.leader)
             for number, line in enumerate(lines):
@@ -288,7 +291,7 @@ def test_unfinished_requests_share_a_budget(
     (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
-        async with running(impatient(), where):
+        async with running(with_short_timeouts(), where):
             slow = [await raw_client(where.listen) for _ in range(5)]
             for each in slow:
                 each.flush()
@@ -318,7 +321,7 @@ def test_idle_connections_hold_a_bounded_number_of_descriptors(
     descriptors = psutil.Process().num_fds
 
     async def run() -> None:
-        async with running(impatient(), where) as (node,):
+        async with running(with_short_timeouts(), where) as (node,):
             before = descriptors()
             with ExitStack() as opened:
                 for _ in range(100):
@@ -342,7 +345,7 @@ def test_a_connection_without_a_hello_is_closed(
     (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
-        async with running(impatient(), where):
+        async with running(with_short_timeouts(), where):
             silent = await dial(parse(where.listen), None)
             await until(lambda: silent.is_closed)
 
@@ -356,7 +359,10 @@ def test_clients_beyond_the_limit_are_rejected_with_the_reason(
     (where,) = configs(tmp_path, 1)
 
     async def run() -> None:
-        async with running(impatient(), where), connect(KeyValueStore, where.listen) as first:
+        async with (
+            running(with_short_timeouts(), where),
+            connect(KeyValueStore, where.listen) as first,
+        ):
             await first.call(Put("x", "1"))
             async with connect(KeyValueStore, where.listen) as second:
                 with pytest.raises(ConnectionError, match="limit of 1 clients"):

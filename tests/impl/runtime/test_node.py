@@ -30,7 +30,14 @@ from paxiom.impl.runtime.network.links import Link
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import CLOCK
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from support.running import N1, config, free_addresses, impatient, issue_certificates, running
+from support.running import (
+    N1,
+    config,
+    free_addresses,
+    issue_certificates,
+    running,
+    with_short_timeouts,
+)
 
 N2 = NodeId("n2")
 
@@ -42,7 +49,7 @@ def with_a_node(directory: Path, talk: Talk, **options: Any) -> None:
 
     async def run() -> None:
         (address,) = free_addresses(1)
-        async with running(impatient(**options), config(directory / "data", address)):
+        async with running(with_short_timeouts(**options), config(directory / "data", address)):
             await talk(address)
 
     asyncio.run(run())
@@ -100,7 +107,7 @@ def test_each_call_counts_once_though_the_leader_stops(
     tmp_path: Path, protocol: str, end: Callable[[Node], None]
 ) -> None:
     names = node_ids(3)
-    cluster = impatient(names, Counter(), protocol)
+    cluster = with_short_timeouts(names, Counter(), protocol)
 
     async def run() -> None:
         addresses = dict(zip(names, free_addresses(3), strict=True))
@@ -123,13 +130,11 @@ def test_each_call_counts_once_though_the_leader_stops(
 
 
 @pytest.mark.thorough
-def test_a_node_that_was_away_gets_a_snapshot(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_lagging_node_gets_a_snapshot(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The others no longer have the entries that it missed."""
     monkeypatch.setattr(Journal, "small", 2_000)
     names = node_ids(3)
-    cluster = impatient(names)
+    cluster = with_short_timeouts(names)
     addresses = dict(zip(names, free_addresses(3), strict=True))
     *most, last = [
         NodeConfig(node=name, peers=addresses, listen=address, data=tmp_path / name)
@@ -174,11 +179,11 @@ def test_errors_of_the_service_go_to_the_client(tmp_path: Path) -> None:
     with_a_node(tmp_path, talk, service=Odd())
 
 
-def test_a_malformed_frame_ends_only_its_connection(tmp_path: Path) -> None:
+def test_a_malformed_frame_closes_only_its_connection(tmp_path: Path) -> None:
     def framed(content: bytes) -> bytes:
         return struct.pack("<II", len(content), zlib.crc32(content)) + content
 
-    codec = impatient().codec_of_clients
+    codec = with_short_timeouts().codec_of_clients
     hello = framed(codec.encode(Hello()))
     time = framed(codec.encode(Request(CLOCK, 1)))
     bad = [b"GET / HTTP/1.1\r\n\r\n", framed(b"hello"), b"\xff" * 9, hello + b"\0" * 4 + b"\1" * 4]
@@ -197,7 +202,7 @@ def test_a_malformed_frame_ends_only_its_connection(tmp_path: Path) -> None:
 
 
 def test_unknown_peers_are_rejected_with_a_reason(tmp_path: Path) -> None:
-    cluster, (_, n2, n3) = impatient(node_ids(2)), node_ids(3)
+    cluster, (_, n2, n3) = with_short_timeouts(node_ids(2)), node_ids(3)
     name = str(cluster)
     reasons = {
         Hello(VERSION + 1): f"n1 uses version {VERSION}",
@@ -234,7 +239,7 @@ def test_a_timeout_is_reported_as_an_unknown_outcome(tmp_path: Path) -> None:
     async def run() -> None:
         here, there = free_addresses(2)
         where = NodeConfig(node=N1, peers={N1: here, N2: there}, listen=here, data=tmp_path / "n1")
-        async with running(impatient(node_ids(2)), where):
+        async with running(with_short_timeouts(node_ids(2)), where):
             async with connect(KeyValueStore, here, timeout=0.1) as store:
                 with pytest.raises(UnknownOutcome, match="no answer within"):
                     await store.call(Put("x", "1"))
@@ -257,7 +262,7 @@ def test_prometheus_finds_the_metrics(tmp_path: Path) -> None:
 
     async def run() -> None:
         here, there = free_addresses(2)
-        async with running(impatient(), replace(config(tmp_path, here), metrics=there)):
+        async with running(with_short_timeouts(), replace(config(tmp_path, here), metrics=there)):
             async with connect(KeyValueStore, here) as store:
                 await store.call(Put("x", "1"))
             answer = await get(there, "/metrics")
@@ -275,7 +280,7 @@ def test_prometheus_finds_the_metrics(tmp_path: Path) -> None:
     asyncio.run(run())
 
 
-def test_a_node_ends_when_its_disk_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_node_exits_when_its_disk_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(_: int, **_how: bool) -> None:
         raise OSError(EIO, "broken")
 
@@ -291,7 +296,7 @@ def test_a_node_ends_when_its_disk_fails(tmp_path: Path, monkeypatch: pytest.Mon
         with_a_node(tmp_path, talk)
 
 
-class Fickle:
+class Nondeterministic:
     """A service that answers differently on each node."""
 
     initial = 0
@@ -315,8 +320,8 @@ def test_a_service_that_is_not_deterministic_is_stopped(
 
     async def run() -> None:
         async with (
-            running(impatient(names, Fickle()), *configs),
-            connect(Fickle, *addresses.values(), timeout=3) as service,
+            running(with_short_timeouts(names, Nondeterministic()), *configs),
+            connect(Nondeterministic, *addresses.values(), timeout=3) as service,
         ):
             with suppress(UnknownOutcome, ConnectionError):
                 while True:
@@ -346,7 +351,7 @@ async def nothing(_: str) -> None:
 
 def test_a_data_directory_belongs_to_one_node(tmp_path: Path) -> None:
     with_a_node(tmp_path, nothing)
-    data, cluster = tmp_path / "data", impatient()
+    data, cluster = tmp_path / "data", with_short_timeouts()
 
     other = replace(cluster, protocol="vr")
     assert "has the data of another cluster: test on raft, nodes n1; this" in refused(data, other)
@@ -370,7 +375,7 @@ def test_a_damaged_journal_is_left_alone(tmp_path: Path) -> None:
                 await store.call(Put("x", "1"))
 
     with_a_node(tmp_path, write)
-    data, cluster = tmp_path / "data", impatient()
+    data, cluster = tmp_path / "data", with_short_timeouts()
     file = data / "journal"
     content = file.read_bytes()
     broken = content[:50] + bytes([content[50] ^ 1]) + content[51:]
@@ -385,7 +390,7 @@ def test_a_damaged_journal_is_left_alone(tmp_path: Path) -> None:
 
 def test_a_port_in_use(tmp_path: Path) -> None:
     async def talk(address: str) -> None:
-        node = Node(impatient(), config(tmp_path / "other", address))
+        node = Node(with_short_timeouts(), config(tmp_path / "other", address))
         with pytest.raises(RefusedError, match=rf"cannot listen on {address}: .*in use"):
             await node.run()
 
@@ -407,7 +412,7 @@ def test_tls_rejects_a_client_without_a_certificate(tmp_path: Path, certificates
 
     async def run() -> None:
         (address,) = free_addresses(1)
-        async with running(impatient(), config(tmp_path / "data", address, own)):
+        async with running(with_short_timeouts(), config(tmp_path / "data", address, own)):
             async with connect(KeyValueStore, address, certificates=other) as store:
                 await store.call(Put("x", "1"))
             async with connect(KeyValueStore, address, timeout=0.2) as store:
@@ -423,7 +428,7 @@ def test_nodes_have_the_names_in_their_certificates(tmp_path: Path, certificates
 
     async def run() -> None:
         (address,) = free_addresses(1)
-        async with running(impatient(), config(tmp_path / "data", address, own)):
+        async with running(with_short_timeouts(), config(tmp_path / "data", address, own)):
             link = Link(N2, address, b"", Random(1), other)  # noqa: S311 - for patience alone
             assert await link.connect() == "the certificate there is for n1"
 

@@ -19,7 +19,7 @@ from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import BATCH_BYTES, INITIAL_PENDING, MAX_WAIT, Server
 from paxiom.impl.service import Failure, Open, Response, Service
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from support.still_world import StillWorld
+from support.fake_world import FakeWorld
 
 N1, N2, N3 = node_ids(3)
 STRANGER = Client("stranger")
@@ -32,7 +32,7 @@ class OneServer:
 
     nodes: int = 1
     service: Service = field(default_factory=KeyValueStore)
-    world: StillWorld = field(default_factory=StillWorld)
+    world: FakeWorld = field(default_factory=FakeWorld)
     answers: list[Any] = field(default_factory=list)
 
     def __post_init__(self) -> None:
@@ -62,7 +62,7 @@ class OneServer:
 
     def sent(self, to: NodeId) -> list[Any]:
         """Return what was sent to a peer since the last time, except pings."""
-        told = self.world.tell()
+        told = self.world.take_outputs()
         return [each for node, (_, each) in told if node == to and not isinstance(each, Ping)]
 
     def ask(self, client: Client, number: int, operation: Any) -> Any:
@@ -97,7 +97,7 @@ def test_a_request_is_answered_once_it_is_applied() -> None:
     assert one.server.read_stale(Get("x")) == "1"
 
 
-def test_reads_take_neither_an_entry_of_the_log_nor_a_write_to_disk() -> None:
+def test_reads_need_no_log_entry_and_no_disk_write() -> None:
     one = leader()
     name = one.ask(STRANGER, 1, Open()).value
     one.ask(name, 1, Put("x", "1"))
@@ -122,7 +122,7 @@ def test_a_follower_serves_reads_once_it_has_a_read_index() -> None:
     assert [connection for connection, _ in one.answers] == [1, 2]
 
 
-def test_requests_of_one_turn_are_one_entry() -> None:
+def test_requests_of_one_batch_are_one_entry() -> None:
     one = leader()
     applied = one.server.applied
     for number in range(10):
@@ -180,7 +180,7 @@ def test_nothing_is_sent_on_a_closed_connection() -> None:
 class Slow:
     """A service that takes a fifth of a second for each operation."""
 
-    world: StillWorld
+    world: FakeWorld
     initial: int = 0
 
     def apply(self, state: int, operation: int) -> tuple[int, int]:
@@ -190,7 +190,7 @@ class Slow:
 
 def test_a_slow_service_holds_back_requests() -> None:
     """Only as many requests may wait as it can apply between two heartbeats: here, one."""
-    world = StillWorld()
+    world = FakeWorld()
     one = leader(one=OneServer(service=Slow(world), world=world))
     name = one.ask(STRANGER, 1, Open()).value
     one.advance(9)

@@ -21,7 +21,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
-from support.running import configs, impatient, running, state_of, until
+from support.running import configs, running, state_of, until, with_short_timeouts
 
 
 class Mode(Flag):
@@ -192,7 +192,7 @@ def test_generated_states_survive_snapshot_restart_and_failover(typed: Typed, da
     results = data.draw(st.lists(values, min_size=2, max_size=4))
     service = service_of(hint, results)
     try:
-        cluster = impatient(node_ids(3), service)
+        cluster = with_short_timeouts(node_ids(3), service)
     except UnsupportedTypeError as error:
         assert "frozen=True" in str(error)  # noqa: PT017 - only some types are rejected
         return

@@ -24,7 +24,7 @@ from paxiom.model_check.targets.models import built_in
 from paxiom.model_check.targets.search import SearchOptions, empty_result
 from paxiom.model_check.traces.files import parse
 from paxiom.model_check.traces.format import Origin
-from support.agreement import stands
+from support.agreement import no_violation
 from support.command import Run, refused
 from support.traces import read
 from support.zoo_runs import zoo_run
@@ -102,7 +102,7 @@ def test_the_shrunk_bounds_are_minimal(
         for tried in done.tried.get(option.name, ()):
             if tried.verdict is Verdict.HOLDS:
                 less = done.family.make({**done.values, option: tried.value})
-                assert stands(reference.explore(alone(less, name)))
+                assert no_violation(reference.explore(alone(less, name)))
         assert values is not None or option.nullable
 
 
@@ -224,7 +224,7 @@ def test_a_model_without_options_only_loses_steps(paxiom: Run, run_of: Find) -> 
 @pytest.mark.parametrize(
     ("words", "reason"),
     [
-        (["stands"], "no longer violates anything: there is nothing to shrink"),
+        (["no_violation"], "no longer violates anything: there is nothing to shrink"),
         (["run"], "the trace names 'mine.py:model'"),
         (["run", "mine.py", "--only=colour"], "there is no axis 'colour'; the model has nodes"),
         (["run", "mine.py", "--terms=1"], "within the bounds of this model: holds ("),
@@ -240,6 +240,6 @@ def test_a_trace_that_cannot_be_shrunk_is_rejected(
     run_of("mine.py", *SMALL, "--crashes=0")
     document = zoo_run("R21")
     document["origin"] = {"target": "raft", "options": {}}
-    Path("stands").write_text(json.dumps(document))
+    Path("no_violation").write_text(json.dumps(document))
 
     assert reason in refused(paxiom("trace", "shrink", *words))

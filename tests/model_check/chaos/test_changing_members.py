@@ -96,6 +96,6 @@ def test_300_schedules() -> None:
 @pytest.mark.parametrize(
     ("protocol", "seed"), [(UsesAppliedConfiguration, 5), (SnapshotWithoutMembers, 0)]
 )
-def test_it_is_noticed_when_a_rule_is_missing(protocol: type[Membership], seed: int) -> None:
+def test_a_missing_rule_is_detected(protocol: type[Membership], seed: int) -> None:
     """J06 and S11."""
     assert reconfiguring(seed, protocol).is_wrong

@@ -17,7 +17,7 @@ from paxiom.model_check.chaos.live.flight_recorder import flight
 from paxiom.model_check.chaos.workloads import calls_of
 from paxiom.model_check.explore.result import Verdict
 from paxiom.spec.properties.linearizability import Returned
-from support.still_world import StillWorld
+from support.fake_world import FakeWorld
 
 
 def chaos(directory: Path, seconds: float) -> tuple[Chaos, ChaosResult]:
@@ -42,7 +42,7 @@ def assert_replayable(running: Chaos) -> None:
     moments = flight(running.cluster, running.processes.data, [])
     for node in running.addresses:
         content = (running.processes.data / node / "journal").read_bytes()
-        journal = Journal(StillWorld(content=content), running.cluster.codec, Random(1))  # noqa: S311 - not needed
+        journal = Journal(FakeWorld(content=content), running.cluster.codec, Random(1))  # noqa: S311 - not needed
         state: Any = [each.local.state for each in moments if each.node == node][-1]
         assert journal.record.log.snapshot.machine == state.machine
         assert (journal.record.term, len(journal.record.log)) == (

@@ -169,7 +169,7 @@ def test_appends_take_effect_in_one_order(file: Path, text: str, *, expected: bo
     assert is_linearizable(read(file, *appends, *reads)) is expected
 
 
-def test_fifty_clients_that_append_are_no_trouble(file: Path) -> None:
+def test_fifty_concurrent_appends_are_checked_quickly(file: Path) -> None:
     """The reads determine the order, so the other 50! orders are never tried."""
     appends = [f'{n} :invoke :append "<{n}>"' for n in range(50)]
     text = "".join(f"<{n}>" for n in reversed(range(50)))
@@ -214,14 +214,14 @@ def test_an_empty_file_has_no_calls(file: Path) -> None:
         (["{:process 0}", "7"], "line 1: not an event: Object missing required field"),
     ],
 )
-def test_a_damaged_file_is_refused(file: Path, lines: list[str], message: str) -> None:
+def test_a_damaged_file_is_rejected(file: Path, lines: list[str], message: str) -> None:
     with pytest.raises(HistoryError, match="history") as refused:
         calls_of(read(file, *lines))
 
     assert message in str(refused.value)
 
 
-def test_a_file_that_is_not_text_is_refused(file: Path) -> None:
+def test_a_file_that_is_not_text_is_rejected(file: Path) -> None:
     file.write_bytes(b"\xff\xfe\x00")
 
     with pytest.raises(HistoryError, match="it is not text"):

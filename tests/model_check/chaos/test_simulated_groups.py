@@ -77,7 +77,7 @@ def test_the_history_is_linearizable(seed: int) -> None:
 
 
 @pytest.mark.thorough
-def test_an_answer_before_the_shared_write_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_response_before_the_shared_write_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     write = SharedJournal.write
 
     def answer_first(shared: SharedJournal, group: int, record: Any, done: Any) -> None:

@@ -35,24 +35,24 @@ class Skewed(Simulation):
         for machine in self.machines.values():
             assert machine.process
             machine.process.set_rate(1 if machine is leader else ratio)
-        self.go_on(0, leader)
-        self.go_on(1, other)
+        self.keep_calling(0, leader)
+        self.keep_calling(1, other)
         self.world.run(0.5)
         leader.isolate()
         self.world.run(1)
         self.heal()
 
-    def go_on(self, client: int, machine: Machine) -> None:
+    def keep_calling(self, client: int, machine: Machine) -> None:
         """Call this machine repeatedly."""
         if self.is_free(client):
             self.clients[client][0].core.best = machine.name
             self.call(client, Put("x", str(self.world.now)) if client else Get("x"))
         if self.world.now < self.end:
-            self.world.call_at(self.world.now + 0.002, partial(self.go_on, client, machine))
+            self.world.call_at(self.world.now + 0.002, partial(self.keep_calling, client, machine))
 
 
 @pytest.fixture
-def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
+def short_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
     """Give clients very short timeouts."""
     monkeypatch.setattr(client_core, "ATTEMPT", 0.02)
     monkeypatch.setattr(client_core, "PAUSE", 0.002)
@@ -60,14 +60,14 @@ def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.thorough(after=1)
 @pytest.mark.parametrize("seed", range(4))
-@pytest.mark.usefixtures("hasty")
+@pytest.mark.usefixtures("short_timeouts")
 def test_reads_are_up_to_date_while_clocks_drift_within_the_bound(seed: int) -> None:
     assert Skewed(seed, SAFE).recorder.check().violation is None
 
 
 @pytest.mark.thorough
-@pytest.mark.usefixtures("hasty")
-def test_an_old_value_is_read_if_clocks_drift_further() -> None:
+@pytest.mark.usefixtures("short_timeouts")
+def test_a_read_is_stale_if_clocks_drift_further() -> None:
     found = Skewed(4, 2 * SAFE).recorder.check().violation
 
     assert found

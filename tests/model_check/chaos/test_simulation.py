@@ -157,7 +157,7 @@ WITHOUT_A_RULE: dict[str, tuple[Cluster, type[Server]]] = {
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("rule", WITHOUT_A_RULE)
-def test_a_missing_rule_is_noticed(rule: str) -> None:
+def test_a_missing_rule_is_detected(rule: str) -> None:
     """Some of the first 200 schedules catch each mutant."""
     running, server = WITHOUT_A_RULE[rule]
 

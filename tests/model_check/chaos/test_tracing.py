@@ -73,7 +73,7 @@ def test_a_trace_ends_with_the_first_non_linearizable_response() -> None:
     assert [step.number for step in document.steps if step.violates] == [document.steps[-1].number]
 
 
-def test_a_schedule_is_shortened() -> None:
+def test_a_schedule_is_shrunk() -> None:
     """Only the necessary elements remain, here 3 and 17."""
     calls = tuple(ScheduledCall(number, 0, None) for number in range(40))
     needed = calls[3], calls[17]

@@ -19,9 +19,9 @@ from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.cli.commands.cluster.status import lines
-from support.command import Ran, Run, refused, spawn
-from support.processes import cluster, patiently, port_of_three
-from support.running import config, free_addresses, impatient
+from support.command import CommandResult, Run, refused, spawn
+from support.processes import cluster, port_of_three, retry_until_up
+from support.running import config, free_addresses, with_short_timeouts
 from support.running import running as running_nodes
 
 COUNTER = """
@@ -125,11 +125,11 @@ def test_a_user_defined_service(tmp_path: Path) -> None:
     port = port_of_three()
     args = "counter.py:Counter", "--port", str(port)
 
-    def paxiom(*args: str) -> Ran:
+    def paxiom(*args: str) -> CommandResult:
         return spawn(*args, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
 
     with cluster(tmp_path, *args) as running:
-        first = patiently(lambda: paxiom("cluster", "call", "Add(5)"))
+        first = retry_until_up(lambda: paxiom("cluster", "call", "Add(5)"))
         assert first.out == "5\n"
         assert paxiom("cluster", "call", "Add(amount=2)").out == "7\n"
         assert "there are Add(amount)" in refused(paxiom("cluster", "call", "Sub(1)"))
@@ -139,7 +139,7 @@ def test_a_user_defined_service(tmp_path: Path) -> None:
     assert running.returncode == 0
 
     with cluster(tmp_path, *args):
-        assert patiently(lambda: paxiom("cluster", "call", "Add(0)")).out == "7\n"
+        assert retry_until_up(lambda: paxiom("cluster", "call", "Add(0)")).out == "7\n"
 
     with cluster(tmp_path, *args, "--mutant", "raft.is_of_current_term") as running:
         _, told = running.communicate()
@@ -153,7 +153,7 @@ def test_a_sharded_service(tmp_path: Path) -> None:
     port = port_of_three()
     (new,) = free_addresses(1)
 
-    def paxiom(*args: str) -> Ran:
+    def paxiom(*args: str) -> CommandResult:
         return spawn(*args, "--endpoints", f"127.0.0.1:{port + 1}", cwd=tmp_path)
 
     own = "--name", "n4", "--listen", new, "--data", "n4", "--join", f"127.0.0.1:{port}"
@@ -237,9 +237,11 @@ class Canvas:
 
 @pytest.mark.thorough
 def test_call_reads_and_prints_enums_sets_and_maps(tmp_path: Path) -> None:
-    async def run() -> Ran:
+    async def run() -> CommandResult:
         (address,) = free_addresses(1)
-        async with running_nodes(impatient(service=Canvas()), config(tmp_path / "n1", address)):
+        async with running_nodes(
+            with_short_timeouts(service=Canvas()), config(tmp_path / "n1", address)
+        ):
             text = "Paint(Colour.RED, {7}, {'by': 'n1'})"
             return await asyncio.to_thread(
                 spawn, "cluster", "call", text, "--endpoints", address, cwd=tmp_path

@@ -15,7 +15,7 @@ from paxiom.model_check.targets import search as run
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove_all
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.logic.system import System
-from support.command import Ran, Run, refused
+from support.command import CommandResult, Run, refused
 from support.junit_schema import read
 
 SMALL = ("--nodes", "2", "--ballots", "1", "--no-cross-check")
@@ -76,12 +76,12 @@ def own(tmp_path: Path) -> str:
     return "own.py"
 
 
-def one_line(ran: Ran) -> str:
+def one_line(ran: CommandResult) -> str:
     """Return what was printed as one line."""
     return " ".join(ran.out.split())
 
 
-def verdicts(ran: Ran) -> list[str]:
+def verdicts(ran: CommandResult) -> list[str]:
     """Return the verdict of each link."""
     return [link["verdict"] for link in json.loads(ran.out)["links"]]
 

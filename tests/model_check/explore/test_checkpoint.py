@@ -26,7 +26,7 @@ from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
-from support.agreement import essence
+from support.agreement import summary
 from support.command import COMMAND
 
 KILLED = """
@@ -102,7 +102,7 @@ def test_a_resumed_search_has_the_result_of_an_uninterrupted_one(
         second = search(resume=tmp_path / str(part))
 
         assert first.verdict is Verdict.INCOMPLETE
-        assert essence(second) == essence(uninterrupted)
+        assert summary(second) == summary(uninterrupted)
         assert second.violation == uninterrupted.violation
 
 
@@ -112,7 +112,7 @@ def test_a_resumed_search_restarts_after_a_misspeculation(tmp_path: Path) -> Non
     model = raft(nodes=2)
     explore(model, max_states=50, checkpoint=tmp_path)
 
-    assert essence(explore(model, resume=tmp_path)) == essence(explore(model))
+    assert summary(explore(model, resume=tmp_path)) == summary(explore(model))
 
 
 @pytest.mark.thorough
@@ -122,7 +122,7 @@ def test_a_killed_search_can_be_resumed(tmp_path: Path) -> None:
     model = paxos(ballots=2, value_count=1)
 
     assert ran.returncode == -signal.SIGKILL
-    assert essence(explore(model, resume=tmp_path)) == essence(explore(model))
+    assert summary(explore(model, resume=tmp_path)) == summary(explore(model))
 
 
 @pytest.mark.slow
@@ -160,7 +160,7 @@ def test_a_search_can_be_interrupted_repeatedly(tmp_path: Path) -> None:
     for states in (1_000, 10_000, 40_000):
         assert explore(model, max_states=states, resume=tmp_path).verdict is Verdict.INCOMPLETE
 
-    assert essence(explore(model, resume=tmp_path)) == essence(explore(model, reduce=False))
+    assert summary(explore(model, resume=tmp_path)) == summary(explore(model, reduce=False))
 
 
 @pytest.mark.thorough
@@ -381,4 +381,4 @@ def test_a_full_disk_ends_the_search_and_leaves_the_last_checkpoint(
 
     assert result.verdict is Verdict.INCOMPLETE
     assert "No space left on device" in str(result.stopped)
-    assert essence(explore(grid(), resume=saved)) == essence(explore(grid()))
+    assert summary(explore(grid(), resume=saved)) == summary(explore(grid()))

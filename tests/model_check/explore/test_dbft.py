@@ -12,7 +12,7 @@ import pytest
 
 from paxiom.model_check.explore import engine
 from paxiom.model_check.model.model import Bound, Model
-from support.agreement import stands
+from support.agreement import no_violation
 from support.dbft import dbft
 from support.explorers import Explore, both_explorers
 from support.tlc import Counts, as_tlc_counts
@@ -51,7 +51,7 @@ LARGE = [
 def test_dbft_as_tlc_counts_it(explore: Explore, model: Model, counts: Counts) -> None:
     result = explore(model)
 
-    assert stands(result)
+    assert no_violation(result)
     assert as_tlc_counts(result) == counts
 
 
@@ -60,7 +60,7 @@ def test_dbft_as_tlc_counts_it(explore: Explore, model: Model, counts: Counts) -
 def test_more_dbft_as_tlc_counts_it(model: Model, counts: Counts) -> None:
     result = engine.explore(model, symmetry=False, reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert as_tlc_counts(result) == counts
 
 
@@ -73,5 +73,5 @@ def test_two_of_seven_nodes_may_fail(explore: Explore) -> None:
 
     result = explore(replace(model, bounds=(*model.bounds, few)))
 
-    assert stands(result)
+    assert no_violation(result)
     assert as_tlc_counts(result) == Counts(1_353, 16_551, 8)

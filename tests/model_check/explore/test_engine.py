@@ -15,7 +15,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Delivery, Faults, Network
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
 from paxiom.model_check.protocols.paxos.model import paxos
-from support.agreement import essence, exhausted
+from support.agreement import exhausted, summary
 from support.faults import NONE_OR_ONE
 from support.two_phase import two_phase
 
@@ -43,7 +43,7 @@ def test_paxos_in_every_environment(network: Network, faults: Faults) -> None:
     oracle = reference.explore(model, max_states=50_000)
 
     assert exhausted(oracle)
-    assert essence(explore(model, reduce=False)) == essence(oracle)
+    assert summary(explore(model, reduce=False)) == summary(oracle)
 
 
 @pytest.mark.parametrize("protocol", [Paxos, IgnoresReportedVotes])
@@ -51,7 +51,7 @@ def test_paxos_with_two_ballots(protocol: type[Paxos]) -> None:
     """Two acceptors, two ballots, two values, symmetry off."""
     model = paxos(protocol=protocol, nodes=2, ballots=2)
 
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
         reference.explore(model)
     )
 
@@ -61,7 +61,7 @@ def test_two_phase_commit(managers: int) -> None:
     """Lamport's TwoPhase, symmetry off."""
     model = two_phase(managers)
 
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
         reference.explore(model)
     )
 
@@ -96,7 +96,7 @@ def test_the_result_does_not_depend_on_the_workers(symmetry: bool) -> None:  # n
         explore(model, workers=workers, symmetry=symmetry, reduce=False) for workers in (1, 2)
     )
 
-    assert essence(one) == essence(two)
+    assert summary(one) == summary(two)
     assert one.violation == two.violation
 
 

@@ -9,7 +9,7 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine.tables import images
 from paxiom.model_check.model.model import Model
-from support.agreement import essence, exhausted
+from support.agreement import exhausted, summary
 from support.random.protocols import random_models
 from support.symmetric import canonical_orbit_count, reachable_states
 
@@ -23,7 +23,7 @@ def test_engine_and_reference_agree(model: Model) -> None:
     oracle = reference.explore(model, max_states=MAX_STATES)
     assume(exhausted(oracle))
 
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
 
 
 @pytest.mark.thorough
@@ -39,7 +39,7 @@ def test_symmetry_visits_one_state_of_each_orbit(model: Model) -> None:
     with patch.object(images, "SMALL_GROUP_THRESHOLD", 0):
         by_colours = explore(model, reduce=False)
 
-    assert essence(by_colours) == essence(result)
+    assert summary(by_colours) == summary(result)
     assert result.verdict is oracle.verdict
     assert result.depth == oracle.depth
     assert result.examples == oracle.examples

@@ -14,7 +14,7 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.spec.abstract.lamport_paxos import LamportPaxos
-from support.agreement import stands
+from support.agreement import no_violation
 from support.explorers import Explore, both_explorers
 from support.lamport_by_hand import states, states_of_one_ballot, states_of_two_ballots
 
@@ -72,7 +72,7 @@ def test_both_explorers_find_the_states_that_tlc_finds(explore: Explore, size: S
 
     assert found.states == SMALL[size]
     assert found.depth == deepest(size)
-    assert stands(found)
+    assert no_violation(found)
 
 
 @both_explorers
@@ -91,7 +91,7 @@ def test_the_engine_finds_all_the_states_that_tlc_finds(size: Size) -> None:
 
     assert found.states == LARGE[size]
     assert found.depth == deepest(size)
-    assert stands(found)
+    assert no_violation(found)
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ source and run with one worker on 2026-12-23. A wrapper module lets all servers 
 import pytest
 
 from paxiom.model_check.explore.engine import explore
-from support.agreement import stands
+from support.agreement import no_violation
 from support.logless import Config, Logless, Server, Servers, logless
 from support.tlc import Counts, as_tlc_counts
 
@@ -23,7 +23,7 @@ class NoTermCheck(Logless):
 def test_three_servers_as_tlc_counts_them() -> None:
     result = explore(logless(3, terms=2, versions=2), reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert as_tlc_counts(result) == Counts(1_708, 14_509, 10)
 
 
@@ -37,7 +37,7 @@ def test_larger_bounds_as_tlc_counts_them(terms: int, versions: int, counts: Cou
 
 
 @pytest.mark.slow
-def test_without_the_term_check_two_lead_in_one_term() -> None:
+def test_without_the_term_check_a_term_has_two_leaders() -> None:
     """TLC's counterexample has 8 states. J01 is this mistake in Raft."""
     violation = explore(
         logless(3, terms=3, versions=3, protocol=NoTermCheck), reduce=False

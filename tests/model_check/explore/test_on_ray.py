@@ -17,7 +17,7 @@ from paxiom.model_check.model.model import UserError
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
 from support.command import refused, spawn
-from support.parts import comparable
+from support.partitions import comparable
 from support.tools import missing
 
 pytestmark = pytest.mark.thorough

@@ -14,7 +14,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
-from support.parts import comparable, explore_in_parts
+from support.partitions import comparable, explore_partitioned
 
 
 class Forgetful(Paxos):
@@ -42,7 +42,7 @@ def test_every_partition_has_the_result_of_a_single_process(
 ) -> None:
     """Counts, traces and warnings."""
     alone = comparable(explore(model, workers=1, **options))
-    for result in explore_in_parts(model, count, **options):
+    for result in explore_partitioned(model, count, **options):
         assert result.machines == result.workers == count
         assert comparable(result) == alone
 
@@ -54,7 +54,7 @@ def test_partitions_resume_from_their_latest_common_checkpoint(
     """One partition is killed after all have written a new manifest, but before its rename."""
     model, directories = paxos(nodes=2, ballots=2), [tmp_path / "0", tmp_path / "1"]
     options: dict[str, Any] = {"reduce": False, "symmetry": False}
-    explore_in_parts(model, 2, checkpoint=directories, max_states=100, **options)
+    explore_partitioned(model, 2, checkpoint=directories, max_states=100, **options)
     adopt = checkpoint.Checkpoint._adopt_new_manifest  # noqa: SLF001
 
     def die(saved: checkpoint.Checkpoint) -> None:
@@ -65,10 +65,10 @@ def test_partitions_resume_from_their_latest_common_checkpoint(
     with monkeypatch.context() as dying:
         dying.setattr(checkpoint.Checkpoint, "_adopt_new_manifest", die)
         with pytest.raises(BrokenBarrierError):
-            explore_in_parts(model, 2, resume=directories, max_states=300, **options)
+            explore_partitioned(model, 2, resume=directories, max_states=300, **options)
 
     alone = comparable(explore(model, workers=1, **options))
-    for result in explore_in_parts(model, 2, resume=directories, **options):
+    for result in explore_partitioned(model, 2, resume=directories, **options):
         assert comparable(result).states == alone.states
         assert result.verdict is Verdict.HOLDS
 
@@ -86,7 +86,7 @@ def test_all_partitions_stop_if_one_disk_is_full(monkeypatch: pytest.MonkeyPatch
         return in_file(*arguments)
 
     monkeypatch.setattr(store, "in_file", disk_full)
-    for result in explore_in_parts(
+    for result in explore_partitioned(
         paxos(ballots=2, value_count=1), 2, reduce=False, symmetry=False
     ):
         assert result.verdict is Verdict.INCOMPLETE

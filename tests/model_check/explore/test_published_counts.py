@@ -10,7 +10,7 @@ import pytest
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Delivery, Model, Network
-from support.agreement import stands
+from support.agreement import no_violation
 from support.explorers import Explore, both_explorers
 from support.stateright.networks import mailing, ping_pong
 from support.stateright.paxos import stateright_paxos
@@ -28,7 +28,7 @@ def test_two_phase_commit_with_three_resource_managers_as_tlc_counts_it(explore:
     """
     result = explore(two_phase(3))
 
-    assert stands(result)
+    assert no_violation(result)
     assert result.states == 288
     assert result.transitions + 1 == 1_146
     assert result.depth + 1 == 11
@@ -85,7 +85,7 @@ def test_two_phase_commit_with_symmetric_resource_managers(
     result = engine.explore(two_phase(resource_managers), symmetry=True, reduce=False)
 
     assert result.states == orbits
-    assert stands(result)
+    assert no_violation(result)
 
 
 # --- Stateright's registers --------------------------------------------------------------------
@@ -105,7 +105,7 @@ def test_a_register_of_stateright(explore: Explore, model: Model, states: int) -
     """Stateright 0.31.0, the test in each example."""
     result = explore(model)
 
-    assert stands(result)
+    assert no_violation(result)
     assert result.states == states
     assert result.examples == {"some value is read": True}
 
@@ -142,7 +142,7 @@ def test_a_register_of_stateright_with_more_clients(
     """Stateright, message of commit 21b1ea9, its benchmarks."""
     result = engine.explore(model, reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert result.states == states
     assert result.transitions + 1 == generated
 
@@ -180,7 +180,7 @@ def test_ping_and_pong(explore: Explore, highest: int, network: Network, states:
     """Stateright 0.31.0, tests of src/actor/model.rs."""
     result = explore(ping_pong(highest, network))
 
-    assert stands(result)
+    assert no_violation(result)
     assert result.states == states
     assert result.examples == {"can reach max": True}
     assert result.pruned[f"count <= {highest}"] > 0

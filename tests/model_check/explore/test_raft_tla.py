@@ -18,7 +18,7 @@ import pytest
 from paxiom.model_check.explore import engine
 from paxiom.spec.properties.raft import Entry
 from paxiom.spec.property import Property
-from support.agreement import stands
+from support.agreement import no_violation
 from support.explorers import Explore, both_explorers
 from support.raft_tla import oracle
 from support.raft_tla.bounds import Bounds
@@ -111,7 +111,7 @@ def test_two_servers_match_the_reference() -> None:
 def test_two_servers_as_tlc_counts_them(explore: Explore) -> None:
     result = explore(raft_tla(Bounds()))
 
-    assert stands(result)
+    assert no_violation(result)
     assert as_tlc_counts(result) == SMALLEST
     assert result.examples == {"some server leads": True, "all servers commit": True}
 
@@ -121,7 +121,7 @@ def test_two_servers_as_tlc_counts_them(explore: Explore) -> None:
 def test_raft_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
     result = engine.explore(raft_tla(bounds), symmetry=False, reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert as_tlc_counts(result) == counts
     assert oracle.count(bounds) == counts
 
@@ -131,7 +131,7 @@ def test_raft_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
 def test_more_raft_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
     result = engine.explore(raft_tla(bounds), symmetry=False, reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert as_tlc_counts(result) == counts
 
 
@@ -161,7 +161,7 @@ def test_raft_with_symmetric_servers_as_tlc_counts_it(bounds: Bounds, counts: Co
     """
     result = engine.explore(raft_tla(bounds), symmetry=True, reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert as_tlc_counts(result) == counts
 
 
@@ -194,7 +194,7 @@ def test_each_combination_of_faults_matches_the_reference(
 
     result = engine.explore(raft_tla(bounds), symmetry=False, reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert as_tlc_counts(result) == oracle.count(bounds)
 
 

@@ -30,7 +30,7 @@ from paxiom.spec.properties.consensus import ConsensusHistory, validity
 from paxiom.spec.property import Kind, Property, Subject, step
 from support.agreement import exhausted
 from support.random.protocols import Event, Reaction, TableProtocol, random_models
-from support.reduction import coverage, telling
+from support.reduction import coverage, preserved
 
 MAX_STATES = 2_000
 
@@ -77,7 +77,7 @@ def assert_reduction_is_sound(model: Model) -> None:
         reject()
     reduced = explore(spies[1].watch(model), symmetry=False)
 
-    assert telling(reduced) == telling(full)
+    assert preserved(reduced) == preserved(full)
     if not full.violation:
         assert coverage(reduced) == coverage(full)
         assert spies[1].states == spies[0].states
@@ -97,7 +97,7 @@ def test_the_reduction_is_sound_with_symmetry(model: Model) -> None:
     assume(exhausted(full))
     reduced = explore(model)
 
-    assert telling(reduced) == telling(full)
+    assert preserved(reduced) == preserved(full)
     if not full.violation:
         assert coverage(reduced) == coverage(full)
 

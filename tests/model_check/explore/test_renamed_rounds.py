@@ -118,7 +118,7 @@ def test_a_mistake_in_the_renumbering_is_detected(mistake: type[States]) -> None
 
 
 @pytest.mark.parametrize("mistake", [ClosesEveryGap, LooksAtTheHighest])
-def test_the_search_itself_notices_a_mistake(
+def test_the_search_itself_detects_a_mistake(
     mistake: type[States], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It compares each state with its representative."""

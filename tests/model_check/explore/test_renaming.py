@@ -22,7 +22,7 @@ from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.budgets import Budgets, Loss
 from paxiom.model_check.semantics.environment import Deliver, Envelope, LocalState
 from paxiom.spec.properties.consensus import ConsensusHistory, Decision
-from support.rumours import Gossip, Rumour, Tell, rumours
+from support.gossip import Announce, GossipState, SendTo, gossip
 from support.symmetric import renaming, renamings
 
 N1, N2, N3 = node_ids(3)
@@ -83,10 +83,10 @@ Pair = namedtuple("Pair", "left right")  # noqa: PYI024 - as users may write it
         (Pair(N1, b"n1"), Pair(N2, b"n1")),
         (frozendict({N1: A, N3: (N2,)}), frozendict({N2: B, N3: (N1,)})),
         (
-            LocalState(Status.UP, Gossip(N1, A, frozenset({N2}), frozenset({(N2, B)})), A),
-            LocalState(Status.UP, Gossip(N2, B, frozenset({N1}), frozenset({(N1, A)})), B),
+            LocalState(Status.UP, GossipState(N1, A, frozenset({N2}), frozenset({(N2, B)})), A),
+            LocalState(Status.UP, GossipState(N2, B, frozenset({N1}), frozenset({(N1, A)})), B),
         ),
-        (Deliver(Envelope(N1, N2, Rumour(A))), Deliver(Envelope(N2, N1, Rumour(B)))),
+        (Deliver(Envelope(N1, N2, Announce(A))), Deliver(Envelope(N2, N1, Announce(B)))),
         (
             Envelope(N1, N1, Accepted(Vote(Ballot(1, N3), A))),
             Envelope(N2, N2, Accepted(Vote(Ballot(1, N3), B))),
@@ -99,14 +99,14 @@ Pair = namedtuple("Pair", "left right")  # noqa: PYI024 - as users may write it
             ConsensusHistory(frozenset({A}), frozenset({Decision(N1, A)})),
             ConsensusHistory(frozenset({B}), frozenset({Decision(N2, B)})),
         ),
-        ((Received(N1, N2, Rumour(A)), Tell(N1)), (Received(N2, N1, Rumour(B)), Tell(N2))),
+        ((Received(N1, N2, Announce(A)), SendTo(N1)), (Received(N2, N1, Announce(B)), SendTo(N2))),
         ((Emitted(N1, Send(N2, A)), Loss()), (Emitted(N2, Send(N1, B)), Loss())),
         (Normal(members=(N1, N3)), Normal(members=(N2, N3))),
     ],
     ids=lambda value: type(value).__name__,
 )
 def test_labels_are_renamed_everywhere(value: object, renamed: object) -> None:
-    rename = renaming(rumours(2), SWAP_BOTH)
+    rename = renaming(gossip(2), SWAP_BOTH)
 
     found = rename(value)
 
@@ -120,12 +120,12 @@ def test_labels_are_renamed_everywhere(value: object, renamed: object) -> None:
         N3,
         Value("n1"),  # a value, though it has the text of a node
         ("other", None, True, 1.5, Colour.RED, (N3, Vote(Ballot(2, N3), Value("c")))),
-        (frozenset({N1, N2}), frozenset({Rumour(A), Rumour(B)})),
+        (frozenset({N1, N2}), frozenset({Announce(A), Announce(B)})),
         frozendict({N1: 1, N2: 1}),
     ],
 )
 def test_an_unchanged_value_is_the_same_object(value: object) -> None:
-    assert renaming(rumours(2), SWAP_BOTH)(value) is value
+    assert renaming(gossip(2), SWAP_BOTH)(value) is value
 
 
 def test_equal_parts_with_labels_of_different_classes_are_distinguished() -> None:
@@ -137,7 +137,7 @@ def test_equal_parts_with_labels_of_different_classes_are_distinguished() -> Non
 
 
 def test_records_with_another_constructor_are_renamed_field_by_field() -> None:
-    swap = renaming(rumours(2), SWAP_NODES)
+    swap = renaming(gossip(2), SWAP_NODES)
 
     assert swap(Built("n1")) == Built("n2")
     assert swap(Plain((N3, N1))).members == (N2, N3)
@@ -160,7 +160,7 @@ nested = st.recursive(
 
 @given(nested, st.integers(0, 11))
 def test_every_renaming_has_an_inverse(value: Hashable, number: int) -> None:
-    group = renamings(rumours(3))
+    group = renamings(gossip(3))
     there = group[number]
     back = next(each for each in group if each(there((N1, N2, N3, A, B))) == (N1, N2, N3, A, B))
 
@@ -213,13 +213,13 @@ class Choosy:
 )
 def test_values_that_cannot_be_renamed_are_rejected(value: object, complaint: str) -> None:
     with pytest.raises(ModelError, match=complaint) as refused:
-        renaming(rumours(2), SWAP_BOTH)(value)
+        renaming(gossip(2), SWAP_BOTH)(value)
 
     assert REMEDY in str(refused.value) or "frozen dataclasses" in str(refused.value)
 
 
 def test_ordered_classes_may_hold_labels_that_are_not_renamed() -> None:
-    assert renaming(rumours(2), SWAP_NODES)((Entry(1, A), N1)) == (Entry(1, A), N2)
+    assert renaming(gossip(2), SWAP_NODES)((Entry(1, A), N1)) == (Entry(1, A), N2)
 
 
 def test_paxos_is_not_symmetric_in_its_nodes() -> None:

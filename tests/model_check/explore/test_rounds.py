@@ -71,7 +71,7 @@ def test_a_property_that_depends_on_round_numbers_is_rejected() -> None:
 
     @always_eventually(Subject.NODES)
     def some_server_is_in_term_3(terms: tuple[int, ...]) -> bool:
-        """This property depends on round numbers, not only on their order."""
+        """Depend on a round number, not only on the order of rounds."""
         return 3 in terms
 
     checked = replace(

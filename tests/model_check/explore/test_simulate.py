@@ -24,10 +24,10 @@ from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes, bugs
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, always, step
 from support import mutants
-from support.agreement import stands
+from support.agreement import no_violation
 from support.random.protocols import random_models
 from support.two_phase import two_phase
-from support.walks import assert_uniform, is_shown, possible, walked
+from support.walks import assert_uniform, is_counterexample, possible, walked
 
 NETWORKS = [Network(delivery=each, lossy=lossy) for each in Delivery for lossy in (False, True)]
 CRASH = Faults(crashes=1)
@@ -72,7 +72,7 @@ def counting(protocol: Counting, **settings: Any) -> Model:
     return Model(name="counting", protocol=protocol, **defaults | settings)
 
 
-def essence(result: RandomWalkResult) -> RandomWalkResult:
+def summary(result: RandomWalkResult) -> RandomWalkResult:
     """Return the result without the fields that may vary."""
     return replace(result, seconds=0.0, compile_seconds=0.0, workers=0)
 
@@ -164,7 +164,7 @@ def test_many_walks_cover_everything_that_the_explorer_covers(
     oracle = reference.explore(model)
     result = simulate(model, walks=40_000, depth=40)
 
-    assert stands(oracle)
+    assert no_violation(oracle)
     assert (result.verdict is Verdict.PASSED) == (oracle.verdict is Verdict.HOLDS)
     assert result.violation is None
     assert result.exact
@@ -185,11 +185,11 @@ def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> N
     assert result.verdict in (Verdict.VIOLATED, Verdict.PASSED, Verdict.INCOMPLETE)
     if result.violation:
         assert oracle.verdict is Verdict.VIOLATED
-        assert is_shown(model, result.violation)
+        assert is_counterexample(model, result.violation)
         assert oracle.violation is not None
         if oracle.violation.name == result.violation.name:
             assert len(result.violation.trace) >= len(oracle.violation.trace)
-    if stands(oracle):
+    if no_violation(oracle):
         assert not result.violation
         assert result.exact
         assert result.states <= oracle.states
@@ -215,7 +215,7 @@ def test_a_mutant_of_paxos_is_found(bug: Bug) -> None:
     assert result.verdict is Verdict.VIOLATED
     assert result.violation is not None
     assert result.violation.name == "agreement"
-    assert is_shown(model, result.violation)
+    assert is_counterexample(model, result.violation)
     assert bug.length <= len(result.violation.trace) < 2 * bug.length
 
 
@@ -238,7 +238,7 @@ def test_a_handler_that_raises_is_reported() -> None:
     assert result.violation is not None
     assert result.violation.name == "no handler raises"
     assert result.violation.description == "ValueError: too far"
-    assert is_shown(model, result.violation)
+    assert is_counterexample(model, result.violation)
     assert len(result.violation.trace) == 3  # 1 and 2, and the step that raises: the shortest
 
 
@@ -273,7 +273,7 @@ def test_the_shortest_violating_walk_is_shown(prop: Any, length: int) -> None:
     assert result.violation is not None
     assert result.violation.name == prop.name
     assert len(result.violation.trace) == length
-    assert is_shown(model, result.violation)
+    assert is_counterexample(model, result.violation)
 
 
 @pytest.mark.thorough
@@ -287,7 +287,7 @@ def test_cycles_are_removed_from_the_trace() -> None:
     global_states = [result.violation.trace.initial]
     global_states += [each.target for each in result.violation.trace.steps if each.target]
     assert len(set(global_states)) == len(global_states)
-    assert is_shown(model, result.violation)
+    assert is_counterexample(model, result.violation)
 
 
 @pytest.mark.thorough
@@ -326,11 +326,11 @@ def test_the_result_depends_on_the_seed_but_not_on_the_workers(ballots: int) -> 
     ]
     for model, walks in models:
         one, two, three = (
-            essence(simulate(model, walks=walks, seed=7, workers=workers)) for workers in (1, 2, 3)
+            summary(simulate(model, walks=walks, seed=7, workers=workers)) for workers in (1, 2, 3)
         )
 
         assert one == two == three
-        assert one != essence(simulate(model, walks=walks, seed=8))
+        assert one != summary(simulate(model, walks=walks, seed=8))
 
 
 @pytest.mark.thorough
@@ -338,10 +338,10 @@ def test_the_list_of_enabled_steps_may_overflow(monkeypatch: pytest.MonkeyPatch)
     """A step beyond the end of the list is found by enumerating all steps again."""
     network = Network(delivery=Delivery.DUPLICATING, lossy=True)
     model = paxos(nodes=3, ballots=2, network=network, faults=CRASH)
-    listed = essence(simulate(model, walks=300))
+    listed = summary(simulate(model, walks=300))
     monkeypatch.setattr(walking, "MAX_OPTIONS", 2)
 
-    assert essence(simulate(model, walks=300)) == listed
+    assert summary(simulate(model, walks=300)) == listed
 
 
 @pytest.mark.thorough

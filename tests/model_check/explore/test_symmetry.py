@@ -24,8 +24,8 @@ from paxiom.model_check.semantics.global_state import (
 )
 from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.property import Subject, always
-from support.agreement import stands
-from support.rumours import Gossip, Rumour, Rumours, Tell, rumours
+from support.agreement import no_violation
+from support.gossip import Announce, Gossip, GossipState, SendTo, gossip
 from support.symmetric import (
     canonical_orbit_count,
     orbit_count_by_burnside,
@@ -41,7 +41,7 @@ A, B = values(2)
 
 @pytest.mark.parametrize(("nodes", "order"), [(1, 2), (2, 4), (3, 12), (4, 48)])
 def test_the_generators_reach_every_renaming(nodes: int, order: int) -> None:
-    model = rumours(nodes)
+    model = gossip(nodes)
     symmetry, labels = Symmetry.of(model), (*model.nodes, A, B)
     reached: dict[tuple[Label, ...], bool] = {}
     steps = walk(
@@ -58,7 +58,7 @@ def test_the_generators_reach_every_renaming(nodes: int, order: int) -> None:
 
 
 def test_items_per_node_are_permuted_with_the_nodes() -> None:
-    cycle = renaming(rumours(3), "n1 to n2, n2 to n3 and n3 to n1")
+    cycle = renaming(gossip(3), "n1 to n2, n2 to n3 and n3 to n1")
 
     assert move((N1, N2, N3), cycle, ("n1's", "n2's", "n3's")) == ("n3's", "n1's", "n2's")
 
@@ -70,22 +70,22 @@ def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
     budgets = Budgets(frozenset({(N2, 1)}))
     state = GlobalState(
         (
-            LocalState(Status.UP, Gossip(N1, A, frozenset({N2})), A),
-            LocalState(Status.UP, Gossip(N2)),
+            LocalState(Status.UP, GossipState(N1, A, frozenset({N2})), A),
+            LocalState(Status.UP, GossipState(N2)),
         ),
-        frozenset({(Envelope(N1, N2, Rumour(A)), 1)}),
+        frozenset({(Envelope(N1, N2, Announce(A)), 1)}),
         ConsensusHistory(frozenset({A})),
         budgets,
     )
 
-    swap = renaming(rumours(2), "n1 to n2, n2 to n1, a to b and b to a")
+    swap = renaming(gossip(2), "n1 to n2, n2 to n1, a to b and b to a")
 
-    assert rename_state(rumours(2), swap, state) == GlobalState(
+    assert rename_state(gossip(2), swap, state) == GlobalState(
         (
-            LocalState(Status.UP, Gossip(N1)),
-            LocalState(Status.UP, Gossip(N2, B, frozenset({N1})), B),
+            LocalState(Status.UP, GossipState(N1)),
+            LocalState(Status.UP, GossipState(N2, B, frozenset({N1})), B),
         ),
-        frozenset({(Envelope(N2, N1, Rumour(B)), 1)}),
+        frozenset({(Envelope(N2, N1, Announce(B)), 1)}),
         ConsensusHistory(frozenset({B})),
         Budgets(frozenset({(N1, 1)})),
     )
@@ -104,7 +104,7 @@ some_faults = st.builds(
 @pytest.mark.thorough
 @given(st.data(), networks, some_faults)
 def test_steps_commute_with_renaming(data: st.DataObject, network: Network, faults: Faults) -> None:
-    model = rumours(3, network=network, faults=faults)
+    model = gossip(3, network=network, faults=faults)
     state = initial_state(model)
     for _ in range(data.draw(st.integers(0, 12), "steps")):
         choices = [each.target for each in successors(model, state) if each.target]
@@ -129,10 +129,10 @@ def test_steps_commute_with_renaming(data: st.DataObject, network: Network, faul
 # --- orbits, by brute force ----------------------------------------------------------------------
 
 
-class Switches(Rumours):
+class Switches(Gossip):
     """Each node picks a value and sends nothing."""
 
-    def timers(self, state: Gossip) -> tuple[()]:
+    def timers(self, state: GossipState) -> tuple[()]:
         """Enable no timers."""
         return ()
 
@@ -145,7 +145,7 @@ def test_independent_choices_have_as_many_orbits_as_multisets(
 
     For 3 nodes the unordered counts (of a, of b) are 00, 01, 02, 03, 11, 12.
     """
-    model = replace(rumours(nodes, protocol=Switches), properties=())
+    model = replace(gossip(nodes, protocol=Switches), properties=())
     global_states = reachable_states(model)
 
     assert len(global_states) == states
@@ -166,20 +166,20 @@ def test_two_phase_commit_has_the_published_number_of_orbits(
     assert published in (None, counts)
 
 
-class Watches(Rumours):
+class Watches(Gossip):
     """Each node starts a watch and counts ticks with its state."""
 
-    def timers(self, state: Gossip) -> tuple[Tell, ...]:
+    def timers(self, state: GossipState) -> tuple[SendTo, ...]:
         """Start the watch."""
-        return () if state.told else (Tell(state.id),)
+        return () if state.sent else (SendTo(state.id),)
 
-    def fire(self, state: Gossip, timer: Hashable) -> Step[Gossip]:
-        """Enable no timers."""
-        return Step(replace(state, told=frozenset({state.id})))
+    def fire(self, state: GossipState, timer: Hashable) -> Step[GossipState]:
+        """Send nothing."""
+        return Step(replace(state, sent=frozenset({state.id})))
 
-    def tick(self, state: Gossip) -> Step[Gossip]:
+    def tick(self, state: GossipState) -> Step[GossipState]:
         """Stop the watch."""
-        return Step(replace(state, told=frozenset()))
+        return Step(replace(state, sent=frozenset()))
 
 
 # --- models that are symmetric -------------------------------------------------------------------
@@ -190,8 +190,8 @@ class Watches(Rumours):
     ("model", "actions"),
     [
         (
-            replace(rumours(3, protocol=Watches), skew=2, requests=None, properties=()),
-            {"fire tick", "fire Tell"},
+            replace(gossip(3, protocol=Watches), skew=2, requests=None, properties=()),
+            {"fire tick", "fire SendTo"},
         ),
         (
             paxos(nodes=2, ballots=1),
@@ -208,8 +208,8 @@ class Watches(Rumours):
         ),
         *(
             (
-                rumours(network=Network(delivery=delivery), faults=Faults(crashes=1)),
-                {"receive Rumour", "fire Tell, crash", "recover"},
+                gossip(network=Network(delivery=delivery), faults=Faults(crashes=1)),
+                {"receive Announce", "fire SendTo, crash", "recover"},
             )
             for delivery in Delivery
         ),
@@ -218,7 +218,7 @@ class Watches(Rumours):
 def test_the_engine_visits_one_state_of_each_orbit(model: Model, actions: set[str]) -> None:
     global_states, result = reachable_states(model), explore(model, reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert actions <= set(result.actions)
     assert result.states == canonical_orbit_count(model, global_states)
     assert result.states == orbit_count_by_burnside(model, global_states)

@@ -13,9 +13,9 @@ from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Delivery, Faults, Model, ModelError, Network, Requests
 from paxiom.model_check.semantics.environment import Deliver, Fire, local_events
 from paxiom.model_check.semantics.global_state import network_events
-from support.agreement import stands
-from support.cheats import CHEATS, Broadcasting, Watchful
-from support.rumours import Gossip, Rumour, Rumours, rumours
+from support.agreement import no_violation
+from support.asymmetric import ASYMMETRIC_MODELS, Broadcasting, SendMonitor
+from support.gossip import Announce, Gossip, GossipState, gossip
 from support.symmetric import reachable_states
 
 N1 = NodeId("n1")
@@ -31,7 +31,7 @@ class Dish(Value):
 
 
 @pytest.mark.parametrize(
-    ("sets", "complaint"),
+    ("sets", "error"),
     [
         (values(2), r"tuple of tuples of labels, such as \(nodes,\); not a$"),
         ((("a", "b"),), r"tuple of tuples of labels.* not \('a', 'b'\)"),
@@ -45,41 +45,43 @@ class Dish(Value):
     ],
 )
 def test_contradictory_sets_of_labels_are_rejected(
-    sets: tuple[tuple[Label, ...], ...], complaint: str
+    sets: tuple[tuple[Label, ...], ...], error: str
 ) -> None:
-    with pytest.raises(ModelError, match=rf"model 'rumours': .*{complaint}"):
-        Symmetry.of(replace(rumours(2), symmetry=sets))
+    with pytest.raises(ModelError, match=rf"model 'gossip': .*{error}"):
+        Symmetry.of(replace(gossip(2), symmetry=sets))
 
 
 def test_at_most_sixteen_labels_are_interchangeable() -> None:
-    assert len(Symmetry.of(replace(rumours(2), requests=None, symmetry=(values(16),))).labels) == 16
+    assert len(Symmetry.of(replace(gossip(2), requests=None, symmetry=(values(16),))).labels) == 16
 
 
-class Refusing(Rumours):
+class RejectsRequests(Gossip):
     """Every node rejects requests."""
 
-    def request(self, state: Gossip, command: Hashable) -> Step[Gossip] | None:
+    def request(self, state: GossipState, command: Hashable) -> Step[GossipState] | None:
         """Reject the request."""
         raise KeyError(state.id, command)
 
 
 @pytest.mark.parametrize("nodes", [2, 3, pytest.param(4, marks=pytest.mark.thorough)])
-@pytest.mark.parametrize(("cheat", "complaint"), CHEATS, ids=[text for _, text in CHEATS])
+@pytest.mark.parametrize(
+    ("make_model", "error"), ASYMMETRIC_MODELS, ids=[text for _, text in ASYMMETRIC_MODELS]
+)
 def test_parts_that_treat_labels_differently_are_rejected(
-    cheat: Callable[[int], Model], complaint: str, nodes: int
+    make_model: Callable[[int], Model], error: str, nodes: int
 ) -> None:
     with pytest.raises(ModelError) as refused:
-        explore(cheat(nodes))
+        explore(make_model(nodes))
 
     first, expected, got = str(refused.value).splitlines()
-    assert first.startswith("model 'rumours': renaming ")
-    assert f" changes {complaint}" in first
+    assert first.startswith("model 'gossip': renaming ")
+    assert f" changes {error}" in first
     assert first.endswith(". Remove symmetry= from the model or run with --no-symmetry.")
     assert expected.removeprefix("  expected: ") != got.removeprefix("  got:      ")
 
 
 def test_error_messages_may_differ_between_renamed_states() -> None:
-    result = explore(rumours(protocol=Refusing))
+    result = explore(gossip(protocol=RejectsRequests))
 
     assert result.violation is not None
     assert result.violation.name == RAISED
@@ -88,26 +90,26 @@ def test_error_messages_may_differ_between_renamed_states() -> None:
 @pytest.mark.parametrize(
     "model",
     [
-        rumours(protocol=Broadcasting),
-        rumours(protocol=Broadcasting, faults=Faults(crashes=1)),
-        rumours(protocol=Broadcasting, network=Network(delivery=Delivery.FIFO)),
-        replace(rumours(protocol=Broadcasting), monitor=Watchful()),
+        gossip(protocol=Broadcasting),
+        gossip(protocol=Broadcasting, faults=Faults(crashes=1)),
+        gossip(protocol=Broadcasting, network=Network(delivery=Delivery.FIFO)),
+        replace(gossip(protocol=Broadcasting), monitor=SendMonitor()),
     ],
 )
 def test_the_order_of_a_broadcast_is_irrelevant_even_if_interrupted(model: Model) -> None:
     """After a crash, any subset of the messages may have been sent, not only a prefix."""
-    assert stands(explore(model))
+    assert no_violation(explore(model))
 
 
 @pytest.mark.parametrize(
     ("model", "part"),
     [
         (
-            replace(rumours(), requests=Requests(nodes=(N1,), commands=values(2))),
+            replace(gossip(), requests=Requests(nodes=(N1,), commands=values(2))),
             "the budgets of the initial state",
         ),
         (
-            replace(rumours(), requests=Requests(nodes=node_ids(2), commands=(A,))),
+            replace(gossip(), requests=Requests(nodes=node_ids(2), commands=(A,))),
             "the clients' commands",
         ),
     ],
@@ -117,28 +119,32 @@ def test_an_initial_state_that_renaming_changes_is_rejected(model: Model, part: 
         Symmetry.of(model)
 
 
-class Faulty(Rumours):
+class OneAsymmetricCall(Gossip):
     """Returns an asymmetric result for one call."""
 
     __slots__ = ()
-    question: tuple[Hashable, ...] = ()
+    call: tuple[Hashable, ...] = ()
 
-    def receive(self, state: Gossip, source: NodeId, message: Rumour) -> Step[Gossip] | None:
-        """Reject the request."""
-        step = Rumours.receive(self, state, source, message)
-        if (state, source, message) == Faulty.question:
+    def receive(
+        self, state: GossipState, source: NodeId, message: Announce
+    ) -> Step[GossipState] | None:
+        """Deviate on the chosen call."""
+        step = Gossip.receive(self, state, source, message)
+        if (state, source, message) == OneAsymmetricCall.call:
             return None if step else Step(state)
         return step
 
-    def fire(self, state: Gossip, timer: Hashable) -> Step[Gossip]:
-        """Reject the request."""
+    def fire(self, state: GossipState, timer: Hashable) -> Step[GossipState]:
+        """Deviate on the chosen call."""
         return (
-            Step(state) if (state, timer) == Faulty.question else Rumours.fire(self, state, timer)
+            Step(state)
+            if (state, timer) == OneAsymmetricCall.call
+            else Gossip.fire(self, state, timer)
         )
 
 
-def questions(model: Model) -> list[tuple[Hashable, ...]]:
-    """List the calls of the handlers of :class:`Faulty` in any state, in a fixed order."""
+def handler_calls(model: Model) -> list[tuple[Hashable, ...]]:
+    """List the handler calls of :class:`OneAsymmetricCall` in any state, in a fixed order."""
     found: set[tuple[Hashable, ...]] = set()
     for state in reachable_states(model):
         for node, local in zip(model.nodes, state.locals, strict=True):
@@ -156,6 +162,6 @@ def questions(model: Model) -> list[tuple[Hashable, ...]]:
 )
 def test_a_single_asymmetric_result_is_rejected(nodes: int, every: int) -> None:
     """Generators suffice because they are tested on every call in an orbit, not just one."""
-    for Faulty.question in questions(rumours(nodes))[::every]:
-        with pytest.raises(ModelError, match="changes Faulty"):
-            explore(rumours(nodes, protocol=Faulty))
+    for OneAsymmetricCall.call in handler_calls(gossip(nodes))[::every]:
+        with pytest.raises(ModelError, match="changes OneAsymmetricCall"):
+            explore(gossip(nodes, protocol=OneAsymmetricCall))

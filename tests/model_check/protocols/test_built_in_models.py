@@ -9,7 +9,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Faults, Network
 from paxiom.model_check.targets import models as load
-from support.agreement import essence
+from support.agreement import summary
 
 # States and transitions. A changed count means that the protocol has changed. New protocols pin
 # their counts in their own tests.
@@ -35,4 +35,4 @@ def test_a_model_has_as_many_states_as_recorded(name: str) -> None:
     assert result.verdict is Verdict.HOLDS
     assert (result.states, result.transitions) == (states, transitions)
     assert all(result.examples.values())
-    assert essence(result) == essence(reference.explore(model))
+    assert summary(result) == summary(reference.explore(model))

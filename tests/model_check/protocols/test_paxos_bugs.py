@@ -12,7 +12,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.paxos.bugs import DUPLICATING, bugs
 from paxiom.model_check.protocols.paxos.model import paxos
-from support.agreement import stands
+from support.agreement import no_violation
 
 
 def test_each_mutant_names_the_rule_and_what_goes_wrong() -> None:
@@ -47,4 +47,4 @@ def test_a_node_without_a_disk_that_proposed_again_would_break_agreement() -> No
     )
 
     assert explore(broken).verdict is Verdict.VIOLATED
-    assert stands(explore(correct))
+    assert no_violation(explore(correct))

@@ -7,7 +7,7 @@ import pytest
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Network
 from paxiom.model_check.protocols.paxos.model import paxos
-from support.agreement import stands
+from support.agreement import no_violation
 
 # Any sent message may arrive at any time, or never. This has fewer states than delivery once.
 ANY = Network(delivery=Delivery.DUPLICATING)
@@ -35,7 +35,7 @@ def test_sizes_that_intersect_are_safe(
     """Phase 2 quorums need not intersect each other: in (5, 5, 1) they do not."""
     result = explore(deciding(nodes, phase1, phase2, network))
 
-    assert stands(result)
+    assert no_violation(result)
     assert result.examples["some decision"]
 
 
@@ -61,7 +61,7 @@ def test_sizes_one_short_are_unsafe(nodes: int, phase1: int, phase2: int) -> Non
 def test_a_row_and_a_column_are_safe() -> None:
     result = explore(paxos(nodes=4, ballots=2, grid_rows=2))
 
-    assert stands(result)
+    assert no_violation(result)
     assert result.examples["some decision"]
 
 

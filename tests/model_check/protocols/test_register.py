@@ -14,7 +14,7 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.register.bugs import bugs
 from paxiom.model_check.protocols.register.model import register
-from support.agreement import essence, stands
+from support.agreement import no_violation, summary
 
 (P16,) = bugs.listed
 
@@ -23,7 +23,7 @@ from support.agreement import essence, stands
 def test_engine_and_reference_agree() -> None:
     model = register(nodes=2)
 
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
         reference.explore(model)
     )
 
@@ -48,7 +48,7 @@ def test_a_register_is_linearizable_if_quorums_intersect(bounds: dict[str, Any])
     """Write quorums need not intersect each other, because writers query first."""
     result = explore(register(**bounds))
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
 
 
@@ -152,7 +152,7 @@ def test_a_read_that_does_not_write_back_is_found() -> None:
 
     assert violation is not None
     assert (violation.name, len(violation.trace)) == (P16.violates, P16.length)
-    assert stands(explore(P16.too_small()))
+    assert no_violation(explore(P16.too_small()))
 
 
 def test_a_node_that_may_not_write_ignores_writes() -> None:

@@ -12,8 +12,8 @@ from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.zoo import BUGS, OMITTED, SURVIVORS
-from support.agreement import stands
-from support.cones import by_what_matters
+from support.agreement import no_violation
+from support.causal_cone import replay_causal_cone
 from support.kill_table import RAFT
 from support.mutants import each, explore
 from support.traces import read
@@ -52,7 +52,7 @@ def with_distinct_bounds() -> list[Bug]:
 
 def assert_holds_nonvacuously(bug: Bug, result: Result) -> None:
     """The search is exhaustive, and reaches what the bounds of this model's mutants allow."""
-    assert stands(result)
+    assert no_violation(result)
     if bug.model is raft:
         assert result.examples["some leader"]
     elif bug.model is multi_paxos_lease and bug not in SURVIVORS:
@@ -97,7 +97,7 @@ def test_a_mutant_is_found_with_a_shortest_counterexample(bug: Bug) -> None:
 
     assert (violation.name, len(violation.trace)) == (bug.violates, bug.length)
     if bug.model is paxos or bug in RAFT.bugs:
-        assert by_what_matters(bug.broken(), violation), "its causal slice violates it too"
+        assert replay_causal_cone(bug.broken(), violation), "its causal slice violates it too"
 
 
 @pytest.mark.thorough

@@ -15,7 +15,7 @@ from paxiom.model_check.model.model import Delivery, Faults, Model, ModelError, 
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.paxos.bugs import bugs
 from paxiom.model_check.protocols.paxos.model import paxos
-from support.agreement import stands
+from support.agreement import no_violation
 from support.traces import explanation_of
 
 ZOO = {bug.number: bug for bug in bugs.listed}
@@ -52,7 +52,7 @@ def test_paxos_refines_its_spec(environment: str) -> None:
     bounds = {"nodes": 2, "ballots": 2, **ENVIRONMENTS[environment]}
     result = explore(paxos(refinement=True, **bounds))
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
     assert len(result.examples) == 6
 
@@ -64,7 +64,7 @@ def test_both_explorers_agree() -> None:
     one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert one.verdict is other.verdict
-    assert stands(one)
+    assert no_violation(one)
     assert (one.states, one.transitions) == (other.states, other.transitions)
 
 
@@ -119,7 +119,7 @@ def test_paxos_refines_its_spec_where_the_mutant_fails(number: str) -> None:
     bug = ZOO[number]
     result = explore(bug.model(protocol=bug.original, refinement=True, **bug.found_at))
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
 
 

@@ -16,7 +16,7 @@ from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.formulas import Formula, Function, Relation, Rigid, Sort
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import Action, Spec, action, safety, when
-from support.agreement import stands
+from support.agreement import no_violation
 from support.broken_specs import EagerPaxos, Lock, Member
 from support.command import Run, refused
 
@@ -178,7 +178,7 @@ def test_a_custom_scope_can_be_explored() -> None:
     model = heaps(frozenset({(0, 0), (0, 1), (1, 1)}))
     found = reference.explore(model)
 
-    assert stands(found)
+    assert no_violation(found)
     assert found.states == 4  # nothing seen, either heap, both: the first thing alone is near
     assert model.assumptions[1:] == (
         "Heap: {thing0}, {thing0, thing1}",

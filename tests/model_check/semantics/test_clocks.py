@@ -15,7 +15,7 @@ from paxiom.model_check.model.model import Bound, Delivery, Faults, Model, Model
 from paxiom.model_check.semantics.budgets import Clocks
 from paxiom.model_check.testing.stateful import run
 from paxiom.spec.property import Property, Subject, always, reachable
-from support.agreement import essence, stands
+from support.agreement import no_violation, summary
 from support.explorers import Explore, both_explorers
 
 pytestmark = pytest.mark.thorough
@@ -102,7 +102,7 @@ def test_a_clock_may_gain_twice_the_skew_between_two_moments(explore: Explore, s
 
     result = explore(stopwatches(skew, most))
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
     assert (
         explore(stopwatches(skew, (gains_no_more_than(2 * skew - 1),))).verdict is Verdict.VIOLATED
@@ -114,7 +114,7 @@ def test_a_clock_may_gain_twice_the_skew_between_two_moments(explore: Explore, s
 def test_engine_and_reference_agree(faults: Faults) -> None:
     model = stopwatches(1, (gains(2),), nodes=3, faults=faults)
 
-    assert essence(explore(model, reduce=False)) == essence(reference.explore(model))
+    assert summary(explore(model, reduce=False)) == summary(reference.explore(model))
 
 
 @both_explorers
@@ -139,7 +139,7 @@ def test_the_clock_of_a_node_that_is_down_keeps_ticking(explore: Explore) -> Non
 
     result = explore(model)
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
 
 

@@ -10,7 +10,7 @@ from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.model.model import Model, ModelError, Network, Requests
 from paxiom.model_check.semantics.environment import partial_effects
 from support.agreement import both_hold
-from support.rumours import rumours
+from support.gossip import gossip
 
 N1, N2, N3 = node_ids(3)
 DISK, APPLY = Persist("record"), Apply(1, "entry", 1)
@@ -85,13 +85,13 @@ def test_a_duplicate_timer_or_command_is_one_step() -> None:
 
 
 def test_nothing_arrives_across_a_partition() -> None:
-    model = rumours(2, network=Network(partitioned=((N2, N1),)))
+    model = gossip(2, network=Network(partitioned=((N2, N1),)))
 
-    assert explore(rumours(2)).actions["receive Rumour"]
-    assert "receive Rumour" not in explore(model).actions
+    assert explore(gossip(2)).actions["receive Announce"]
+    assert "receive Announce" not in explore(model).actions
     both_hold(model)
 
 
 def test_a_partition_of_unknown_nodes_is_rejected() -> None:
     with pytest.raises(ModelError, match="partition names unknown nodes: \\[n3\\]"):
-        rumours(2, network=Network(partitioned=((N1, N3),)))
+        gossip(2, network=Network(partitioned=((N1, N3),)))

@@ -20,7 +20,7 @@ from paxiom.model_check.traces.format import InFlightRecord, StepRecord, TraceDo
 from paxiom.model_check.traces.recording import behaviour_document, trace_document
 from paxiom.model_check.traces.story import Story, story
 from support import counting
-from support.cones import by_what_matters
+from support.causal_cone import replay_causal_cone
 from support.random.protocols import random_models
 from support.runs import runs
 from support.traces import as_json, read
@@ -87,7 +87,7 @@ def test_every_step_has_its_messages_and_comes_after_its_causes(
 def test_the_steps_that_matter_violate_the_property_alone(model: Model) -> None:
     violation = explore(model, symmetry=False).violation
     if violation is not None and violation.trace.steps:
-        assert by_what_matters(model, violation) is not None
+        assert replay_causal_cone(model, violation) is not None
 
 
 # --- by hand -----------------------------------------------------------------------------------

@@ -19,7 +19,7 @@ from paxiom.spec.abstract.pbft import Pbft
 from paxiom.spec.abstract.view_change import ViewChange
 from paxiom.spec.logic.structure import Rows, Scope
 from paxiom.spec.logic.system import Spec, System
-from support.agreement import stands
+from support.agreement import no_violation
 from support.broken_specs import without_guard
 
 
@@ -63,7 +63,7 @@ def test_inductive_formulas_hold_in_every_state_of_a_small_scope(
 ) -> None:
     made = explore(spec_model(scope(spec().system)), max_states=300_000)
 
-    assert stands(made)
+    assert no_violation(made)
     assert made.states > 100
 
 

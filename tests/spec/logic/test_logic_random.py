@@ -12,14 +12,14 @@ from paxiom.spec.logic.rewriting import rewritten
 from paxiom.spec.logic.structure import GroundAction
 from paxiom.spec.logic.system import Action
 from paxiom.spec.logic.text import text
-from support.random.logic import Case, cases, falls, holding, rows, terms, truth, updates
+from support.formula_parser import Parser
+from support.random.logic import Case, cases, holding, is_falsified, rows, terms, truth, updates
 from support.random.logic import value as value_of
-from support.reading import Reader
 
 
 @given(cases())
 def test_evaluation_agrees_with_the_definition(case: Case) -> None:
-    assert case.evaluated() == case.judged()
+    assert case.evaluated() == case.expected()
 
 
 @pytest.mark.thorough
@@ -27,15 +27,15 @@ def test_evaluation_agrees_with_the_definition(case: Case) -> None:
 def test_rows_satisfy_the_formula(case: Case) -> None:
     found = case.scope.rows_where(case.parameters, case.formula)(case.state)
 
-    assert sorted(found) == case.judged_everywhere()
+    assert sorted(found) == case.expected_everywhere()
 
 
 @given(cases())
 def test_the_text_of_a_formula_has_its_meaning(case: Case) -> None:
     written = text(case.formula)
-    read = Reader(case.scope.system, written).read(case.parameters)
+    read = Parser(case.scope.system, written).read(case.parameters)
 
-    assert replace(case, formula=read).judged_everywhere() == case.judged_everywhere(), written
+    assert replace(case, formula=read).expected_everywhere() == case.expected_everywhere(), written
 
 
 # --- rewriting ---------------------------------------------------------------------------------
@@ -46,7 +46,7 @@ def weakest_precondition_holds(case: Case, changed: dict[str, Update]) -> bool:
     action = Action((), changed, "change", parameters=case.parameters)
     after = GroundAction(case.scope, action).apply(case.state, case.values)
     before = replace(case, formula=action.after(case.formula))
-    return before.judged() == replace(case, state=after).judged()
+    return before.expected() == replace(case, state=after).expected()
 
 
 @pytest.mark.thorough
@@ -83,7 +83,7 @@ def substitution_holds(case: Case, meant: dict[Sort, Sort]) -> bool:
     numbers = dict(zip(map(id, case.parameters), case.values, strict=True))
     values = tuple(value_of(meant.get(each, each), case.scope, numbers) for each in case.parameters)
     put = replace(case, formula=rewritten(case.formula, terms=meant))
-    return put.judged() == replace(case, values=values).judged()
+    return put.expected() == replace(case, values=values).expected()
 
 
 @st.composite
@@ -135,4 +135,4 @@ def test_capture_would_be_noticed(
 ) -> None:
     monkeypatch.setattr(rewriting, "_Rewriting", broken)
 
-    assert falls(substitutions(), lambda drawn: substitution_holds(*drawn))
+    assert is_falsified(substitutions(), lambda drawn: substitution_holds(*drawn))

@@ -72,15 +72,15 @@ class Case:
         holds = self.scope.compiled(self.formula, self.parameters)
         return bool(holds(self.state, *self.values))
 
-    def judged(self) -> bool:
+    def expected(self) -> bool:
         """Evaluate with the reference semantics."""
         numbers = dict(zip(map(id, self.parameters), self.values, strict=True))
         return truth(self.formula, self.scope, self.state, numbers)
 
-    def judged_everywhere(self) -> list[Row]:
+    def expected_everywhere(self) -> list[Row]:
         """Evaluate with the reference semantics, under every assignment of the parameters."""
         every = self.scope.elements(self.parameters)
-        return [row for row in every if replace(self, values=row).judged()]
+        return [row for row in every if replace(self, values=row).expected()]
 
 
 # --- the definition ----------------------------------------------------------------------------
@@ -226,7 +226,7 @@ def cases(draw: st.DrawFn, most: int = 3, depth: int = 3) -> Case:
 
 
 @st.composite
-def namesakes(draw: st.DrawFn) -> Case:
+def shadowing_cases(draw: st.DrawFn) -> Case:
     """Draw a case in which an inner quantifier shadows the name of an outer variable."""
     case = draw(cases(depth=0))
     sort = draw(st.sampled_from(SORTS))
@@ -296,7 +296,7 @@ def terms(draw: st.DrawFn, system: System, known: Terms, sort: type[Sort], depth
 Drawn = TypeVar("Drawn")
 
 
-def falls(drawing: st.SearchStrategy[Drawn], holds: Callable[[Drawn], bool]) -> bool:
+def is_falsified(drawing: st.SearchStrategy[Drawn], holds: Callable[[Drawn], bool]) -> bool:
     """Return whether random testing finds a counterexample, as it must for a mutant."""
     without_shrinking = settings(
         max_examples=3_000, phases=[Phase.generate], database=None, derandomize=True, deadline=None

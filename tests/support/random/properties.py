@@ -161,7 +161,7 @@ def negated(predicate: Callable[..., bool]) -> Callable[..., bool]:
 
 
 @st.composite
-def properties_of_runs(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[Property, ...]:
+def temporal_properties(draw: st.DrawFn, *, shown: bool, history: bool) -> tuple[Property, ...]:
     """Draw one or two temporal properties over the available observations."""
     limit, phase = draw(st.integers(1, 4)), draw(st.integers(0, PHASES - 1))
     found = [(Subject.NODES, each) for each in of_nodes(limit, phase).items() if shown]

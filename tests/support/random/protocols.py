@@ -39,7 +39,7 @@ from support.random.properties import (
     PHASES,
     TallyMonitor,
     properties,
-    properties_of_runs,
+    temporal_properties,
 )
 
 STEPS_MAX = 5  # per node
@@ -61,7 +61,7 @@ class Event(Enum):
     ASK = "ask"
 
 
-class Whom(Enum):
+class Recipient(Enum):
     """The recipients of a message."""
 
     SOURCE = "source"
@@ -70,7 +70,7 @@ class Whom(Enum):
     FIRST = "first"
 
 
-class What(Enum):
+class EffectKind(Enum):
     """The kinds of effect."""
 
     SEND = "send"
@@ -79,11 +79,11 @@ class What(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Do:
+class EffectSpec:
     """One effect. A message is of one of two kinds, and carries the stored value."""
 
-    what: What
-    whom: Whom
+    what: EffectKind
+    whom: Recipient
     kind: int
 
 
@@ -94,7 +94,7 @@ class Reaction:
     phase: int = 0
     take: bool = False
     remember: bool = False
-    effects: tuple[Do, ...] = ()
+    effects: tuple[EffectSpec, ...] = ()
     idle: bool = False  # a step that changes nothing
     fails: bool = False  # raises
 
@@ -216,35 +216,39 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
     def _effects(self, state: Node, source: NodeId, reaction: Reaction) -> tuple[Effect, ...]:
         effects: list[Effect] = []
         for each in reaction.effects:
-            if each.what is What.SAVE:
+            if each.what is EffectKind.SAVE:
                 effects.append(Persist(state))
-            elif each.what is What.DECIDE:
+            elif each.what is EffectKind.DECIDE:
                 effects.append(Decide(state.kept))
             else:
                 note = Note(each.kind, state.kept)
                 effects += (Send(to, note) for to in self._whom(each.whom, state, source))
         return tuple(effects)
 
-    def _whom(self, whom: Whom, state: Node, source: NodeId) -> tuple[NodeId, ...]:
+    def _whom(self, whom: Recipient, state: Node, source: NodeId) -> tuple[NodeId, ...]:
         match whom:
-            case Whom.SOURCE:
+            case Recipient.SOURCE:
                 return (source,)
-            case Whom.SELF:
+            case Recipient.SELF:
                 return (state.id,)
-            case Whom.OTHERS:
+            case Recipient.OTHERS:
                 return self.others(state.id)
-            case Whom.FIRST:
+            case Recipient.FIRST:
                 return self.nodes[:1]
 
 
 # --- strategies --------------------------------------------------------------------------------
 
 
-def reactions(whom: tuple[Whom, ...], *, starting: bool = False) -> st.SearchStrategy[Reaction]:
+def reactions(
+    whom: tuple[Recipient, ...], *, starting: bool = False
+) -> st.SearchStrategy[Reaction]:
     """Draw a reaction with the given recipients; a ``starting`` one stays within bounds."""
     do = st.builds(
-        Do,
-        what=st.sampled_from([What.SEND, What.SEND, What.SEND, What.SAVE, What.DECIDE]),
+        EffectSpec,
+        what=st.sampled_from(
+            [EffectKind.SEND, EffectKind.SEND, EffectKind.SEND, EffectKind.SAVE, EffectKind.DECIDE]
+        ),
         whom=st.sampled_from(whom),
         kind=st.integers(0, 1),
     )
@@ -261,7 +265,7 @@ def reactions(whom: tuple[Whom, ...], *, starting: bool = False) -> st.SearchStr
     return st.integers(0, 11).flatmap(lambda number: odd if number == 0 else acting)
 
 
-def tables(whom: tuple[Whom, ...]) -> st.SearchStrategy[Table]:
+def tables(whom: tuple[Recipient, ...]) -> st.SearchStrategy[Table]:
     """Draw a table: reactions to some events, with exceptions."""
     event = st.sampled_from(Event)
     case = st.tuples(event, st.integers(0, PHASES - 1), st.booleans())
@@ -275,13 +279,18 @@ def protocols(
     draw: st.DrawFn, *, nodes: tuple[NodeId, ...], alike: bool, values_alike: bool
 ) -> TableProtocol:
     """Draw a protocol; symmetric nodes do not single out the first."""
-    whom = [Whom.SOURCE, Whom.SELF, Whom.OTHERS, *([] if alike else [Whom.FIRST])]
+    whom = [
+        Recipient.SOURCE,
+        Recipient.SELF,
+        Recipient.OTHERS,
+        *([] if alike else [Recipient.FIRST]),
+    ]
     count = 1 if alike or draw(st.booleans()) else len(nodes)
     return TableProtocol(
         nodes=nodes,
         tables=tuple(draw(tables(tuple(whom))) for _ in range(count)),
         starts=tuple(
-            draw(reactions((Whom.SELF, Whom.OTHERS), starting=True)) for _ in range(count)
+            draw(reactions((Recipient.SELF, Recipient.OTHERS), starting=True)) for _ in range(count)
         ),
         steps=1,
         partial=not values_alike and draw(st.booleans()),
@@ -327,7 +336,7 @@ def bounds() -> st.SearchStrategy[tuple[Bound, ...]]:
 
 
 @st.composite
-def models_with_loops(draw: st.DrawFn) -> Model:
+def models_with_cycles(draw: st.DrawFn) -> Model:
     """Draw a model with temporal properties and possibly infinite behaviours."""
     model = draw(random_models(small=False))
     assert isinstance(model.protocol, TableProtocol)
@@ -335,7 +344,7 @@ def models_with_loops(draw: st.DrawFn) -> Model:
     shown, history = model.observe is not show_nothing, not isinstance(model.monitor, NoMonitor)
     assume(shown or history)
     capacity = None if model.faults.byzantine else draw(st.sampled_from([None, None, 1, 2]))
-    asked = draw(properties_of_runs(shown=shown, history=history))
+    asked = draw(temporal_properties(shown=shown, history=history))
     model = replace(
         model,
         properties=(),

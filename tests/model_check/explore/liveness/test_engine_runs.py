@@ -17,9 +17,9 @@ from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, always_eventually, stays_reachable
-from support.agreement import essence, exhausted
+from support.agreement import exhausted, summary
 from support.liveness import CASES, graph_of, is_fair_violation, random_graph
-from support.random.protocols import models_with_loops
+from support.random.protocols import models_with_cycles
 from support.state_graphs import labels_of, state_graph_of
 
 
@@ -71,13 +71,13 @@ def test_random_graphs(seed: int, count: int) -> None:
 
 
 @pytest.mark.thorough
-@given(models_with_loops())
+@given(models_with_cycles())
 def test_engine_and_reference_agree(model: Model) -> None:
     """Verdicts and pending counts agree; each lasso is fair and violates its property."""
     oracle = reference.explore(model)
     assume(exhausted(oracle))
     result = explore(model)
-    ours, theirs = essence(result), essence(oracle)
+    ours, theirs = summary(result), summary(oracle)
     if oracle.violation and oracle.violation.trace.cycle_start is not None:
         del ours["length"], theirs["length"]  # each may pick a different lasso
 

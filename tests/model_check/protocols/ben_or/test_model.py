@@ -7,7 +7,7 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.ben_or.model import ben_or
-from support.agreement import essence
+from support.agreement import summary
 from support.mutants import assert_holds
 
 
@@ -19,7 +19,7 @@ def test_it_holds_with_a_crash_stop() -> None:
 def test_engine_and_reference_agree() -> None:
     model = ben_or(nodes=2)
 
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
         reference.explore(model)
     )
 

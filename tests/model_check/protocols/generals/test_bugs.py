@@ -6,7 +6,7 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.generals.bugs import bugs
 from paxiom.model_check.protocols.generals.model import generals
-from support.agreement import essence
+from support.agreement import summary
 
 
 def test_every_rule_has_a_mutant() -> None:
@@ -16,6 +16,6 @@ def test_every_rule_has_a_mutant() -> None:
 def test_engine_and_reference_agree() -> None:
     model = generals(nodes=3)
 
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
         reference.explore(model)
     )

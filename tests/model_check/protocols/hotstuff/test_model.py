@@ -8,7 +8,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Faults, Model, ModelError
 from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained, hotstuff_two_phase
 from paxiom.model_check.protocols.hotstuff.model import hotstuff
-from support.agreement import essence
+from support.agreement import summary
 from support.mutants import assert_holds
 
 
@@ -30,7 +30,7 @@ def test_engine_and_reference_agree(model: Model, states: int) -> None:
 
     assert result.verdict is Verdict.HOLDS
     assert result.states == states
-    assert essence(result) == essence(reference.explore(model))
+    assert summary(result) == summary(reference.explore(model))
 
 
 @pytest.mark.thorough

@@ -10,7 +10,7 @@ from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 from paxiom.model_check.protocols.multi_paxos.lease_bugs import PromisesDespiteGrant
 from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import run
-from support.agreement import both_hold, essence, holds
+from support.agreement import both_hold, holds, summary
 from support.faults import NONE_OR_ONE
 
 ONE_WAITS = Network(delivery=Delivery.DUPLICATING, lossy=True, capacity=1)
@@ -29,7 +29,7 @@ def test_engine_and_reference_agree(delivery: Delivery, faults: Faults) -> None:
 def test_engine_and_reference_agree_on_two_leaders() -> None:
     model = multi_paxos_lease(nodes=2)
 
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
         reference.explore(model)
     )
 

@@ -9,7 +9,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
-from support.agreement import stands
+from support.agreement import no_violation
 from support.traces import explanation_of
 
 REFINES = "refines FlexibleMultiPaxos"
@@ -32,7 +32,7 @@ def test_multi_paxos_refines_its_spec(bounds: dict[str, Any]) -> None:
     """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(multi_paxos(refinement=True, **bounds))
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
     assert len(result.examples) == 6
 
@@ -43,7 +43,7 @@ def test_both_explorers_agree() -> None:
     one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert one.verdict is other.verdict
-    assert stands(one)
+    assert no_violation(one)
     assert (one.states, one.transitions) == (other.states, other.transitions)
 
 

@@ -13,7 +13,7 @@ from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.pbft.bugs import bugs
 from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.refinement.refinement import NoInstanceError
-from support.agreement import stands
+from support.agreement import no_violation
 from support.traces import explanation_of
 
 ZOO = {bug.number: bug for bug in bugs.listed}
@@ -26,7 +26,7 @@ def test_pbft_refines_its_spec_in_one_view(byzantine_node: int) -> None:
     """With one view, the relation ``left`` stays empty."""
     result = explore(pbft(views=1, byzantine_node=byzantine_node, refinement=True))
 
-    assert stands(result)
+    assert no_violation(result)
     assert [name for name, seen in result.examples.items() if not seen] == ["some left"]
 
 
@@ -45,7 +45,7 @@ def test_pbft_refines_its_spec_in_two_views(bounds: dict[str, Any]) -> None:
     """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(pbft(refinement=True, **bounds))
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
     assert len(result.examples) == 4
 
@@ -55,7 +55,7 @@ def test_both_explorers_agree() -> None:
     model = pbft(views=1, requests=1, refinement=True)
     one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
-    assert stands(one)
+    assert no_violation(one)
     assert one.verdict is other.verdict
     assert (one.states, one.transitions) == (other.states, other.transitions)
 

@@ -9,7 +9,7 @@ from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.elections import HalfIsEnough
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.zoo import SURVIVORS
-from support.agreement import stands
+from support.agreement import no_violation
 from support.kill_table import RAFT
 from support.mutants import each
 
@@ -56,4 +56,4 @@ def test_half_of_an_even_cluster_elects_two_leaders(nodes: int, length: int) -> 
 
 @pytest.mark.thorough
 def test_half_of_an_odd_cluster_rounded_up_is_a_majority() -> None:
-    assert stands(explore(raft(protocol=HalfIsEnough, terms=2, max_log=1)))
+    assert no_violation(explore(raft(protocol=HalfIsEnough, terms=2, max_log=1)))

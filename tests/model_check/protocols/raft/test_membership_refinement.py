@@ -8,7 +8,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.raft.bugs.membership import bugs
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
-from support.agreement import stands
+from support.agreement import no_violation
 from support.traces import explanation_of
 
 ZOO = {bug.number: bug for bug in bugs.listed}
@@ -34,7 +34,7 @@ def test_raft_refines_its_spec_while_members_change(bounds: dict[str, Any]) -> N
     """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(raft_membership(refinement=True, **bounds))
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
 
 

@@ -13,7 +13,7 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.model import Delivery, Faults, Network
 from paxiom.model_check.protocols.raft.model import raft
-from support.agreement import essence, exhausted, holds
+from support.agreement import exhausted, holds, summary
 from support.faults import NONE_OR_ONE
 
 ANY = Delivery.DUPLICATING
@@ -36,7 +36,7 @@ def test_engine_and_reference_agree(network: Network, faults: Faults) -> None:
     oracle = reference.explore(model, max_states=50_000)
 
     assert exhausted(oracle)
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
 
 
 @pytest.mark.thorough
@@ -53,7 +53,7 @@ def test_engine_and_reference_agree_on_more(bounds: dict[str, object]) -> None:
     """Three servers; client requests; two commands."""
     model = raft(**bounds)  # type: ignore[arg-type]
 
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(
         reference.explore(model)
     )
 

@@ -12,7 +12,7 @@ from paxiom.model_check.model.model import ModelError
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.pre_vote import LIVENESS, bugs
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
-from support.agreement import both_hold, stands
+from support.agreement import both_hold, no_violation
 from support.mutants import (
     assert_holds,
     each,
@@ -53,7 +53,7 @@ def test_one_broken_link_prevents_a_stable_leader_in_plain_raft() -> None:
 
     assert plain.violation
     assert plain.violation.name == "one leader stays"
-    assert stands(whole)
+    assert no_violation(whole)
 
 
 @pytest.mark.thorough

@@ -11,7 +11,7 @@ from paxiom.model_check.protocols.raft.bugs import leases as leases_bugs
 from paxiom.model_check.protocols.raft.bugs import reads as reads_bugs
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
-from support.agreement import both_hold, stands
+from support.agreement import both_hold, no_violation
 from support.mutants import assert_holds, explore
 
 BUGS = [*reads_bugs.bugs.listed, *leases_bugs.bugs.listed]
@@ -30,7 +30,7 @@ BUGS = [*reads_bugs.bugs.listed, *leases_bugs.bugs.listed]
     ids=["clocks", "a crash", "transfers"],
 )
 def test_reads_under_leases_are_linearizable(model: Model) -> None:
-    assert stands(explore(model))
+    assert no_violation(explore(model))
 
 
 def test_every_rule_has_a_mutant() -> None:

@@ -11,7 +11,7 @@ from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.elections import bugs as elections
 from paxiom.model_check.protocols.raft.bugs.logs import bugs as logs
 from paxiom.model_check.protocols.raft.model import raft
-from support.agreement import stands
+from support.agreement import no_violation
 from support.traces import explanation_of
 
 ZOO = {bug.number: bug for bug in (*elections.listed, *logs.listed)}
@@ -35,7 +35,7 @@ def test_raft_refines_its_spec(bounds: dict[str, Any]) -> None:
     """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(raft(refinement=True, **bounds))
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
     assert len(result.examples) == 11
 
@@ -46,7 +46,7 @@ def test_both_explorers_agree() -> None:
     one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert one.verdict is other.verdict
-    assert stands(one)
+    assert no_violation(one)
     assert (one.states, one.transitions) == (other.states, other.transitions)
 
 
@@ -115,4 +115,4 @@ def test_a_step_without_an_action_is_reported(number: str) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("number", UNSEEN)
 def test_a_refinement_misses_bugs_in_state_that_the_spec_does_not_have(number: str) -> None:
-    assert stands(explore(refining(ZOO[number])))
+    assert no_violation(explore(refining(ZOO[number])))

@@ -10,7 +10,7 @@ from paxiom.model_check.model.model import Delivery, Faults, Model, ModelError, 
 from paxiom.model_check.protocols.vr.model import vr
 from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import run
-from support.agreement import both_hold, essence, exhausted, holds
+from support.agreement import both_hold, exhausted, holds, summary
 from support.faults import NONE_OR_ONE
 
 NETWORKS = [
@@ -29,7 +29,7 @@ def test_engine_and_reference_agree(network: Network, faults: Faults) -> None:
     oracle = reference.explore(model, max_states=50_000)
 
     assert exhausted(oracle)
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
 
 
 @pytest.mark.thorough

@@ -7,7 +7,7 @@ from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.zab.bugs import ONE_ELECTION, FollowsAnyLeader, bugs
 from paxiom.model_check.protocols.zab.model import zab
-from support.agreement import stands
+from support.agreement import no_violation
 
 
 class AcceptsFromThePast(Zab):
@@ -34,8 +34,8 @@ def test_following_one_leader_or_checking_the_epoch_is_enough() -> None:
     past = explore(zab(protocol=AcceptsFromThePast, **ONE_ELECTION))
     correct = explore(zab(**ONE_ELECTION))
 
-    assert stands(past)
-    assert stands(correct)
+    assert no_violation(past)
+    assert no_violation(correct)
     assert (past.states, past.transitions) == (correct.states, correct.transitions)
     assert neither is not None
     assert (neither.name, len(neither.trace)) == ("leader completeness", 17)

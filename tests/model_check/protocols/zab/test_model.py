@@ -12,7 +12,7 @@ from paxiom.model_check.protocols.zab.bugs import DeliversPending
 from paxiom.model_check.protocols.zab.model import zab
 from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import Violated, run
-from support.agreement import both_hold, essence, exhausted, holds
+from support.agreement import both_hold, exhausted, holds, summary
 from support.faults import NONE_OR_ONE
 
 
@@ -25,7 +25,7 @@ def test_engine_and_reference_agree(nodes: int, faults: Faults) -> None:
     oracle = reference.explore(model, max_states=50_000)
 
     assert exhausted(oracle)
-    assert essence(explore(model, symmetry=False, reduce=False)) == essence(oracle)
+    assert summary(explore(model, symmetry=False, reduce=False)) == summary(oracle)
 
 
 @pytest.mark.thorough

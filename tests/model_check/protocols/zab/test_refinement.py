@@ -11,7 +11,7 @@ from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.zab.bugs import bugs
 from paxiom.model_check.protocols.zab.model import zab
 from paxiom.model_check.protocols.zoo import bug
-from support.agreement import stands
+from support.agreement import no_violation
 from support.traces import explanation_of
 
 CRASH = Faults(crashes=1)
@@ -35,7 +35,7 @@ def test_zab_refines_its_spec(bounds: dict[str, Any]) -> None:
     """Every step maps to actions of the spec or stutters, and every relation is populated."""
     result = explore(zab(refinement=True, **bounds))
 
-    assert stands(result)
+    assert no_violation(result)
     assert all(result.examples.values())
     assert len(result.examples) == 9
 
@@ -46,7 +46,7 @@ def test_both_explorers_agree() -> None:
     one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert one.verdict is other.verdict
-    assert stands(one)
+    assert no_violation(one)
     assert (one.states, one.transitions) == (other.states, other.transitions)
 
 
@@ -105,7 +105,7 @@ def test_the_spec_allows_to_broadcast_at_once() -> None:
 
     model = found.model(protocol=found.protocol, refinement=True, **found.found_at)
 
-    assert stands(explore(model))
+    assert no_violation(explore(model))
 
 
 @pytest.mark.thorough
@@ -115,7 +115,7 @@ def test_a_surviving_mutant_refines_the_spec(survivor: Bug) -> None:
         survivor.model(protocol=survivor.protocol, refinement=True, **survivor.found_at)
     )
 
-    assert stands(result)
+    assert no_violation(result)
 
 
 def test_every_mutant_is_covered() -> None:

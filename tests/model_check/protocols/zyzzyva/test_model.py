@@ -3,13 +3,13 @@
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.zyzzyva.model import zyzzyva
-from support.agreement import essence, stands
+from support.agreement import no_violation, summary
 
 
 def test_one_view_with_any_of_three_nodes_faulty() -> None:
     model = zyzzyva(nodes=3, views=1)
     result = explore(model, symmetry=False, reduce=False)
 
-    assert stands(result)
+    assert no_violation(result)
     assert (result.states, result.transitions) == (870, 3_769)
-    assert essence(result) == essence(reference.explore(model))
+    assert summary(result) == summary(reference.explore(model))

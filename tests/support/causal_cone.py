@@ -8,7 +8,7 @@ from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.traces.story import story
 
 
-def by_what_matters(model: Model, violation: Violation) -> Violation | None:
+def replay_causal_cone(model: Model, violation: Violation) -> Violation | None:
     """Replay only the steps in the causal cone; the last must violate the same property.
 
     The model's bounds are lifted, because some traces stay within the network's capacity only by

@@ -24,7 +24,7 @@ from paxiom.spec.logic.system import System
 TOKEN = re.compile(r"\s*(\w+'*|[^\s\w])")
 
 
-class Reader:
+class Parser:
     """Parses one formula. A name refers to its innermost binding, or else to a symbol."""
 
     def __init__(self, system: System, source: str) -> None:

@@ -13,7 +13,7 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 
 
-class Threads(Communicator):
+class ThreadCommunicator(Communicator):
     """A communicator that exchanges items through a shared table."""
 
     def __init__(self, rank: int, table: list[Sequence[Any]], barrier: Barrier) -> None:
@@ -28,13 +28,13 @@ class Threads(Communicator):
         return taken
 
 
-def explore_in_parts(model: Model, parts: int, **how: Any) -> list[Result]:
+def explore_partitioned(model: Model, parts: int, **how: Any) -> list[Result]:
     """Return each partition's result; an option may be a list with a value per partition."""
     table: list[Sequence[Any]] = [[]] * parts
     barrier = Barrier(parts)
 
     def explore_part(rank: int) -> Result:
-        communicator = Threads(rank, table, barrier)
+        communicator = ThreadCommunicator(rank, table, barrier)
         own = {name: each[rank] if isinstance(each, list) else each for name, each in how.items()}
         try:
             return explore(model, workers=1, communicator=communicator, **own)

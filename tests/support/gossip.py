@@ -18,63 +18,65 @@ NO_FAULTS = Faults()
 
 
 @dataclass(frozen=True, slots=True)
-class Gossip:
+class GossipState:
     """A node's value, the peers it has sent it to, and the values received from each."""
 
     id: NodeId
     value: Value | None = None
-    told: frozenset[NodeId] = frozenset()
+    sent: frozenset[NodeId] = frozenset()
     heard: frozenset[tuple[NodeId, Value]] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
-class Rumour:
+class Announce:
     """A message with the sender's value."""
 
     value: Value
 
 
 @dataclass(frozen=True, slots=True)
-class Tell:
+class SendTo:
     """The timer that sends the value to ``peer``."""
 
     peer: NodeId
 
 
 @dataclass(frozen=True, slots=True)
-class Rumours(Protocol[Gossip, Rumour]):
+class Gossip(Protocol[GossipState, Announce]):
     """Nodes that send each other their values."""
 
     nodes: tuple[NodeId, ...]
 
-    def start(self, node: NodeId) -> Step[Gossip]:
+    def start(self, node: NodeId) -> Step[GossipState]:
         """Start without a value."""
-        return Step(Gossip(node))
+        return Step(GossipState(node))
 
-    def recover(self, node: NodeId, record: Hashable) -> Step[Gossip]:
+    def recover(self, node: NodeId, record: Hashable) -> Step[GossipState]:
         """Remember the requested value."""
-        return Step(Gossip(node, record if isinstance(record, Value) else None))
+        return Step(GossipState(node, record if isinstance(record, Value) else None))
 
-    def request(self, state: Gossip, command: Hashable) -> Step[Gossip] | None:
+    def request(self, state: GossipState, command: Hashable) -> Step[GossipState] | None:
         """Adopt the first value requested."""
         if state.value is not None or not isinstance(command, Value):
             return None
         return Step(replace(state, value=command), (Persist(command),))
 
-    def timers(self, state: Gossip) -> Iterable[Tell]:
+    def timers(self, state: GossipState) -> Iterable[SendTo]:
         """Enable a timer for each peer that has not been sent the value."""
         if state.value is None:
             return frozenset()
-        return frozenset(map(Tell, set(self.nodes) - state.told - {state.id}))
+        return frozenset(map(SendTo, set(self.nodes) - state.sent - {state.id}))
 
-    def fire(self, state: Gossip, timer: Hashable) -> Step[Gossip]:
+    def fire(self, state: GossipState, timer: Hashable) -> Step[GossipState]:
         """Send the value to one peer."""
-        assert isinstance(timer, Tell)
+        assert isinstance(timer, SendTo)
         assert state.value is not None
-        told = replace(state, told=state.told | {timer.peer})
-        return Step(told, (Persist(state.value), Send(timer.peer, Rumour(state.value))))
+        sent = replace(state, sent=state.sent | {timer.peer})
+        return Step(sent, (Persist(state.value), Send(timer.peer, Announce(state.value))))
 
-    def receive(self, state: Gossip, source: NodeId, message: Rumour) -> Step[Gossip] | None:
+    def receive(
+        self, state: GossipState, source: NodeId, message: Announce
+    ) -> Step[GossipState] | None:
         """Record the sender's value; decide once all peers have sent this node's value."""
         if state.value is None:
             return None
@@ -83,17 +85,17 @@ class Rumours(Protocol[Gossip, Rumour]):
         return Step(replace(state, heard=heard), (Decide(state.value),) if unanimous else ())
 
 
-def rumours(
+def gossip(
     nodes: int = 2,
     *,
-    protocol: type[Rumours] = Rumours,
+    protocol: type[Gossip] = Gossip,
     network: Network = RELIABLE,
     faults: Faults = NO_FAULTS,
 ) -> Model:
     """Each node gets a request for one of two values; nodes and values are interchangeable."""
     names = node_ids(nodes)
     return Model(
-        name="rumours",
+        name="gossip",
         protocol=protocol(names),
         properties=(agreement, validity, some_decision),
         network=network,

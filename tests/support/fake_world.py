@@ -9,15 +9,15 @@ from paxiom.impl.runtime.ports import Done
 
 
 @dataclass
-class StillWorld:
+class FakeWorld:
     """A clock, disk and network that advance only on request; ``outputs`` records sends."""
 
     time: float = 0
     calls: list[tuple[float, Callable[[], object]]] = field(default_factory=list)
     content: bytes = b""
     writes: list[tuple[bytes, Done]] = field(default_factory=list)
-    told: list[Any] = field(default_factory=list)
-    room: bool = True
+    outputs: list[Any] = field(default_factory=list)
+    has_free_space: bool = True
 
     def now(self) -> float:
         return self.time
@@ -29,13 +29,13 @@ class StillWorld:
         self.calls.append((when, action))
 
     def send(self, to: NodeId, message: Hashable) -> None:
-        self.told.append((to, message))
+        self.outputs.append((to, message))
 
     def read(self) -> bytes:
         return self.content
 
     def has_space(self) -> bool:
-        return self.room
+        return self.has_free_space
 
     def append(self, content: bytes, done: Done) -> None:
         self.replace(self.content + content, done)
@@ -61,8 +61,8 @@ class StillWorld:
             first[1]()  # the callback may advance the clock
         self.time = max(self.time, end)
 
-    def tell(self) -> list[Any]:
+    def take_outputs(self) -> list[Any]:
         """Return and clear the recorded outputs."""
-        told = self.told.copy()
-        self.told.clear()
-        return told
+        outputs = self.outputs.copy()
+        self.outputs.clear()
+        return outputs
