@@ -10,7 +10,7 @@ from msgspec import Struct, field
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, no_return
 from paxiom.model_check.analyses.record import ResultRecord, record_of
-from paxiom.model_check.analyses.replay import ReplayComparison, with_the_rule
+from paxiom.model_check.analyses.replay import ReplayComparison, replay_on_correct_protocol
 from paxiom.model_check.analyses.rules import name_of
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import Json, to_json
@@ -18,7 +18,7 @@ from paxiom.model_check.model.options import options_of
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.files import BUG_FORMAT
-from paxiom.model_check.traces.format import VERSION, own_version
+from paxiom.model_check.traces.format import VERSION, paxiom_version
 
 Options = dict[str, Json]
 
@@ -63,7 +63,7 @@ class Document(Struct, frozen=True, kw_only=True):
 
     format: str = BUG_FORMAT
     version: int = VERSION
-    paxiom: str = field(default_factory=own_version)
+    paxiom: str = field(default_factory=paxiom_version)
 
 
 class ZooRecord(Document, frozen=True, kw_only=True):
@@ -128,21 +128,21 @@ class BugSearch:
     @cached_property
     def record(self) -> ResultRecord:
         """The result with its trace."""
-        return record_of(self.bug.broken(), self.result)
+        return record_of(self.bug.mutant_model(), self.result)
 
     @cached_property
-    def second(self) -> ReplayComparison:
+    def comparison(self) -> ReplayComparison:
         """The same schedule with the rule in place."""
         assert self.record.trace is not None
-        return with_the_rule(self.bug, self.record.trace)
+        return replay_on_correct_protocol(self.bug, self.record.trace)
 
     @cached_property
-    def late(self) -> PointOfNoReturn | None:
+    def point_of_no_return(self) -> PointOfNoReturn | None:
         """The step after which the violation is unavoidable; None for a temporal property."""
         assert self.result.violation is not None
         if self.result.liveness:
             return None
-        return no_return(self.bug.broken(), self.result.violation)
+        return no_return(self.bug.mutant_model(), self.result.violation)
 
     @property
     def difference(self) -> str:

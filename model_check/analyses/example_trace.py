@@ -10,7 +10,7 @@ from paxiom.model_check.semantics.global_state import (
     satisfied,
     state_at_gst,
 )
-from paxiom.model_check.semantics.trace import Trace, retaken
+from paxiom.model_check.semantics.trace import Trace, replay_steps
 from paxiom.spec.property import Kind
 
 
@@ -28,17 +28,17 @@ class ExampleTrace:
 
 def example_trace(model: Model) -> ExampleTrace:
     """Extend a trace to the nearest example of each property; those after GST come last."""
-    first = _continued(replace(model, after_gst=None), Trace(initial_state(model), ()))
+    first = _extend_to_examples(replace(model, after_gst=None), Trace(initial_state(model), ()))
     if not model.after_gst:
         return first
     end = first.trace.end
-    then = _continued(model.after_gst, Trace(state_at_gst(model, end), ()))
-    steps = retaken(model.reconnected, reconnected(model, end), then.trace.steps)
+    then = _extend_to_examples(model.after_gst, Trace(state_at_gst(model, end), ()))
+    steps = replay_steps(model.reconnected, reconnected(model, end), then.trace.steps)
     trace = replace(first.trace, steps=(*first.trace.steps, *steps), gst=len(first.trace))
     return ExampleTrace(trace, first.missed | then.missed)
 
 
-def _continued(model: Model, trace: Trace) -> ExampleTrace:
+def _extend_to_examples(model: Model, trace: Trace) -> ExampleTrace:
     missed = dict[str, str | None]()
     for prop in model.properties:
         if prop.kind is Kind.REACHABLE and not satisfied(model, trace.end, prop):

@@ -33,7 +33,7 @@ class ShrinkError(UserError):
 
 
 @dataclass(frozen=True, slots=True)
-class Tried:
+class Attempt:
     """A value of an axis, and the verdict there; None if there is no such model."""
 
     value: object
@@ -51,14 +51,14 @@ class Family:
 
 
 @dataclass
-class Shrinking:
+class Shrinker:
     """The search for smaller bounds; ``search`` explores one model."""
 
     family: Family
     search: Callable[[Model], Result]
     violation: Violation
     axes: tuple[str, ...] = AXES
-    tried: dict[str, list[Tried]] = field(default_factory=dict)
+    tried: dict[str, list[Attempt]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.values = dict(self.family.values)
@@ -85,7 +85,7 @@ class Shrinking:
             self.violation, self.is_shortest = found.violation, True
 
     @property
-    def is_smallest(self) -> bool:
+    def is_minimal(self) -> bool:
         """Whether the result is minimal: lowering any single axis removes the violation."""
         tried = (each for values in self.tried.values() for each in values)
         return all(each.verdict in (Verdict.HOLDS, None) for each in tried)
@@ -109,7 +109,7 @@ class Shrinking:
 
     def _lower(self, axis: Option, *, searching: bool) -> bool:
         """Lower an axis to the smallest value that reproduces the violation, if there is one."""
-        tried: list[Tried] = []
+        tried: list[Attempt] = []
         for value in smaller(axis, self.values[axis], self.violation.trace):
             found = self._try({**self.values, axis: value}, value, searching=searching)
             tried.append(found)
@@ -120,33 +120,33 @@ class Shrinking:
         self.tried[axis.name] = tried
         return False
 
-    def _try(self, values: Values, value: object, *, searching: bool) -> Tried:
+    def _try(self, values: Values, value: object, *, searching: bool) -> Attempt:
         """Check whether the property is violated with the given option values."""
         try:
             model = self._model(values)
         except (UserError, ValueError) as error:
-            return Tried(value, None, str(error))
+            return Attempt(value, None, str(error))
         again = rerun(model, steps_of(self.violation.trace), self.violation.name).violation
         if again and again.name == self.violation.name:
             self.violation = again
-            return Tried(value, Verdict.VIOLATED)
+            return Attempt(value, Verdict.VIOLATED)
         if not searching:
-            return Tried(value, Verdict.INCOMPLETE)
+            return Attempt(value, Verdict.INCOMPLETE)
         try:
             result = self.search(model)
         except UserError as error:  # such as bounds within which there is nothing to observe
-            return Tried(value, None, str(error))
+            return Attempt(value, None, str(error))
         if result.verdict is Verdict.HOLDS:
-            return Tried(value, Verdict.HOLDS, f"{result.states:,} visited")
+            return Attempt(value, Verdict.HOLDS, f"{result.states:,} visited")
         if result.violation and result.violation.name == self.violation.name:
             self.violation = result.violation
-            return Tried(value, Verdict.VIOLATED)
+            return Attempt(value, Verdict.VIOLATED)
         why = (
             "a trace leaves the bounds"
             if result.verdict is Verdict.INCONCLUSIVE
             else "a handler raises"
         )
-        return Tried(value, Verdict.INCOMPLETE, result.stopped or why)
+        return Attempt(value, Verdict.INCOMPLETE, result.stopped or why)
 
     def _model(self, values: Values) -> Model:
         """Return the model with only the violated property."""

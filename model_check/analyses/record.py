@@ -8,7 +8,7 @@ from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.traces.files import RESULT_FORMAT
-from paxiom.model_check.traces.format import VERSION, ModelSummary, TraceDocument, own_version
+from paxiom.model_check.traces.format import VERSION, ModelSummary, TraceDocument, paxiom_version
 from paxiom.model_check.traces.recording import (
     behaviour_document,
     inconclusive_document,
@@ -71,7 +71,7 @@ class ResultRecord(SearchCounts, frozen=True, kw_only=True):
 
     format: str = RESULT_FORMAT
     version: int = VERSION
-    paxiom: str = field(default_factory=own_version)
+    paxiom: str = field(default_factory=paxiom_version)
     model: ModelSummary
     verdict: Verdict
     stopped: str | None

@@ -25,7 +25,7 @@ class ReplayComparison:
     Attributes:
         document: The replayed trace.
         taken: The numbers of its steps in the recorded trace.
-        departs_at: The first recorded step whose outcome differs; 0 if the initial states differ,
+        diverges_at: The first recorded step whose outcome differs; 0 if the initial states differ,
             and None if nothing does.
         instead: The step taken in its place; None if it is disabled or the node ignores it.
         changed: If all steps agree, why they no longer form a fair lasso.
@@ -33,7 +33,7 @@ class ReplayComparison:
 
     document: TraceDocument
     taken: tuple[int, ...]
-    departs_at: int | None
+    diverges_at: int | None
     instead: StepRecord | None = None
     changed: str | None = None
 
@@ -137,6 +137,6 @@ def compare_replay(model: Model, recorded: TraceDocument) -> ReplayComparison:
     return compared(free, recorded, replayed(free, recorded, exactly=False))
 
 
-def with_the_rule(bug: Bug, recorded: TraceDocument) -> ReplayComparison:
+def replay_on_correct_protocol(bug: Bug, recorded: TraceDocument) -> ReplayComparison:
     """Replay a mutant's counterexample on the correct protocol."""
-    return compare_replay(bug.correct(), recorded)
+    return compare_replay(bug.correct_model(), recorded)

@@ -70,7 +70,7 @@ class Rule:
         )
 
     @property
-    def without_it(self) -> tuple[Bug, ...]:
+    def related_bugs(self) -> tuple[Bug, ...]:
         """The mutants of this rule or, if it has none, of the rules that it calls."""
         if self.bugs:
             return self.bugs
@@ -176,7 +176,7 @@ def _hint(name: str, known: dict[str, AnyProtocol]) -> str:
     return f"paxiom why PROTOCOL lists those of one: {', '.join(known)}"
 
 
-def with_the_rules(model: Model) -> Model:
+def without_overrides(model: Model) -> Model:
     """Return ``model`` with its protocol replaced by the base class, undoing the overrides."""
     kind = type(changed_part(model.protocol))
     original = kind.__mro__[1]

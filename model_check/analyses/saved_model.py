@@ -60,7 +60,7 @@ def model_of(origin: Origin | None, args: Sequence[str] = ()) -> Iterator[Model]
     If both name the same model, the recorded options apply as well.
     """
     if bug := _bug_to_repeat(origin, args):
-        yield bug.broken()
+        yield bug.mutant_model()
     else:
         with search.load_model(*_target_and_options(origin, args)) as model:
             yield model

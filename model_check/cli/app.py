@@ -11,7 +11,7 @@ from paxiom.model_check.cli.exit_codes import INTERRUPTED, SUCCESS, USAGE
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.options import UnknownOptionError, suggestion
-from paxiom.model_check.traces.format import own_version
+from paxiom.model_check.traces.format import paxiom_version
 from paxiom.model_check.view.reports.github import usage_error
 
 COMMANDS = {  # by heading
@@ -73,7 +73,7 @@ app = App(
     "70 a bug in paxiom.",
     group_parameters=OWN_OPTIONS,
     help_flags=HELP,
-    version=lambda: f"paxiom {own_version()}",
+    version=lambda: f"paxiom {paxiom_version()}",
     default_parameter=Parameter(
         negative=(), show_default=lambda value: getattr(value, "value", value) or None
     ),

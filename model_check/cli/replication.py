@@ -69,7 +69,7 @@ def find_mutant(name: str, protocol: str) -> tuple[str, type]:
 
     if "." in name:
         _, rule = rules.find(name)
-        bugs = [bug for bug in rule.without_it if not bug.wrong]
+        bugs = [bug for bug in rule.related_bugs if not bug.wrong]
     else:
         bugs = [zoo.bug(name)]
         rule = rules.rule_of(bugs[0])

@@ -7,7 +7,7 @@ from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.global_state import GlobalState, reconnected
-from paxiom.model_check.semantics.trace import Trace, retaken
+from paxiom.model_check.semantics.trace import Trace, replay_steps
 
 WORST_FIRST = (
     Verdict.VIOLATED,
@@ -45,7 +45,7 @@ def continued(
     def with_prefix(suffix: Trace) -> Trace:
         """Prepend the steps before GST to a trace of the second search."""
         prefix = trace_to(suffix.initial)
-        steps = retaken(model.reconnected, reconnected(model, prefix.end), suffix.steps)
+        steps = replay_steps(model.reconnected, reconnected(model, prefix.end), suffix.steps)
         cycle_start = None if suffix.cycle_start is None else len(prefix) + suffix.cycle_start
         return replace(
             prefix, steps=(*prefix.steps, *steps), cycle_start=cycle_start, gst=len(prefix)

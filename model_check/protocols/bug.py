@@ -75,7 +75,7 @@ class Bug:
         (name,) = [*overridden(self.protocol), *self.wrong]
         return name
 
-    def broken(self) -> Model:
+    def mutant_model(self) -> Model:
         """Return the model of the mutant at the bounds ``found_at``."""
         model = self.model(protocol=self.protocol, **self.wrong, **self.found_at)
         return replace(model, _origin={"bug": self.summary()})
@@ -93,11 +93,11 @@ class Bug:
             "source": self.source,
         }
 
-    def too_small(self) -> Model:
+    def undersized_model(self) -> Model:
         """Return the model of the mutant at the bounds ``missed_at``."""
         return self.model(protocol=self.protocol, **self.wrong, **self.missed_at)
 
-    def correct(self) -> Model:
+    def correct_model(self) -> Model:
         """Return the model of the unmutated protocol at the bounds ``found_at``."""
         return self.model(protocol=self.original, **self.found_at)
 

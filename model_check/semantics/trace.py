@@ -50,7 +50,7 @@ def gst_suffix(model: Model, trace: Trace) -> tuple[Model, Trace]:
         return model, trace
     assert model.after_gst
     start = state_at_gst(model, Trace(trace.initial, trace.steps[: trace.gst]).end)
-    steps = retaken(model.after_gst, start, trace.steps[trace.gst :])
+    steps = replay_steps(model.after_gst, start, trace.steps[trace.gst :])
     return model.after_gst, Trace(
         start, steps, None if trace.cycle_start is None else trace.cycle_start - trace.gst
     )
@@ -81,7 +81,7 @@ def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> 
     return Trace(initial, tuple(steps))
 
 
-def retaken(
+def replay_steps(
     model: Model, start: GlobalState, steps: Sequence[Transition]
 ) -> tuple[Transition, ...]:
     """Replay ``steps`` from ``start`` in ``model``, ignoring its bounds."""

@@ -18,7 +18,7 @@ from paxiom.spec.property import Kind, Subject
 VERSION: Final = 3
 
 
-def own_version() -> str:
+def paxiom_version() -> str:
     """Return the installed version of paxiom."""
     try:
         return version("paxiom")

@@ -64,7 +64,7 @@ from paxiom.model_check.traces.format import (
     StepRecord,
     TraceDocument,
     ViolatedProperty,
-    own_version,
+    paxiom_version,
 )
 from paxiom.spec.property import Kind, Property, Subject, visible
 
@@ -97,7 +97,7 @@ def _document(
     prop = next((each for each in model.all_properties if shown and each.name == shown.name), None)
     return TraceDocument(
         version=VERSION,
-        paxiom=own_version(),
+        paxiom=paxiom_version(),
         model=summary_of(model),
         origin=msgspec.convert(model._origin, Origin) if model._origin else None,
         verdict=verdict,

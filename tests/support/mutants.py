@@ -31,7 +31,7 @@ def explore(model: Model, *, reduce: bool = True) -> Result:
 
 def assert_caught(bug: Bug) -> None:
     """The mutant violates the recorded property, with a counterexample of the recorded length."""
-    violation = explore(bug.broken()).violation
+    violation = explore(bug.mutant_model()).violation
 
     assert violation is not None
     assert (violation.name, len(violation.trace)) == (bug.violates, bug.length)

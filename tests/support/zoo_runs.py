@@ -36,7 +36,7 @@ SAMPLE_THEN_ALL = [
 @cache
 def counterexample(number: str) -> Violation:
     """Search for a mutant's shortest counterexample, once per process."""
-    violation = explore(zoo.bug(number).broken()).violation
+    violation = explore(zoo.bug(number).mutant_model()).violation
     assert violation is not None
     return violation
 
@@ -54,11 +54,11 @@ def schedules() -> dict[str, list[ScheduledStep]]:
 def _written(number: str) -> bytes:
     bug = zoo.bug(number)
     if schedule := schedules().get(number):
-        violation = rerun(bug.broken(), schedule, bug.violates, exactly=True).violation
+        violation = rerun(bug.mutant_model(), schedule, bug.violates, exactly=True).violation
     else:
         violation = counterexample(number)
     assert violation is not None
-    return dumps(trace_document(bug.broken(), violation)).encode()
+    return dumps(trace_document(bug.mutant_model(), violation)).encode()
 
 
 def zoo_run(number: str) -> dict[str, Any]:

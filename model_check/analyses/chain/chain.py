@@ -79,26 +79,26 @@ def refinement_link(model: Model, result: Result) -> ChainLink:
     assert model._refines is not None
     code, system = type(model.protocol).__name__, model._refines.system
     link = properties_link(model, result)
-    broken = link.broken
+    failure = link.failure
     unseen = [each for each in system.relations if not result.examples.get(some(each))]
     if result.verdict is Searched.UNREACHED and unseen:
-        broken = (
+        failure = (
             f"No {' and no '.join(unseen)} was ever seen: these bounds are too small, or {code} "
             f"does it in a way that the monitor does not record ({EXPECTED})."
         )
-    return _refinement(code, system, link.scope, link.verdict, broken, link.search)
+    return _refinement(code, system, link.scope, link.verdict, failure, link.search)
 
 
 def properties_link(model: Model, result: Result) -> ChainLink:
     """Return the link for the ``result`` of checking the properties of ``model``."""
     record = record_of(model, result)
     verdict = SEARCHES.get(result.verdict, ChainVerdict.INCOMPLETE)
-    broken = ""
+    failure = ""
     if result.violation and record.trace and (prop := record.trace.property):
-        broken = " ".join(filter(None, (prop.description, prop.explanation)))
+        failure = " ".join(filter(None, (prop.description, prop.explanation)))
     elif result.verdict is Searched.UNREACHED:
         unreached = (name for name, reached in result.examples.items() if not reached)
-        broken = f"Never reached: {', '.join(unreached)}."
+        failure = f"Never reached: {', '.join(unreached)}."
     names = ", ".join(each.name for each in model.all_properties)
     visited = "the states visited" if result.stopped else "every reachable state"
     return ChainLink(
@@ -108,7 +108,7 @@ def properties_link(model: Model, result: Result) -> ChainLink:
         assumed=[BOUNDS, ATOMIC],
         verdict=ChainVerdict.INTERRUPTED if result.stopped == INTERRUPTED else verdict,
         seconds=record.seconds,
-        broken=broken,
+        failure=failure,
         search=record,
     )
 
@@ -124,7 +124,7 @@ def _refinement(
     system: System,
     scope: str,
     verdict: ChainVerdict,
-    broken: str,
+    failure: str,
     search: ResultRecord | None = None,
 ) -> ChainLink:
     return ChainLink(
@@ -139,7 +139,7 @@ def _refinement(
         ],
         verdict=verdict,
         seconds=search.seconds if search else 0.0,
-        broken=broken,
+        failure=failure,
         search=search,
     )
 

@@ -10,7 +10,7 @@ from typing import TypeVar
 from msgspec import Struct
 
 from paxiom.model_check.analyses.record import ResultRecord
-from paxiom.model_check.traces.format import VERSION, own_version
+from paxiom.model_check.traces.format import VERSION, paxiom_version
 
 
 class ProofVerdict(StrEnum):
@@ -152,7 +152,7 @@ class ProofsRecord(Struct, frozen=True, kw_only=True):
 
     format: str = "paxiom proofs"
     version: int = VERSION
-    paxiom: str = own_version()
+    paxiom: str = paxiom_version()
     specs: list[SpecProofs]
     quorums: QuorumProofs | None
 
@@ -180,7 +180,7 @@ class ChainLink(Struct, frozen=True, kw_only=True):
     assumed: list[str]
     verdict: ChainVerdict
     seconds: float
-    broken: str = ""
+    failure: str = ""
     search: ResultRecord | None = None
     proofs: SpecProofs | None = None
     axioms: list[Axiom] = []
@@ -192,7 +192,7 @@ class ChainRecord(Struct, frozen=True, kw_only=True):
 
     format: str = "paxiom chain"
     version: int = VERSION
-    paxiom: str = own_version()
+    paxiom: str = paxiom_version()
     name: str
     spec: str
     verdict: ChainVerdict

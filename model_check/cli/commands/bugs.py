@@ -51,11 +51,11 @@ def show_bug(
     bug: Bug, how: SearchOptions, output: TraceOptions, *, as_json: bool = False, quiet: bool
 ) -> int:
     """Check a mutant, show its counterexample, and return the exit code."""
-    found = BugSearch(bug, search(bug.broken(), how, quiet=quiet))
+    found = BugSearch(bug, search(bug.mutant_model(), how, quiet=quiet))
     save_trace(
         output,
         found.record.trace,
-        lambda trace: page_of_bug(bug, found.second, trace, found.late),
+        lambda trace: page_of_bug(bug, found.comparison, trace, found.point_of_no_return),
     )
     show_result(
         found.document(),

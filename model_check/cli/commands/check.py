@@ -70,16 +70,16 @@ def check(
     made = make(found, args)
     result = search(made, how, quiet=quiet, found=found)
     record = record_of(made, result)
-    late = None
+    point_of_no_return = None
     if point_of_no_return and result.violation:
         if record.trace and record.trace.property and record.trace.property.kind.is_temporal:
             notify(
                 f"{result.violation.name!r} is a temporal property: it has no point of no return"
             )
         else:
-            late = no_return(made, result.violation)
+            point_of_no_return = no_return(made, result.violation)
 
-    save_trace(output, record.trace, lambda trace: page_of(trace, late))
+    save_trace(output, record.trace, lambda trace: page_of(trace, point_of_no_return))
     suite = suite_of(name, record, place_of_rules(type(changed_part(made.protocol)), _workspace()))
     suite = suite.strict() if strict else suite
     if baseline and (case := _counts(baseline, name, record, update=update_baseline)):
@@ -88,10 +88,14 @@ def check(
 
     def lines(width: int) -> list[Text]:
         steps = len(record.trace.steps) if record.trace else 0
-        end = [Text(), *hang("", no_return_text(late, steps), width)] if late else []
+        end = (
+            [Text(), *hang("", no_return_text(point_of_no_return, steps), width)]
+            if point_of_no_return
+            else []
+        )
         return [*result_lines(record, width, view_of(output.detail)), *end]
 
-    extra = {"point_of_no_return": late} if late else {}
+    extra = {"point_of_no_return": point_of_no_return} if point_of_no_return else {}
     show_result({**to_builtins(record), **extra}, lines, as_json=as_json)
     code = exit_code(result.verdict.value, result.stopped)
     saved = (each for each in (how.checkpoint, how.resume) if each and (each / MANIFEST).exists())

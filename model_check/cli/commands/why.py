@@ -48,9 +48,9 @@ def why(
         return SUCCESS
     owner, rule = rules.find(name)
     show(lambda width: report.why_lines(owner, rule, width))
-    if no_search or not rule.without_it:
+    if no_search or not rule.related_bugs:
         return SUCCESS
-    return show_bug(rule.without_it[0], how, output, quiet=quiet)
+    return show_bug(rule.related_bugs[0], how, output, quiet=quiet)
 
 
 def _explain_deviation(
@@ -59,7 +59,7 @@ def _explain_deviation(
     """Check a model whose protocol overrides rules, and replay its trace with the originals."""
     found = find(name)
     model = make(found, ())
-    original = rules.with_the_rules(model)
+    original = rules.without_overrides(model)
     show(lambda width: report.overridden_lines(type(changed_part(model.protocol)), width))
     if no_search:
         return SUCCESS
@@ -71,18 +71,26 @@ def _explain_deviation(
         show(lambda width: [Text(), *result_lines(record, width)])
         return exit_code(result.verdict.value, result.stopped) or VIOLATED
     comparison = compare_replay(original, trace)
-    late = no_return(model, result.violation)
+    point_of_no_return = no_return(model, result.violation)
     traces = (
         Shown(title=model.name, document=trace),
         Shown(title="with the rule", document=comparison.document, taken=comparison.taken),
     )
     save_trace(
-        output, trace, lambda _: page(page_data(traces, parts_at=comparison.departs_at, late=late))
+        output,
+        trace,
+        lambda _: page(
+            page_data(
+                traces, diverges_at=comparison.diverges_at, point_of_no_return=point_of_no_return
+            )
+        ),
     )
     show(
         lambda w: [
             Text(),
-            *report.counterexample_lines(trace, comparison, late, w, view_of(output.detail)),
+            *report.counterexample_lines(
+                trace, comparison, point_of_no_return, w, view_of(output.detail)
+            ),
         ]
     )
     return SUCCESS

@@ -12,7 +12,7 @@ def page_of_bug(
     bug: Bug,
     comparison: ReplayComparison,
     trace: TraceDocument,
-    late: PointOfNoReturn | None = None,
+    point_of_no_return: PointOfNoReturn | None = None,
 ) -> str:
     """Return the page of a mutant; ``comparison`` is the replay with the rule in place."""
     traces = (
@@ -20,4 +20,11 @@ def page_of_bug(
         Shown(title=f"with {bug.rule}", document=comparison.document, taken=comparison.taken),
     )
     rule = f"{bug.rule}: {' '.join(text_of_rule(bug.original, bug.rule).split())}"
-    return page(page_data(traces, parts_at=comparison.departs_at, parts_why=rule, late=late))
+    return page(
+        page_data(
+            traces,
+            diverges_at=comparison.diverges_at,
+            divergence_reason=rule,
+            point_of_no_return=point_of_no_return,
+        )
+    )

@@ -8,7 +8,7 @@ a trace are displayed, never executed.
 The data is embedded as JSON; ``paxiom explore`` serves the same. There are one or two traces::
 
     {"traces": [{"title", "document", "story", "headlines", "constraints", "taken"}, ...],
-     "parts_at": step | null, "parts_why": "..." | null,   # where the two differ
+     "diverges_at": step | null, "divergence_reason": "..." | null,   # where the two differ
      "no_return": step | null, "no_return_note": "..." | null}
 """
 
@@ -69,24 +69,26 @@ class Shown:
 def page_data(
     traces: Sequence[Shown],
     *,
-    parts_at: int | None = None,
-    parts_why: str | None = None,
-    late: PointOfNoReturn | None = None,
+    diverges_at: int | None = None,
+    divergence_reason: str | None = None,
+    point_of_no_return: PointOfNoReturn | None = None,
 ) -> dict[str, Json]:
     """Return the data of a page with one trace, or with two to compare.
 
-    ``parts_at`` is the first step at which the two differ, by default found by comparing them;
-    ``late`` is the point of no return of the first.
+    ``diverges_at`` is the first step at which the two differ, by default found by comparing them;
+    ``point_of_no_return`` is the point of no return of the first.
     """
     steps = len(traces[0].document.steps)
-    if parts_at is None and len(traces) > 1:
-        parts_at = _first_difference(*(each.document.steps for each in traces))
+    if diverges_at is None and len(traces) > 1:
+        diverges_at = _first_difference(*(each.document.steps for each in traces))
     return {
         "traces": [each.data() for each in traces],
-        "parts_at": parts_at,
-        "parts_why": parts_why,
-        "no_return": late.step if late and late.step != steps else None,
-        "no_return_note": late and no_return_text(late, steps),
+        "diverges_at": diverges_at,
+        "divergence_reason": divergence_reason,
+        "no_return": point_of_no_return.step
+        if point_of_no_return and point_of_no_return.step != steps
+        else None,
+        "no_return_note": point_of_no_return and no_return_text(point_of_no_return, steps),
     }
 
 
@@ -132,9 +134,13 @@ def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = 
     return re.sub(r"\{\{(\w+)\}\}", lambda found: parts[found[1]], text_of("page.html"))
 
 
-def page_of(trace: TraceDocument, late: PointOfNoReturn | None = None) -> str:
+def page_of(trace: TraceDocument, point_of_no_return: PointOfNoReturn | None = None) -> str:
     """Return the page of one trace, titled by its model."""
-    return page(page_data([Shown(title=trace.model.name, document=trace)], late=late))
+    return page(
+        page_data(
+            [Shown(title=trace.model.name, document=trace)], point_of_no_return=point_of_no_return
+        )
+    )
 
 
 def embedded(data: Mapping[str, Json]) -> str:

@@ -61,7 +61,7 @@ export class Viewer {
   #layOut() {
     this.rows = rowsOf(this.traces, this.onlyMatters);
     this.places = placesOf(this.rows);
-    const { no_return: last, parts_at: parts } = this.data;
+    const { no_return: last, diverges_at: parts } = this.data;
     const diagrams = this.traces.map((trace, side) => {
       const notes = new Map();
       if (last !== null && !side) notes.set(last, "⚑ point of no return");
@@ -186,7 +186,7 @@ function summary({ property, origin, model }) {
   );
 }
 
-function reasons({ traces, no_return_note: note, parts_at: parts, parts_why: why }) {
+function reasons({ traces, no_return_note: note, diverges_at: parts, divergence_reason: why }) {
   const { why: explained, ending } = traces[0].story;
   const { gst } = traces[0].document;
   const found = ending ? [`Ending: ${ending}.`, ...explained] : [...explained];

@@ -95,7 +95,7 @@ def why_lines(name: str, rule: Rule, width: int) -> Iterator[Text]:
     yield Text()
     for each in rule.survivors:
         yield from hang("", f"{each.number} changes it and survives: {each.title}", width)
-    found = rule.without_it
+    found = rule.related_bugs
     if not rule.bugs:
         rest = ", but one removes a part of it:" if found else "."
         yield from hang("", f"No mutant removes {name}.{rule.name}{rest}", width)
@@ -123,14 +123,16 @@ def found_lines(found: BugSearch, width: int, view: View = DEFAULT) -> list[Text
     states = distinct_states(result.states, result.symmetry)
     cost = f"after visiting {states} in {duration(result.seconds)}"
     assert found.record.trace is not None, "a bug that was found has a violation"
-    lines = counterexample_lines(found.record.trace, found.second, found.late, width, view)
+    lines = counterexample_lines(
+        found.record.trace, found.comparison, found.point_of_no_return, width, view
+    )
     return [*row("found", cost, width, LABEL), Text(), *lines]
 
 
 def counterexample_lines(
     trace: TraceDocument,
     comparison: ReplayComparison,
-    late: PointOfNoReturn | None,
+    point_of_no_return: PointOfNoReturn | None,
     width: int,
     view: View,
 ) -> Iterator[Text]:
@@ -138,8 +140,8 @@ def counterexample_lines(
     yield from trace_lines(trace, width, replace(view, rule=False))
     yield Text()
     yield from departure_lines("With the rule in place", trace, comparison, width)
-    if late:
-        yield from hang("", no_return_text(late, len(trace.steps)), width)
+    if point_of_no_return:
+        yield from hang("", no_return_text(point_of_no_return, len(trace.steps)), width)
 
 
 def rules_lines(name: str, protocol: type[Protocol[Any, Any]], width: int) -> Iterator[Text]:
@@ -167,7 +169,7 @@ def overridden_lines(kind: type, width: int) -> Iterator[Text]:
 def _property(bug: Bug) -> str:
     if bug.violates == RAISED:
         return "No handler raises an exception."
-    named = {each.name: each.description for each in bug.broken().all_properties}
+    named = {each.name: each.description for each in bug.mutant_model().all_properties}
     return named.get(bug.violates, "")
 
 

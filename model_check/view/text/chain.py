@@ -58,8 +58,8 @@ def _rows(link: ChainLink) -> Iterator[Row]:
     yield "scope", link.scope
     if link.search:
         yield from _search(link.search)
-    if link.broken:
-        yield Text("failed", STYLES[ChainVerdict.FAILED]), link.broken
+    if link.failure:
+        yield Text("failed", STYLES[ChainVerdict.FAILED]), link.failure
     for each in link.definitions:
         yield "where", each
     if link.proofs:

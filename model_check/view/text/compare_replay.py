@@ -20,12 +20,12 @@ def departure_lines(
     line = Text(f"{where}, ", "bold")
     if comparison.changed:
         line.append(f"the steps are the same, but {comparison.changed}.")
-    elif comparison.departs_at is None:
+    elif comparison.diverges_at is None:
         line.append("the trace is the same.")
-    elif comparison.departs_at == 0:
+    elif comparison.diverges_at == 0:
         line.append("the initial state differs.")
     else:
-        line += _difference(recorded.steps[comparison.departs_at - 1], comparison.instead)
+        line += _difference(recorded.steps[comparison.diverges_at - 1], comparison.instead)
     yield from hang("", line, width)
 
 

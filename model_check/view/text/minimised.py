@@ -5,7 +5,7 @@ from enum import Enum
 
 from rich.text import Text
 
-from paxiom.model_check.analyses.minimise_bounds import Shrinking, Tried
+from paxiom.model_check.analyses.minimise_bounds import Attempt, Shrinker
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import count, hang
@@ -14,7 +14,7 @@ DIM = "dim"
 VERDICTS = {Verdict.HOLDS: "holds", Verdict.INCOMPLETE: "unknown"}
 
 
-def shrink_lines(done: Shrinking, before: int, width: int) -> Iterator[Text]:
+def shrink_lines(done: Shrinker, before: int, width: int) -> Iterator[Text]:
     """List the smallest bounds found, and the verdicts at smaller values."""
     name, steps = plain(done.violation.name), len(done.violation.trace)
     summary = f" is violated after {count(steps, 'step')} (recorded trace: {before})"
@@ -27,7 +27,7 @@ def shrink_lines(done: Shrinking, before: int, width: int) -> Iterator[Text]:
     yield from hang("", Text(_verdict(done)), width)
 
 
-def _rows(done: Shrinking) -> Iterator[tuple[str, str, str]]:
+def _rows(done: Shrinker) -> Iterator[tuple[str, str, str]]:
     """Yield the name of an axis, its change, and the verdicts at smaller values."""
     for option in done.values:
         old, new = _spelled(done.family.values[option]), _spelled(done.values[option])
@@ -37,16 +37,16 @@ def _rows(done: Shrinking) -> Iterator[tuple[str, str, str]]:
             yield option.name, new if old == new else f"{old} -> {new}", below
 
 
-def _below(tried: Tried) -> str:
+def _below(tried: Attempt) -> str:
     more = f" ({tried.note})" if tried.note else ""
     verdict = VERDICTS[tried.verdict] if tried.verdict else ""
     return f"{_spelled(tried.value)}: {verdict}{plain(more)}"
 
 
-def _verdict(done: Shrinking) -> str:
+def _verdict(done: Shrinker) -> str:
     if not done.tried:
         return "The model has no bounds to lower: only the trace was shortened."
-    if done.is_smallest:
+    if done.is_minimal:
         return "Lowering any one bound hides the violation: those searches were exhaustive."
     return "Smaller bounds may reproduce it too: some searches were incomplete."
 

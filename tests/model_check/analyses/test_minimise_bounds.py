@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.analyses.minimise_bounds import AXES, Shrinking
+from paxiom.model_check.analyses.minimise_bounds import AXES, Shrinker
 from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.analyses.saved_model import family_of
 from paxiom.model_check.explore import reference
@@ -43,7 +43,7 @@ def model(nodes: int = 4, terms: int = 3, max_log: int = 2, requests: int = 1,
     return raft(protocol=zoo.bug("R05").protocol, nodes=nodes, terms=terms, max_log=max_log,
                 requests=requests, network=network, faults=faults)
 
-fixed = zoo.bug("R05").broken()
+fixed = zoo.bug("R05").mutant_model()
 """
 Find = Callable[..., None]
 SMALL = ("--nodes=3", "--terms=2", "--max-log=1", "--requests=0", "--no-lossy", "--capacity=2")
@@ -53,13 +53,13 @@ def search(model: Model) -> Result:
     return explore(model, max_states=200_000)
 
 
-def shrunk(origin: Origin | None, violation: Violation, *words: str) -> Shrinking:
-    done = Shrinking(family_of(origin, words), search, violation)
+def shrunk(origin: Origin | None, violation: Violation, *words: str) -> Shrinker:
+    done = Shrinker(family_of(origin, words), search, violation)
     done.run()
     return done
 
 
-def values_of(done: Shrinking) -> dict[str, object]:
+def values_of(done: Shrinker) -> dict[str, object]:
     return {option.name: value for option, value in done.values.items()}
 
 
@@ -72,7 +72,7 @@ WIDE: dict[str, Any] = {"nodes": 3, "ballots": 3, "phase1": 1, "phase2": 1}
 
 
 @pytest.fixture(scope="module")
-def weak() -> tuple[Origin, Shrinking]:
+def weak() -> tuple[Origin, Shrinker]:
     model = paxos(**WIDE, network=Network(lossy=True), faults=Faults(crashes=1), value_count=2)
     violation = simulate(model, walks=3000, depth=60, seed=1).violation
     assert violation is not None
@@ -83,13 +83,13 @@ def weak() -> tuple[Origin, Shrinking]:
 
 @pytest.mark.thorough
 def test_the_shrunk_bounds_are_minimal(
-    weak: tuple[Origin, Shrinking],
+    weak: tuple[Origin, Shrinker],
 ) -> None:
     """Checked by the reference explorer, which is independent of the search that found them."""
     _, done = weak
     found, name = values_of(done), done.violation.name
 
-    assert done.is_smallest
+    assert done.is_minimal
     assert done.is_shortest
     assert name == "agreement"
     assert (found["nodes"], found["ballots"], found["values"]) == (2, 2, 2)
@@ -108,7 +108,7 @@ def test_the_shrunk_bounds_are_minimal(
 
 @pytest.mark.thorough
 def test_the_shrunk_trace_is_within_the_shrunk_bounds(
-    weak: tuple[Origin, Shrinking],
+    weak: tuple[Origin, Shrinker],
 ) -> None:
     _, done = weak
 
@@ -123,12 +123,12 @@ def test_the_bounds_of_the_zoo_cannot_be_lowered(number: str) -> None:
     """No mutant is found with one fault, term, node or entry fewer."""
     bug = zoo.bug(number)
     document = read(zoo_run(number))
-    violation = replay(bug.broken(), document)
+    violation = replay(bug.mutant_model(), document)
     assert violation is not None
     done = shrunk(document.origin, violation)
     found = values_of(done)
 
-    assert done.is_smallest
+    assert done.is_minimal
     assert len(done.violation.trace) == bug.length
     for axis in ("nodes", "terms", "ballots", "max_log", "crashes"):
         if axis in bug.found_at:
@@ -136,12 +136,12 @@ def test_the_bounds_of_the_zoo_cannot_be_lowered(number: str) -> None:
 
 
 @pytest.mark.thorough
-def test_an_incomplete_search_proves_nothing(weak: tuple[Origin, Shrinking]) -> None:
+def test_an_incomplete_search_proves_nothing(weak: tuple[Origin, Shrinker]) -> None:
     origin, wide = weak
-    done = Shrinking(family_of(origin), lambda model: explore(model, max_states=50), wide.violation)
+    done = Shrinker(family_of(origin), lambda model: explore(model, max_states=50), wide.violation)
     done.run()
 
-    assert not done.is_smallest
+    assert not done.is_minimal
     assert not done.is_shortest
     tried = [each.verdict for values in done.tried.values() for each in values]
     assert Verdict.INCOMPLETE in tried

@@ -205,7 +205,7 @@ def test_it_is_described_in_a_sentence() -> None:
 @pytest.mark.thorough
 def test_of_p03_it_is_before_the_second_vote() -> None:
     """It is even before the first one."""
-    model = zoo.bug("P03").broken()
+    model = zoo.bug("P03").mutant_model()
     violation = explore_natively(model).violation
     assert violation is not None
 

@@ -39,7 +39,7 @@ def saved(model: Model, result: Result) -> TraceDocument:
 
 
 def of(number: str) -> TraceDocument:
-    return saved(zoo.bug(number).broken(), explore(zoo.bug(number).broken()))
+    return saved(zoo.bug(number).mutant_model(), explore(zoo.bug(number).mutant_model()))
 
 
 # --- the same trace ----------------------------------------------------------------------------
@@ -49,7 +49,7 @@ def of(number: str) -> TraceDocument:
 @pytest.mark.parametrize("number", BUGS)
 def test_a_counterexample_of_a_search_is_violated_again(number: str) -> None:
     """In the same steps, within its bounds or without them."""
-    model = zoo.bug(number).broken()
+    model = zoo.bug(number).mutant_model()
     result = explore(model)
 
     assert replay(model, saved(model, result)) == result.violation
@@ -60,7 +60,7 @@ def test_a_counterexample_of_a_search_is_violated_again(number: str) -> None:
 
 
 def test_a_counterexample_of_a_random_walk_is_violated_again() -> None:
-    model = zoo.bug("R18").broken()
+    model = zoo.bug("R18").mutant_model()
     result = simulate(model, walks=20_000, depth=40, seed=1)
 
     assert replay(model, saved(model, result)) == result.violation
@@ -87,7 +87,7 @@ def test_a_counterexample_of_any_protocol_is_violated_again(model: Model) -> Non
 @pytest.mark.parametrize("number", ["R21", "R22", "R23"])
 def test_the_repaired_protocol_passes(number: str) -> None:
     """The last step is now harmless, or the node ignores its message."""
-    assert replay(zoo.bug(number).correct(), of(number)) is None
+    assert replay(zoo.bug(number).correct_model(), of(number)) is None
 
 
 def test_a_mismatch_names_the_disabled_step() -> None:
@@ -95,11 +95,11 @@ def test_a_mismatch_names_the_disabled_step() -> None:
     with pytest.raises(
         TraceMismatchError, match=r"step \d of 8 is not enabled .*: receive \w+ at n\d"
     ):
-        replay(zoo.bug("R05").correct(), of("R05"))
+        replay(zoo.bug("R05").correct_model(), of("R05"))
 
 
 def test_a_fault_that_the_model_does_not_allow_is_disabled() -> None:
-    model = replace(zoo.bug("R07").broken(), faults=Faults())
+    model = replace(zoo.bug("R07").mutant_model(), faults=Faults())
 
     with pytest.raises(TraceMismatchError, match=r"step \d of 7 is not enabled .*crash at n\d"):
         replay(model, of("R07"))
@@ -107,24 +107,24 @@ def test_a_fault_that_the_model_does_not_allow_is_disabled() -> None:
 
 def test_a_step_outside_the_bounds_is_disabled() -> None:
     with pytest.raises(TraceMismatchError, match="fire election at n"):
-        replay(zoo.bug("R05").too_small(), of("R05"))
+        replay(zoo.bug("R05").undersized_model(), of("R05"))
 
 
 def test_a_fault_after_other_effects_is_another_step() -> None:
     """The mutant responds before the crash; the correct protocol persists first."""
     with pytest.raises(TraceMismatchError, match=r"crash at n\d after 1 of its effects"):
-        replay(zoo.bug("R13b").correct(), of("R13b"))
+        replay(zoo.bug("R13b").correct_model(), of("R13b"))
 
 
 def test_a_missing_node_or_property_is_named() -> None:
     document = as_json(of("R31b"))
-    fewer = replace(zoo.bug("R31b").broken(), properties=())
+    fewer = replace(zoo.bug("R31b").mutant_model(), properties=())
     document["steps"][0]["node"] = "n9"
 
     with pytest.raises(TraceMismatchError, match="raft has no property 'election safety'"):
         replay(fewer, read(document))
     with pytest.raises(TraceMismatchError, match=r"step 1 of 7 is not enabled in raft: .* at n9"):
-        replay(zoo.bug("R31b").broken(), read(document))
+        replay(zoo.bug("R31b").mutant_model(), read(document))
 
 
 def test_an_exception_in_a_handler_ends_the_trace() -> None:
@@ -148,7 +148,7 @@ from paxiom.model_check.protocols import zoo
 bug = zoo.bug("R21")
 
 def model(correct: bool = False):
-    return bug.correct() if correct else bug.broken()
+    return bug.correct_model() if correct else bug.mutant_model()
 """
 
 
@@ -218,9 +218,9 @@ def test_invalid_input_gets_a_clear_error(
 
 def test_an_error_in_a_users_file_names_its_line(paxiom: Run, mine: str) -> None:
     paxiom("check", mine, "--trace=found")
-    broken = "import dataclasses\n" + MINE.replace("bug.broken()", "worse()")
+    broken = "import dataclasses\n" + MINE.replace("bug.mutant_model()", "worse()")
     broken += "\ndef worse():\n"
-    broken += "    return dataclasses.replace(bug.broken(), observe=lambda server: 1 // 0)\n"
+    broken += "    return dataclasses.replace(bug.mutant_model(), observe=lambda server: 1 // 0)\n"
     Path("mine.py").write_text(broken)
 
     assert "mine.py, line 11: " in refused(paxiom("trace", "replay", "found", mine))
@@ -236,14 +236,14 @@ def beside(model: Model, document: dict[str, Any]) -> ReplayComparison:
 
 @pytest.mark.parametrize("number", EACH_BUG)
 def test_the_same_protocol_departs_nowhere(number: str) -> None:
-    assert beside(zoo.bug(number).broken(), zoo_run(number)).departs_at is None
+    assert beside(zoo.bug(number).mutant_model(), zoo_run(number)).diverges_at is None
 
 
 def test_a_departure_has_the_step_that_is_taken_instead() -> None:
     """The vote is now persisted: the same messages, but a different disk after the crash."""
-    found = beside(zoo.bug("R07").correct(), zoo_run("R07"))
-    assert found.departs_at is not None
-    old, new = zoo_run("R07")["steps"][found.departs_at - 1], found.instead
+    found = beside(zoo.bug("R07").correct_model(), zoo_run("R07"))
+    assert found.diverges_at is not None
+    old, new = zoo_run("R07")["steps"][found.diverges_at - 1], found.instead
     assert new is not None
     assert new.after is not None
 
@@ -265,9 +265,9 @@ def test_a_departure_is_described(paxiom: Run) -> None:
 
 
 def test_a_message_that_a_node_ignores_now_is_a_departure() -> None:
-    found = beside(zoo.bug("R22").correct(), zoo_run("R22"))
+    found = beside(zoo.bug("R22").correct_model(), zoo_run("R22"))
 
-    assert found.departs_at
+    assert found.diverges_at
     assert found.instead is None
 
 
@@ -275,7 +275,7 @@ def test_a_departure_in_the_initial_state_is_found_first() -> None:
     document = zoo_run("R07")
     document["initial"]["nodes"][0]["state"]["commit"] = 7
 
-    assert beside(zoo.bug("R07").broken(), document).departs_at == 0
+    assert beside(zoo.bug("R07").mutant_model(), document).diverges_at == 0
 
 
 # --- the origin of a trace -----------------------------------------------------------------------

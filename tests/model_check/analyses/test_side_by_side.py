@@ -2,7 +2,11 @@
 
 import pytest
 
-from paxiom.model_check.analyses.replay import ReplayComparison, compare_replay, with_the_rule
+from paxiom.model_check.analyses.replay import (
+    ReplayComparison,
+    compare_replay,
+    replay_on_correct_protocol,
+)
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
@@ -32,12 +36,12 @@ def test_the_rule_prevents_the_violation(bug: Bug) -> None:
     If the bug is a wrong number of nodes, they diverge in the initial state.
     """
     first = read(zoo_run(bug.number))
-    second = with_the_rule(bug, first)
-    parts_at = second.departs_at
+    second = replay_on_correct_protocol(bug, first)
+    diverges_at = second.diverges_at
 
-    assert parts_at is not None
-    assert ("nodes" not in bug.wrong) <= parts_at <= len(first.steps)
-    same = max(parts_at - 1, 0)
+    assert diverges_at is not None
+    assert ("nodes" not in bug.wrong) <= diverges_at <= len(first.steps)
+    same = max(diverges_at - 1, 0)
     assert second.taken[:same] == tuple(range(1, same + 1))
     for one, other in zip(second.document.steps[:same], first.steps, strict=False):
         assert (one.node, one.event, one.after) == (other.node, other.event, other.after)
@@ -60,18 +64,18 @@ def test_the_rule_prevents_the_violation(bug: Bug) -> None:
 )
 def test_what_the_rule_does_instead_is_described(number: str, description: str) -> None:
     first = read(zoo_run(number))
-    second = with_the_rule(zoo.bug(number), first)
+    second = replay_on_correct_protocol(zoo.bug(number), first)
     text = described(first, second)
 
     assert text.startswith("With the rule in place, ")
-    assert f"at step {second.departs_at}" in text
+    assert f"at step {second.diverges_at}" in text
     assert description in text
 
 
 def test_a_trace_never_diverges_from_itself() -> None:
     first = read(zoo_run("R11"))
-    second = compare_replay(zoo.bug("R11").broken(), first)
+    second = compare_replay(zoo.bug("R11").mutant_model(), first)
 
-    assert second.departs_at is None
+    assert second.diverges_at is None
     assert second.document.steps == first.steps
     assert described(first, second) == "With the rule in place, the trace is the same."

@@ -254,7 +254,7 @@ def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
 def test_disjoint_quorums_break_link_1(paxiom: Run) -> None:
     """The model is no instance of the spec, nor of the theorem."""
     ran = paxiom("verify", "paxos", "--phase1", "1", "--no-cross-check", "--json")
-    broken = json.loads(ran.out)["links"][0]["broken"]
+    broken = json.loads(ran.out)["links"][0]["failure"]
 
     assert ran.code == 1
     assert verdicts(ran) == ["FAILED", "HOLDS", "ASSUMED", "HOLDS"]

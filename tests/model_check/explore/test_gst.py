@@ -122,8 +122,8 @@ def test_raft_needs_its_way_to_commit_old_entries() -> None:
     bug = zoo.bug("R02")
 
     assert_caught(bug)
-    assert_holds(bug.too_small())
-    assert_holds(bug.correct())
+    assert_holds(bug.undersized_model())
+    assert_holds(bug.correct_model())
 
 
 def _summary(found: Result) -> tuple[object, ...]:

@@ -209,7 +209,7 @@ def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> N
 )
 def test_a_mutant_of_paxos_is_found(bug: Bug) -> None:
     """Each has a valid counterexample, except P08, whose traces are too improbable."""
-    model = bug.broken()
+    model = bug.mutant_model()
     result = simulate(model, walks=200_000, depth=100, seed=1)
 
     assert result.verdict is Verdict.VIOLATED

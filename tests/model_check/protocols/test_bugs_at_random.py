@@ -28,7 +28,7 @@ LONG |= {"MP13", "R04", "R14", "R20", "R24", "R25", "PB12", "ZY1"}
 def test_random_tests_find_the_bug(bug: Bug) -> None:
     """Within the recorded number of examples, by any property."""
     with pytest.raises(Violated):
-        run(bug.broken(), runs=bug.examples or 0, seed=1)
+        run(bug.mutant_model(), runs=bug.examples or 0, seed=1)
 
 
 @pytest.mark.parametrize("bug", each(BUGS))

@@ -148,11 +148,11 @@ def test_writers_must_query_if_their_quorums_do_not_intersect() -> None:
 @pytest.mark.thorough
 def test_a_read_that_does_not_write_back_is_found() -> None:
     """W + R > N is not enough: successive reads return the new value, then the old one."""
-    violation = explore(P16.broken()).violation
+    violation = explore(P16.mutant_model()).violation
 
     assert violation is not None
     assert (violation.name, len(violation.trace)) == (P16.violates, P16.length)
-    assert no_violation(explore(P16.too_small()))
+    assert no_violation(explore(P16.undersized_model()))
 
 
 def test_a_node_that_may_not_write_ignores_writes() -> None:

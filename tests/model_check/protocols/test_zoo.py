@@ -97,40 +97,42 @@ def test_a_mutant_is_found_with_a_shortest_counterexample(bug: Bug) -> None:
 
     assert (violation.name, len(violation.trace)) == (bug.violates, bug.length)
     if bug.model is paxos or bug in RAFT.bugs:
-        assert replay_causal_cone(bug.broken(), violation), "its causal slice violates it too"
+        assert replay_causal_cone(bug.mutant_model(), violation), "its causal slice violates it too"
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("bug", each(BUGS))
 def test_a_recorded_counterexample_replays_only_without_the_rule(bug: Bug) -> None:
     """Replay also detects the mutants whose search is too slow for CI."""
-    recorded, correct = zoo_run(bug.number), bug.correct()
+    recorded, correct = zoo_run(bug.number), bug.correct_model()
     document = read(recorded)
     again = replayed(correct, document)
 
     assert (recorded["property"]["name"], len(recorded["steps"])) == (bug.violates, bug.length)
     second = compared(correct, document, again)
-    assert second.departs_at is not None or second.changed or again.mismatch
+    assert second.diverges_at is not None or second.changed or again.mismatch
     assert again.violation is None
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("bug", each(BUGS, slow={bug.number for bug in BUGS} - QUICK))
 def test_a_mutant_is_missed_at_smaller_bounds(bug: Bug) -> None:
-    assert_holds_nonvacuously(bug, explore(bug.too_small()))
+    assert_holds_nonvacuously(bug, explore(bug.undersized_model()))
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("bug", each(with_distinct_bounds(), SLOW_WITH_THE_RULE))
 def test_the_correct_protocol_holds_at_the_bounds_of_a_mutant(bug: Bug) -> None:
-    assert_holds_nonvacuously(bug, explore(bug.correct()))
+    assert_holds_nonvacuously(bug, explore(bug.correct_model()))
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("bug", each(bug for bug in SURVIVORS if bug.model is not pbft))
 def test_a_surviving_mutant_holds_with_another_state_graph(bug: Bug) -> None:
     """Those of PBFT are searched with reduction, in pbft/test_bugs.py."""
-    mutant, correct = (explore(model, reduce=False) for model in (bug.broken(), bug.correct()))
+    mutant, correct = (
+        explore(model, reduce=False) for model in (bug.mutant_model(), bug.correct_model())
+    )
 
     assert_holds_nonvacuously(bug, mutant)
     assert mutant.verdict is correct.verdict

@@ -176,7 +176,7 @@ def test_every_announcement_must_be_a_fact(protocol: type[Paxos], effect: str) -
     link = refinement_link(model, explore(model))
 
     assert link.verdict == "FAILED"
-    assert f"{effect} announces something that no relation of FlexiblePaxos" in link.broken
+    assert f"{effect} announces something that no relation of FlexiblePaxos" in link.failure
 
 
 def test_a_relation_that_never_holds_breaks_the_chain() -> None:
@@ -185,5 +185,5 @@ def test_a_relation_that_never_holds_breaks_the_chain() -> None:
     link = refinement_link(model, explore(model))
 
     assert link.verdict == "FAILED"
-    assert link.broken.startswith("No decision was ever seen: ")
-    assert "announced by Decide" in link.broken
+    assert link.failure.startswith("No decision was ever seen: ")
+    assert "announced by Decide" in link.failure

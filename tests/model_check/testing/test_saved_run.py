@@ -33,7 +33,7 @@ from paxiom.model_check.protocols import zoo
 bug = zoo.bug("R21")
 
 def mine(correct: bool = False):
-    return bug.correct() if correct else bug.broken()
+    return bug.correct_model() if correct else bug.mutant_model()
 """
 
 
@@ -55,7 +55,7 @@ def test_a_trace_fails_on_the_mutant_and_passes_on_the_original(
     with pytest.raises(AssertionError, match=f"Counterexample to {name}: {bug.length} step"):
         check_saved_run(saved(number, tmp_path))
     if bug.length > 1:  # the fix may disable the only step of a shorter trace
-        require_holds(bug.correct(), read(zoo_run(number)))
+        require_holds(bug.correct_model(), read(zoo_run(number)))
 
 
 def test_a_trace_cannot_inject_code_into_the_generated_test() -> None:

@@ -129,7 +129,7 @@ def test_a_mutant_is_found_and_its_trace_shrunk(number: str, tmp_path: Path) -> 
     """Within 400 runs; measured with this seed: 17, 139 and 48."""
     bug = zoo.bug(number)
     with pytest.raises(Violated) as caught:
-        run(bug.broken(), runs=400, seed=1, directory=tmp_path)
+        run(bug.mutant_model(), runs=400, seed=1, directory=tmp_path)
     found = caught.value
     trace = found.violation.trace
 
@@ -147,7 +147,7 @@ def test_a_mutant_is_found_and_its_trace_shrunk(number: str, tmp_path: Path) -> 
 @pytest.mark.thorough
 def test_a_test_case_fails_with_the_trace_and_saves_it(tmp_path: Path) -> None:
     """Run it as unittest and pytest do, then show the saved file with the command."""
-    made = machine(zoo.bug("P01").broken(), directory=tmp_path / "new")
+    made = machine(zoo.bug("P01").mutant_model(), directory=tmp_path / "new")
     seed(2)(made)
     outcome = made.TestCase().run()
     assert outcome is not None
@@ -229,7 +229,7 @@ from paxiom.model_check.protocols import zoo
 from paxiom.model_check.testing.stateful import Violated, run
 
 try:
-    run(zoo.bug("P01").broken(), runs=50, seed=3)
+    run(zoo.bug("P01").mutant_model(), runs=50, seed=3)
 except Violated as found:
     sys.stdout.write(trace_file.dumps(found.document()))
 """

@@ -101,7 +101,7 @@ def document_of(model: Model) -> TraceDocument:
 
 @pytest.fixture(scope="module")
 def p03() -> TraceDocument:
-    return document_of(zoo.bug("P03").broken())
+    return document_of(zoo.bug("P03").mutant_model())
 
 
 @pytest.mark.thorough
@@ -175,7 +175,7 @@ def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDo
 @pytest.mark.thorough
 def test_quorums_that_do_not_meet_are_named() -> None:
     """P13: two of three nodes vote for a value, and the third alone is the next quorum."""
-    document = document_of(zoo.bug("P13").broken())
+    document = document_of(zoo.bug("P13").mutant_model())
     found = {
         str(each.members).replace("'", "")
         for step in document.steps
@@ -191,7 +191,7 @@ def test_quorums_that_do_not_meet_are_named() -> None:
 
 @pytest.mark.thorough
 def test_a_voter_that_counts_itself_has_sent_nothing() -> None:
-    why = story(document_of(zoo.bug("R07").broken())).why
+    why = story(document_of(zoo.bug("R07").mutant_model())).why
 
     assert " both became leader in term 1." in why[0]
     assert all(each.endswith(" and counts itself: a quorum.") for each in why[1:3])

@@ -97,7 +97,7 @@ def test_an_example_is_found_from_the_start_and_from_anywhere() -> None:
 
 
 def test_a_violation_is_found_where_the_reference_finds_it() -> None:
-    model = zoo.bug("Q6").broken()
+    model = zoo.bug("Q6").mutant_model()
     expected = explore(model).violation
     assert expected is not None
 

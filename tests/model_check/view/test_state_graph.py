@@ -79,7 +79,7 @@ def test_the_graph_has_the_states_and_steps_that_the_reference_explorer_visits(n
 def test_violations_are_at_the_depth_recorded_in_the_zoo(number: str) -> None:
     """A step that violates a property, or a state."""
     bug = zoo.bug(number)
-    graph = state_graph(bug.broken())
+    graph = state_graph(bug.mutant_model())
     states = [
         told["depth"] for _, told in graph.nodes(data=True) if bug.violates in told["violates"]
     ]

@@ -34,7 +34,7 @@ def replay(file: TraceFile, /, *model: ModelArgs, output: TraceOptions = TraceOp
         comparison = compared(free, document, again)
 
     def difference(width: int) -> list[Text]:
-        if comparison.departs_at is None:
+        if comparison.diverges_at is None:
             return []
         return [*departure_lines("On the current model", document, comparison, width), Text()]
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from rich.text import Text
 
-from paxiom.model_check.analyses.minimise_bounds import AXES, Shrinking, require_axes
+from paxiom.model_check.analyses.minimise_bounds import AXES, Shrinker, require_axes
 from paxiom.model_check.analyses.replay import replayed
 from paxiom.model_check.analyses.saved_model import as_recorded, family_of, model_of
 from paxiom.model_check.cli.commands.trace.show import TraceFile, read_trace
@@ -59,7 +59,7 @@ def shrink(
             raise TraceMismatchError(
                 "this trace no longer violates anything: there is nothing to shrink"
             )
-        done = Shrinking(family, searched, shortened(free, violation), only or tuple(AXES))
+        done = Shrinker(family, searched, shortened(free, violation), only or tuple(AXES))
         done.run()
     shorter = trace_document(done.model(), done.violation, shortest=done.is_shortest)
     save_trace(output, shorter, page_of)

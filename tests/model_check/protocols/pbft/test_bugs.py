@@ -15,7 +15,7 @@ OF_CLIENTS = {"accept_result"}  # clients are not part of the model
 @pytest.mark.thorough
 @pytest.mark.parametrize("survivor", each(bugs.survivors, LONG))
 def test_a_surviving_mutant_violates_nothing(survivor: Bug) -> None:
-    assert_holds(survivor.broken())
+    assert_holds(survivor.mutant_model())
 
 
 def test_every_rule_has_a_mutant() -> None:

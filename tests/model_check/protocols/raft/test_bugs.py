@@ -22,12 +22,12 @@ MOST_ORBITS = 20_000  # the state limit of the reference explorer
 @pytest.mark.parametrize("bug", each(RAFT_BUGS))
 def test_the_reference_explorer_finds_no_shorter_counterexample(bug: Bug) -> None:
     """Lengths are measured by two explorers that share no search."""
-    orbits = explore(bug.broken(), reduce=False).states
+    orbits = explore(bug.mutant_model(), reduce=False).states
     if orbits > MOST_ORBITS:
         pytest.skip(
             f"{orbits:,} orbits, each of up to six states: hours for the reference explorer"
         )
-    result = reference.explore(bug.broken())
+    result = reference.explore(bug.mutant_model())
 
     assert result.violation is not None
     assert (result.violation.name, len(result.violation.trace)) == (bug.violates, bug.length)

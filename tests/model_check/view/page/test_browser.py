@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
-from paxiom.model_check.analyses.replay import with_the_rule
+from paxiom.model_check.analyses.replay import replay_on_correct_protocol
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.traces.recording import trace_document
@@ -116,7 +116,9 @@ def beside_its_rule(number: str, folder: Path) -> str:
     """Write a bug beside the same schedule with the rule as a page, and return its address."""
     bug, trace = zoo.bug(number), read(zoo_run(number))
     file = folder / f"{number}.html"
-    file.write_text(page_of_bug(bug, with_the_rule(bug, trace), trace), encoding="utf-8")
+    file.write_text(
+        page_of_bug(bug, replay_on_correct_protocol(bug, trace), trace), encoding="utf-8"
+    )
     return file.as_uri()
 
 
@@ -163,7 +165,7 @@ def test_headlines_stay_readable_beside_a_second_trace(
 
 
 def test_the_point_of_no_return_is_marked(reader: Reader) -> None:
-    tab = reader.show(zoo_run("P03"), more={"late": PointOfNoReturn(12, 12, 99)})
+    tab = reader.show(zoo_run("P03"), more={"point_of_no_return": PointOfNoReturn(12, 12, 99)})
 
     assert no_return_text(PointOfNoReturn(12, 12, 99), 18) in tab.inner_text("#why")
     assert "point of no return" in tab.locator("#step-1-12").inner_text()

@@ -180,7 +180,7 @@ def test_a_handler_that_raises_is_shown(tab: "Page") -> None:
     tab.locator(".section.next", has_text="none: the trace ends here").wait_for()
 
 
-@pytest.mark.parametrize("server", [zoo.bug("R12").broken()], indirect=True, ids=["R12"])
+@pytest.mark.parametrize("server", [zoo.bug("R12").mutant_model()], indirect=True, ids=["R12"])
 def test_a_search_finds_a_violation(tab: "Page") -> None:
     tab.get_by_label("property").select_option("election safety")
     tab.get_by_role("button", name="Find from here").click()

@@ -56,7 +56,12 @@ def hostile() -> dict[str, Any]:
 
 def test_a_hostile_trace_is_shown_and_does_nothing(reader: Reader) -> None:
     tab = reader.show(
-        hostile(), more={"parts_at": 2, "parts_why": ATTACK, "late": PointOfNoReturn(3, 3, 9)}
+        hostile(),
+        more={
+            "diverges_at": 2,
+            "divergence_reason": ATTACK,
+            "point_of_no_return": PointOfNoReturn(3, 3, 9),
+        },
     )
 
     for key in ("Home", *(["ArrowRight"] * 18), "m", "c"):

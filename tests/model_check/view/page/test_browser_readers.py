@@ -91,7 +91,9 @@ CONTRASTS = """() => {
 @pytest.mark.parametrize("number", ["P13", "R01"])
 def test_text_has_enough_contrast(reader: Reader, number: str, scheme: Scheme) -> None:
     """WCAG 2.2, 1.4.3: at least 4.5 to 1; of what is drawn, 1.4.11: at least 3 to 1."""
-    tab = reader.show(zoo_run(number), scheme=scheme, more={"late": PointOfNoReturn(3, 3, 9)})
+    tab = reader.show(
+        zoo_run(number), scheme=scheme, more={"point_of_no_return": PointOfNoReturn(3, 3, 9)}
+    )
     tab.evaluate("document.querySelectorAll('details').forEach((each) => (each.open = true))")
 
     found = tab.evaluate(CONTRASTS)

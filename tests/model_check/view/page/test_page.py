@@ -85,7 +85,8 @@ def test_embedded_data_is_read_back_unchanged() -> None:
     document = zoo_run("R01")
     document["origin"]["bug"]["title"] = "</script><!--<script>\u2028\u2029 & {{js}} \\1 \x00"
     data = page_data(
-        [Shown(title="{{css}}", document=read(document))], late=PointOfNoReturn(3, 3, 9)
+        [Shown(title="{{css}}", document=read(document))],
+        point_of_no_return=PointOfNoReturn(3, 3, 9),
     )
     parts = Parts(page(data))
 
@@ -140,7 +141,7 @@ def test_a_search_writes_its_counterexample_as_a_page(
     paxiom: Run, tmp_path: Path, command: str
 ) -> None:
     (tmp_path / "broken.py").write_text(
-        "from paxiom.model_check.protocols import zoo\nmodel = zoo.bug('Q6').broken()\n"
+        "from paxiom.model_check.protocols import zoo\nmodel = zoo.bug('Q6').mutant_model()\n"
     )
 
     ran = paxiom(command, "broken.py:model", "-q", "--html", "it.html")
@@ -165,8 +166,8 @@ def test_a_mutant_is_written_beside_the_same_schedule_with_the_rule(
     assert (one["title"], other["title"]) == ("Q6", "with wins")
     assert other["document"]["model"]["protocol"] == "Raft"
     assert other["document"]["verdict"] == "EXAMPLE"
-    assert data["parts_at"] == 1
-    assert data["parts_why"].startswith("wins: ")
+    assert data["diverges_at"] == 1
+    assert data["divergence_reason"].startswith("wins: ")
     assert len(other["taken"]) == len(other["document"]["steps"])
 
 
@@ -174,7 +175,7 @@ def test_a_mutant_is_written_beside_the_same_schedule_with_the_rule(
 def test_a_page_shows_the_point_of_no_return(paxiom: Run, tmp_path: Path) -> None:
     paxiom("bugs", "P13", "-q", "--html", "bug.html")
     (tmp_path / "broken.py").write_text(
-        "from paxiom.model_check.protocols import zoo\nmodel = zoo.bug('P13').broken()\n"
+        "from paxiom.model_check.protocols import zoo\nmodel = zoo.bug('P13').mutant_model()\n"
     )
     paxiom("check", "broken.py:model", "-q", "--point-of-no-return", "--html", "check.html")
 
