@@ -20,8 +20,8 @@ from hypothesis.internal.conjecture import providers
 from paxiom.model_check.cli.main import main
 from support.command import CommandResult, Run
 
-# An example may be a whole search. So there are no deadlines (the first call of a kernel compiles
-# it), and no explaining of failures, which traces every line of every search while shrinking.
+# An example may be an entire search, so there are no deadlines (the first call of a kernel compiles
+# it) and no explain phase (it traces every line of every search while shrinking).
 settings.register_profile(
     "quick",
     deadline=None,
@@ -42,8 +42,8 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "quick"))
 # depends on the tests that ran before, so even a seeded test would depend on them.
 providers.is_local_module_file = lambda _: False  # type: ignore[assignment,attr-defined]
 
-# : A shell ignores SIGINT in background jobs, and our subprocesses would inherit that. Restore it:
-# : tests send SIGINT to those subprocesses.
+# A shell ignores SIGINT in background jobs, and our subprocesses would inherit that. Restore it:
+# tests send SIGINT to those subprocesses.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 

@@ -11,7 +11,7 @@ COMMAND = (sys.executable, "-P", "-c", "from paxiom.model_check.cli.main import 
 
 SMALL = ("paxos", "--nodes", "2", "--ballots", "2", "--reference")
 
-# : A model with infinitely many states, which interrupts the process that searches it.
+# A model with infinitely many states, which interrupts the process that searches it.
 ENDLESS = """
 import os, signal
 from paxiom.impl.names import node_ids

@@ -9,7 +9,7 @@ from xml.etree import ElementTree as ET
 
 TIME = re.compile(r"(([0-9]{0,3},)*[0-9]{3}|[0-9]{0,3})*(\.[0-9]*)?")  # SUREFIRE_TIME
 ENDED = {"type", "message"}
-# : element -> required attributes, optional attributes, child elements, whether text is allowed
+# element -> required attributes, optional attributes, child elements, whether text is allowed
 ELEMENTS: dict[str, tuple[set[str], set[str], set[str], bool]] = {
     "testsuites": (set(), {"name", "time", "tests", "failures", "errors"}, {"testsuite"}, False),
     "testsuite": (

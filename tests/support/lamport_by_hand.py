@@ -15,7 +15,7 @@ NOT_BEGUN, BEGUN = -2, -1  # a ballot without 1a, without 2a; else the value of 
 Ballots = tuple[int, ...]
 Deeds = tuple[
     tuple[bool, ...], ...
-]  # : per ballot: whether the acceptor has sent 1b, and whether it has sent 2b
+]  # per ballot: whether the acceptor has sent 1b, and whether it has sent 2b
 
 
 def states(acceptors: int, values: int, ballots: int, quorum: int) -> int:

@@ -2,7 +2,7 @@
 
 import re
 
-# : Timings, the slowest obligation, and source line numbers.
+# Timings, the slowest obligation, and source line numbers.
 VARIES = re.compile(r"\w+: [^:]+ \(\d+\.\d+ s\)|\d+\.\d+ s|(?<=\.py:)\d+")
 ROOT = re.compile(r"\S*/(?=impl/)")
 

@@ -39,7 +39,7 @@ from support.raft_tla.server import (
     change,
 )
 
-Bag = frozenset[tuple[Message, int]]  # : messages, with their multiplicities
+Bag = frozenset[tuple[Message, int]]  # messages, with their multiplicities
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,7 +178,7 @@ class Shown:
     committed: Log
 
 
-Shows = tuple[frozenset[Shown]]  # : the single node's observation: every server
+Shows = tuple[frozenset[Shown]]  # the single node's observation: every server
 
 
 @always(Subject.NODES)

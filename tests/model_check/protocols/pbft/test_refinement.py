@@ -21,7 +21,7 @@ SLOW = {"PB20", "PB19", "PB6", "B07"}
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("liar", [1, 2, 3, 4])
+@pytest.mark.parametrize("byzantine_node", [1, 2, 3, 4])
 def test_pbft_refines_its_spec_in_one_view(byzantine_node: int) -> None:
     """With one view, the relation ``left`` stays empty."""
     result = explore(pbft(views=1, byzantine_node=byzantine_node, refinement=True))
