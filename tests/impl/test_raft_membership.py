@@ -11,7 +11,7 @@ from paxiom.impl.raft import Follower, Leader, Timer
 from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.raft.transfer import TransferLeadership
-from paxiom.impl.requests import ConfChange
+from paxiom.impl.requests import ConfChange, Rejection
 from support.cluster import Cluster
 
 N1, N2, N3, N4 = NODES = node_ids(4)
@@ -37,7 +37,7 @@ def members(cluster: Cluster, node: NodeId = N1) -> Configuration:
 
 
 def rejection(cluster: Cluster, change: ConfChange) -> str:
-    found = cluster.protocol.rejection(cluster.nodes[N1], change)
+    found: Rejection | None = cluster.protocol.rejection(cluster.nodes[N1], change)
     assert found
     assert cluster.protocol.request(cluster.nodes[N1], change) is None
     return found.reason

@@ -126,7 +126,7 @@ class WritersQueryWriteQuorum(QuorumRegister):
 
     def has_queried(self, call: Querying) -> bool:
         queried = self.stored if isinstance(call.command, Write) else self.queried
-        return queried.is_quorum({node for node, _ in call.answers})
+        return queried.is_quorum({node for node, _ in call.responses})
 
 
 @pytest.mark.thorough
