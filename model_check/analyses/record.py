@@ -33,9 +33,9 @@ class Walks(Struct, frozen=True, kw_only=True):
 
     walks: int
     limit: int
-    stuck: int
+    terminal_walks: int
     seed: int
-    rarity: int
+    fault_one_in: int
     exact: bool
 
 

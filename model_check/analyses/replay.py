@@ -113,7 +113,7 @@ def compared(model: Model, recorded: TraceDocument, again: Rerun) -> ReplayCompa
     if states[0] != states[1] or recorded.initial.flight != document.initial.flight:
         return ReplayComparison(document, again.taken, 0)
     steps = dict(zip(again.taken, document.steps, strict=True))
-    for old in recorded.steps[: max([*again.taken, again.left_out or 0])]:
+    for old in recorded.steps[: max([*again.taken, again.first_skipped or 0])]:
         new = steps.get(old.number)
         if new is None or outcome_of(old) != outcome_of(new):
             return ReplayComparison(document, again.taken, old.number, new)

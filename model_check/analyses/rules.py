@@ -18,10 +18,10 @@ from paxiom.impl.protocol import Protocol
 from paxiom.impl.service import Service
 from paxiom.model_check.model.model import INTERFACES, Model
 from paxiom.model_check.model.source import (
-    changed_part,
+    location_of,
     overridden,
-    place_of,
-    text_of_rule,
+    overriding_layer,
+    rule_description,
     with_rules,
 )
 from paxiom.model_check.protocols import zoo
@@ -48,12 +48,12 @@ class Rule:
     @property
     def text(self) -> str:
         """The docstring of the rule, with its citation."""
-        return text_of_rule(self.protocol, self.name)
+        return rule_description(self.protocol, self.name)
 
     @property
     def place(self) -> str:
         """File and line, relative to the current directory if the file is below it."""
-        found = place_of(self.method or self.protocol, Path.cwd())
+        found = location_of(self.method or self.protocol, Path.cwd())
         return f"{found.file}:{found.line}" if found else "(source not available)"
 
     @property
@@ -178,7 +178,7 @@ def _hint(name: str, known: dict[str, AnyProtocol]) -> str:
 
 def without_overrides(model: Model) -> Model:
     """Return ``model`` with its protocol replaced by the base class, undoing the overrides."""
-    kind = type(changed_part(model.protocol))
+    kind = type(overriding_layer(model.protocol))
     original = kind.__mro__[1]
     if not overridden(kind) or inspect.isabstract(original) or not is_dataclass(original):
         raise UnknownNameError(

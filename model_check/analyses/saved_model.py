@@ -12,8 +12,8 @@ from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.model.options import (
     Option,
     arguments,
+    option_args,
     option_values,
-    option_words,
     options_of,
     parse_options,
 )
@@ -85,9 +85,7 @@ def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
         found = search.find(target)
         given = parse_options(found.name, found.options(), args)
         values = {option: given.get(option, option.default) for option in found.options()}
-        return Family(
-            values, lambda values: search.make(found, option_words(option_values(values)))
-        )
+        return Family(values, lambda values: search.make(found, option_args(option_values(values))))
     values = dict(_values(bug))
 
     def make(values: Values) -> Model:
@@ -122,5 +120,5 @@ def _target_and_options(origin: Origin | None, args: Sequence[str]) -> tuple[str
     named = _names_model(args)
     target = args[0] if named else _target_of(origin)
     if origin and origin.target == load.recorded_name(target):
-        return target, [*option_words(origin.options), *args[named:]]
+        return target, [*option_args(origin.options), *args[named:]]
     return target, list(args[named:])

@@ -111,7 +111,7 @@ class BreadthFirstSearch:
         while (origin := self.parents[where]) is not None:
             where, step = origin
             steps.append(step)
-        return self.states.taken_again(where, steps[::-1])
+        return self.states.concrete_trace(where, steps[::-1])
 
     def violation(self) -> Violation | None:
         """Return the violation of the first violated property, with a shortest trace."""

@@ -15,7 +15,7 @@ from paxiom.model_check.explore.growth import growing
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import INTERFACES, Model, Received
-from paxiom.model_check.model.source import RAW, Override, overrides, parts, with_parts
+from paxiom.model_check.model.source import RAW, Override, layers, map_layers, overrides
 from paxiom.model_check.semantics.dependencies import identity
 from paxiom.model_check.semantics.environment import kind_name
 from paxiom.model_check.semantics.hidden_state import (
@@ -79,7 +79,7 @@ class _Coverage:
         self.events: dict[tuple[str, str], bool] = {}  # handler and kind of event -> had effect
         # Whether each override ever differed from the original; None if it was never called.
         self.rules: dict[Override, bool | None] = dict.fromkeys(
-            rule for part in parts(model.protocol) for rule in overrides(type(part))
+            rule for layer in layers(model.protocol) for rule in overrides(type(layer))
         )
         self.latest = deque[Any](maxlen=LATEST)
         self.called = set[tuple[int, int]]()  # identities of functions
@@ -114,7 +114,7 @@ class _Coverage:
 
     def _compare_rules(self) -> None:
         """Repeat calls on a copy of the protocol until every override has made a difference."""
-        protocol = with_parts(self.model.protocol, self._with_comparisons) if self.rules else None
+        protocol = map_layers(self.model.protocol, self._with_comparisons) if self.rules else None
         for name, call in self.calls:
             if all(self.rules.values()):
                 return

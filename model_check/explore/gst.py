@@ -18,7 +18,7 @@ WORST_FIRST = (
 )
 
 
-def continued(
+def search_after_gst(
     before: Result,
     model: Model,
     reached: Iterable[GlobalState],

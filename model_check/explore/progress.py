@@ -8,7 +8,7 @@ from dataclasses import dataclass
 class SearchProgress:
     """A progress report. A search counts states; a simulation counts walks and steps."""
 
-    phase: str  # starting, reference, compiling, exploring, judging, walking or tracing
+    phase: str  # starting, reference, compiling, exploring, liveness, walking or tracing
     states: int = 0
     depth: int = 0
     frontier: int = 0  # states on the level being explored
@@ -17,5 +17,5 @@ class SearchProgress:
     memory: int = 0  # bytes resident
 
 
-Watch = Callable[[SearchProgress], None]
-Counting = Callable[[str, str], Callable[[int], None]]  # (spec, what is counted) -> counter
+ProgressCallback = Callable[[SearchProgress], None]
+CounterFactory = Callable[[str, str], Callable[[int], None]]  # (spec, what is counted) -> counter

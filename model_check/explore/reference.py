@@ -5,7 +5,7 @@ It is slow but simple, and serves as the test oracle for the engine.
 
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.coverage import covered
-from paxiom.model_check.explore.gst import continued
+from paxiom.model_check.explore.gst import search_after_gst
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState, initial_state, state_at_gst
@@ -34,7 +34,7 @@ def explore(
     for each in search.parents:
         if not (model.drains_before_gst and each.flight):
             reached.setdefault(state_at_gst(model, each), each)
-    return continued(
+    return search_after_gst(
         found,
         model,
         reached,

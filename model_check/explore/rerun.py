@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.json_values import Json, kind_of, to_json
+from paxiom.model_check.model.json_values import Json, message_class, to_json
 from paxiom.model_check.model.model import BYZANTINE, Model, UserError
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.semantics.environment import Fail, outcomes
@@ -59,7 +59,7 @@ class Rerun:
     trace: Trace
     taken: tuple[int, ...]
     violation: Violation | None
-    left_out: int | None
+    first_skipped: int | None
     mismatch: int | None = None
     changed: str | None = None
     is_pending: bool = False
@@ -99,7 +99,7 @@ def rerun(
     after_gst = model.after_gst and unbounded(model.after_gst, len(schedule))
     steps: list[Transition] = []
     taken: list[int] = []
-    left_out = began = None
+    first_skipped = began = None
     violation = violation_at_end(model, initial, Trace(initial, ()), name)
     for number, wanted in enumerate([*schedule, None], start=1):  # GST may follow the last step
         if violation or state is None:
@@ -119,10 +119,10 @@ def rerun(
             also = same_step(after_gst, synchronous, step)
             step, synchronous = (step, also.target) if also else (None, synchronous)
         if step is None:
-            left_out = left_out or number
+            first_skipped = first_skipped or number
             if exactly and not _ignores(model, state, wanted):
                 trace = Trace(initial, tuple(steps), gst=began)
-                return Rerun(trace, tuple(taken), None, left_out, number)
+                return Rerun(trace, tuple(taken), None, first_skipped, number)
             continue
         steps.append(step)
         taken.append(number)
@@ -130,7 +130,7 @@ def rerun(
         trace = Trace(initial, tuple(steps), gst=began)
         violation = violation_at_end(checked, state, trace, name)
         state = step.target
-    return Rerun(Trace(initial, tuple(steps), gst=began), tuple(taken), violation, left_out)
+    return Rerun(Trace(initial, tuple(steps), gst=began), tuple(taken), violation, first_skipped)
 
 
 def violation_at_end(
@@ -212,7 +212,7 @@ def _kind(event: Json) -> object:
     if "envelope" not in event:
         return event
     envelope = event["envelope"]
-    return event["$"], envelope["source"], envelope["to"], kind_of(envelope["message"])
+    return event["$"], envelope["source"], envelope["to"], message_class(envelope["message"])
 
 
 def _ignores(model: Model, state: GlobalState, wanted: ScheduledStep) -> bool:

@@ -19,6 +19,6 @@ class RandomWalkResult(Result):
     walks: int  # completed walks
     limit: int  # maximum length of a walk
     seed: int
-    rarity: int  # the factor by which faults, losses and stuttering steps were less likely
-    stuck: int  # walks that ended where no step was enabled
+    fault_one_in: int  # the factor by which faults, losses and stuttering steps were less likely
+    terminal_walks: int  # walks that ended where no step was enabled
     exact: bool

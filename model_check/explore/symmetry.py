@@ -198,7 +198,7 @@ def _effect(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
     return (
         outcome.local,
         add_messages(model, frozenset(), outcome.sent),
-        outcome.seen,
+        outcome.monitor_events,
         outcome.costs,
         outcome.fault,
         outcome.error is not None,

@@ -55,7 +55,7 @@ class States:
 
     def renamed(self, state: GlobalState) -> GlobalState:
         """Return the representative of ``state``; reject a model that distinguishes the two."""
-        renamed = self.lowered(state)
+        renamed = self.normalized(state)
         if renamed != state and state not in self._compared:
             self._compared.add(state)
             self._require_same(state, renamed)
@@ -88,14 +88,14 @@ class States:
     def _successors(self, state: GlobalState) -> Iterator[Transition]:
         assert self.rounds
         for step in successors(self.model, state):
-            for each in step.outcome.seen:
+            for each in step.outcome.monitor_events:
                 if self._rounds_in(each):
                     raise self._error(f"the monitor records {each!r}, which has", state)
             if step.target and self._is_beyond(step.target):
                 step = replace(step, target=None, pruned_by=self.rounds.bound)  # noqa: PLW2901
             yield step
 
-    def taken_again(self, start: GlobalState, steps: Sequence[Transition]) -> Trace:
+    def concrete_trace(self, start: GlobalState, steps: Sequence[Transition]) -> Trace:
         """Convert steps between representatives to a trace with the original round numbers."""
         start = self.starts[start]
         if self.rounds is None:
@@ -145,7 +145,7 @@ class States:
 
     # Renaming.
 
-    def lowered(self, state: GlobalState) -> GlobalState:
+    def normalized(self, state: GlobalState) -> GlobalState:
         """Return the representative of ``state``, without checking that they are equivalent."""
         if self.rounds is None:
             return state
@@ -195,7 +195,7 @@ class States:
                     step.node,
                     step.outcome.action,
                     step.pruned_by,
-                    step.target and self.lowered(step.target),
+                    step.target and self.normalized(step.target),
                 )
                 for step in self.successors(each)
             )

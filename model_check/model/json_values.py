@@ -119,7 +119,7 @@ def sort_key(value: Json) -> tuple[Any, ...]:
             return (6, str(value))
 
 
-def kind_of(message: Json) -> object:
+def message_class(message: Json) -> object:
     """Return the class name of a message, or its JSON type if it has none."""
     return message.get("$") if isinstance(message, dict) else type(message)
 

@@ -463,7 +463,7 @@ class PartialSynchrony:
     backlog: int | None
 
 
-def show_nothing(state: Any) -> None:
+def observe_nothing(state: Any) -> None:
     """Return None: the default observation, enough for properties of the history."""
 
 
@@ -531,7 +531,7 @@ class Model:
     faults: Faults = Faults()
     requests: Requests | None = None
     monitor: Monitor = field(default_factory=NoMonitor)
-    observe: Callable[[Any], Hashable] = show_nothing
+    observe: Callable[[Any], Hashable] = observe_nothing
     bounds: tuple[Bound, ...] = ()
     symmetry: tuple[tuple[Label, ...], ...] = ()
     rounds: UnboundedRounds | None = None
@@ -853,7 +853,7 @@ def _property_errors(model: Model) -> list[str]:
                 "the history continues at GST, so the monitor cannot change: record everything "
                 "in the model's monitor, and remove monitor= in after_gst()"
             )
-    if model.observe is show_nothing:
+    if model.observe is observe_nothing:
         found += [
             f"property {prop.name!r} reads observations, but observe= is not given"
             for prop in model.properties

@@ -59,8 +59,8 @@ class LogMonitor(Monitor):
     The properties in :mod:`paxiom.spec.properties.replicated_log` read this history.
 
     Args:
-        shown: Maps a log entry to the value to record; by default, the entry itself.
-        asked: Commands that clients sent before the initial state.
+        observe_entry: Maps a log entry to the value to record; by default, the entry itself.
+        initial_commands: Commands that clients sent before the initial state.
 
     Example:
         >>> from paxiom import Emitted, Lead, LogMonitor, NodeId
@@ -74,12 +74,14 @@ class LogMonitor(Monitor):
     checks_apply_order = True
 
     def __init__(
-        self, shown: Callable[[Any], Hashable] = lambda entry: entry, asked: Iterable[Hashable] = ()
+        self,
+        observe_entry: Callable[[Any], Hashable] = lambda entry: entry,
+        initial_commands: Iterable[Hashable] = (),
     ) -> None:
-        self.shown, self.asked = shown, frozenset(asked)
+        self.observe_entry, self.initial_commands = observe_entry, frozenset(initial_commands)
 
     def initial(self) -> replication.LogHistory:
-        return replication.LogHistory(proposed=self.asked)
+        return replication.LogHistory(proposed=self.initial_commands)
 
     def watches(self, event: MonitorEvent) -> bool:
         match event:
@@ -96,7 +98,7 @@ class LogMonitor(Monitor):
             case Emitted(node, Lead(term)):
                 return history.lead(term, node)
             case Emitted(effect=Apply(index, entry, term)):
-                return history.apply(index, self.shown(entry), term)
+                return history.apply(index, self.observe_entry(entry), term)
             case Emitted(node, OutOfOrder(index, expected)) if not history.misapplied:
                 return replace(history, misapplied=replication.Misapplied(node, index, expected))
             case _:
@@ -115,8 +117,8 @@ class LoggedCallMonitor(Monitor):
         return replication.LoggedCalls()
 
     def watches(self, event: MonitorEvent) -> bool:
-        is_ghost = isinstance(event, Emitted) and isinstance(event.effect, OutOfOrder)
-        return is_ghost or self.calls.watches(event)
+        is_out_of_order = isinstance(event, Emitted) and isinstance(event.effect, OutOfOrder)
+        return is_out_of_order or self.calls.watches(event)
 
     def record(self, history: Hashable, event: MonitorEvent) -> linearizability.Calls:
         assert isinstance(history, replication.LoggedCalls)
@@ -161,11 +163,11 @@ class CallMonitor(Monitor):
         assert isinstance(history, linearizability.Calls)
         match event:
             case Requested(node, Write(value)):
-                return history.invoke(_idle(history, node), linearizability.Write(value))
+                return history.invoke(_idle_client(history, node), linearizability.Write(value))
             case Requested(node, Read()):
-                return history.invoke(_idle(history, node), linearizability.Read())
+                return history.invoke(_idle_client(history, node), linearizability.Read())
             case Emitted(node, Reply(value)):
-                return history.respond(_waiting(history, node), value)
+                return history.respond(_pending_client(history, node), value)
             case _:
                 return history
 
@@ -175,17 +177,17 @@ def _clients(node: NodeId) -> Iterator[Hashable]:
     yield from ((node, number) for number in count(2))
 
 
-def _waits(calls: linearizability.Calls, client: Hashable) -> bool:
-    own = dict(calls.of).get(client)
-    return own is not None and own[-1].result is None
+def _has_pending_call(calls: linearizability.Calls, client: Hashable) -> bool:
+    client_calls = dict(calls.of).get(client)
+    return client_calls is not None and client_calls[-1].result is None
 
 
-def _idle(calls: linearizability.Calls, node: NodeId) -> Hashable:
-    return next(client for client in _clients(node) if not _waits(calls, client))
+def _idle_client(calls: linearizability.Calls, node: NodeId) -> Hashable:
+    return next(client for client in _clients(node) if not _has_pending_call(calls, client))
 
 
-def _waiting(calls: linearizability.Calls, node: NodeId) -> Hashable:
-    waiting = [*takewhile(partial(_waits, calls), _clients(node))]
+def _pending_client(calls: linearizability.Calls, node: NodeId) -> Hashable:
+    waiting = [*takewhile(partial(_has_pending_call, calls), _clients(node))]
     return waiting[-1] if waiting else node
 
 
@@ -213,21 +215,23 @@ class RequestMonitor(Monitor):
         assert isinstance(history, linearizability.Calls)
         calls = dict(history.of)
         match event:
-            case Requested(node, Request(client, number, operation) as asked):
+            case Requested(node, Request(client, number, operation) as command):
                 request = Request(client, number)
-                if not read_only(asked):
+                if not read_only(command):
                     return history if request in calls else history.invoke(request, operation)
-                is_open = _waits(history, (request, node))
-                return history if is_open else history.invoke((request, node), operation)
+                is_pending = _has_pending_call(history, (request, node))
+                return history if is_pending else history.invoke((request, node), operation)
             case Emitted(node, Reply(Response(client, number, value))):
                 request = Request(client, number)
                 if read := calls.get((request, node)):
                     return history if read[-1].result else history.respond((request, node), value)
-                own = calls.get(request, ())
-                if not own or any(call.result and call.result.value == value for call in own):
+                client_calls = calls.get(request, ())
+                if not client_calls or any(
+                    call.result and call.result.value == value for call in client_calls
+                ):
                     return history
-                if own[-1].result:
-                    history = history.invoke(request, own[0].operation)
+                if client_calls[-1].result:
+                    history = history.invoke(request, client_calls[0].operation)
                 return history.respond(request, value)
             case _:
                 return history

@@ -208,7 +208,7 @@ def option_values(given: Mapping[Option, object]) -> dict[str, Any]:
     }
 
 
-def option_words(options: Mapping[str, object]) -> list[str]:
+def option_args(options: Mapping[str, object]) -> list[str]:
     """Return command-line arguments for the result of :func:`option_values`."""
     return [
         f"--{name}={str(value).lower() if value is None or isinstance(value, bool) else value}"

@@ -19,14 +19,14 @@ ROOT = Path(__file__).resolve().parents[2]  # of paxiom's own files
 SENTENCE = re.compile(r"(?<=\.)\s+")
 
 
-class Place(NamedTuple):
+class SourceLocation(NamedTuple):
     """A source location. The path is relative if the file is under the root."""
 
     file: Path
     line: int
 
 
-def place_of(source: Any, root: Path) -> Place | None:
+def location_of(source: Any, root: Path) -> SourceLocation | None:
     """Return the location of a class or function, or None if its source is unavailable."""
     try:
         file = Path(inspect.getsourcefile(source) or "").resolve(strict=True)
@@ -34,7 +34,7 @@ def place_of(source: Any, root: Path) -> Place | None:
     except (OSError, TypeError):
         return None
     root = root.resolve()
-    return Place(file.relative_to(root) if file.is_relative_to(root) else file, line)
+    return SourceLocation(file.relative_to(root) if file.is_relative_to(root) else file, line)
 
 
 class Override(NamedTuple):
@@ -51,16 +51,16 @@ def overrides(kind: type) -> Iterator[Override]:
     Overrides within :mod:`paxiom.impl` are omitted.
     """
     kinds = [each for each in kind.__mro__ if each not in {*INTERFACES, *Protocol.__mro__}]
-    mine = [each for each in kinds if not each.__module__.startswith("paxiom.impl.")]
-    for name in dict.fromkeys(name for each in mine for name in vars(each)):
+    external = [each for each in kinds if not each.__module__.startswith("paxiom.impl.")]
+    for name in dict.fromkeys(name for each in external for name in vars(each)):
         owners = [each for each in kinds if name in vars(each)]
         methods = {type(vars(each)[name]) for each in owners}
-        is_one = len(methods) == 1 and methods <= {FunctionType, *RAW}
-        if len(owners) > 1 and is_one and not name.startswith("__"):
+        is_method = len(methods) == 1 and methods <= {FunctionType, *RAW}
+        if len(owners) > 1 and is_method and not name.startswith("__"):
             yield Override(name, *owners[:2])
 
 
-def text_of_rule(protocol: type, name: str) -> str:
+def rule_description(protocol: type, name: str) -> str:
     """Return a rule's docstring or, for a field, the class's sentences that mention it."""
     rule = getattr(protocol, name, None)
     if inspect.isfunction(rule):
@@ -77,28 +77,28 @@ def overridden(kind: type) -> list[str]:
     return [each.name for each in overrides(kind) if each.owner is kind]
 
 
-def place_of_rules(protocol: type, root: Path) -> Place | None:
+def location_of_rules(protocol: type, root: Path) -> SourceLocation | None:
     """Return the location of the single rule that a protocol overrides, else of its class."""
     names = overridden(protocol)
     rule = vars(protocol)[names[0]] if len(names) == 1 else protocol
-    return place_of(rule, root) or place_of(protocol, root)
+    return location_of(rule, root) or location_of(protocol, root)
 
 
 # --- layered protocols ----------------------------------------------------------------------------
 
 
-def parts(protocol: Any) -> Iterator[Any]:
+def layers(protocol: Any) -> Iterator[Any]:
     """Yield a protocol and its layers: the protocols and services that it contains."""
     yield protocol
-    for part in _named_parts(protocol).values():
-        yield from parts(part)
+    for layer in _named_layers(protocol).values():
+        yield from layers(layer)
 
 
-def with_parts(protocol: Any, change: Callable[[Any], Any]) -> Any:
+def map_layers(protocol: Any, change: Callable[[Any], Any]) -> Any:
     """Return a copy of a protocol with ``change`` applied to each layer, innermost first."""
     clone = copy(protocol)
-    for name, part in _named_parts(protocol).items():
-        object.__setattr__(clone, name, with_parts(part, change))
+    for name, layer in _named_layers(protocol).items():
+        object.__setattr__(clone, name, map_layers(layer, change))
     return change(clone)
 
 
@@ -108,21 +108,21 @@ def with_rules(protocol: Any, kind: type) -> Any:
     Fields that the layer lacks take their defaults.
     """
 
-    def change(part: Any) -> Any:
-        if not (issubclass(kind, type(part)) or isinstance(part, kind)):
-            return part
-        known = (each.name for each in fields(kind) if each.init and hasattr(part, each.name))
-        return kind(**{name: getattr(part, name) for name in known})
+    def change(layer: Any) -> Any:
+        if not (issubclass(kind, type(layer)) or isinstance(layer, kind)):
+            return layer
+        known = (each.name for each in fields(kind) if each.init and hasattr(layer, each.name))
+        return kind(**{name: getattr(layer, name) for name in known})
 
-    return with_parts(protocol, change)
+    return map_layers(protocol, change)
 
 
-def changed_part(protocol: Any) -> Any:
+def overriding_layer(protocol: Any) -> Any:
     """Return the first layer that overrides a rule, or the protocol itself if none does."""
-    return next((part for part in parts(protocol) if overridden(type(part))), protocol)
+    return next((layer for layer in layers(protocol) if overridden(type(layer))), protocol)
 
 
-def _named_parts(protocol: Any) -> dict[str, Any]:
+def _named_layers(protocol: Any) -> dict[str, Any]:
     values = (
         {each.name: getattr(protocol, each.name) for each in fields(protocol)}
         if is_dataclass(protocol)

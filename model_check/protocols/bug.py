@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, TypeVar
 
 from paxiom.model_check.model.model import Model, UserError
-from paxiom.model_check.model.source import ROOT, overridden, place_of, text_of_rule
+from paxiom.model_check.model.source import ROOT, location_of, overridden, rule_description
 
 Mutant = TypeVar("Mutant", bound=type[Any])
 
@@ -83,12 +83,12 @@ class Bug:
     def summary(self) -> dict[str, str]:
         """Describe the mutant and its rule for a trace file."""
         rule = getattr(self.original, self.rule, None)
-        place = place_of(rule if callable(rule) else self.original, ROOT)
+        place = location_of(rule if callable(rule) else self.original, ROOT)
         return {
             "number": self.number,
             "title": self.title,
             "rule": self.rule,
-            "rule_doc": text_of_rule(self.original, self.rule),
+            "rule_doc": rule_description(self.original, self.rule),
             "place": f"{place.file}:{place.line}" if place else "",
             "source": self.source,
         }

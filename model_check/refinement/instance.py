@@ -34,7 +34,7 @@ def instance(system: System, **numbers: int | None) -> Scope:
     Raises:
         ModelError: The instance violates an axiom.
     """
-    wanted = numbers_of(system)
+    wanted = instance_parameters(system)
     if unknown := [name for name in numbers if name not in wanted]:
         raise ModelError(f"{system.name} takes {', '.join(wanted)}, not {unknown[0]}")
     wanted |= numbers
@@ -99,7 +99,7 @@ def _scope(
         raise ModelError(str(error)) from None
 
 
-def numbers_of(system: System) -> dict[str, int | None]:
+def instance_parameters(system: System) -> dict[str, int | None]:
     """Return the parameters of :func:`instance` with their defaults; None is computed."""
     names = Counter([*map(_name, system.sorts), *_flags(system)])
     if twice := [name for name, count in names.items() if count > 1]:

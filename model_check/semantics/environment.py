@@ -165,7 +165,7 @@ class Outcome:
     action: str  # such as "receive Prepare"
     local: LocalState
     sent: tuple[Envelope, ...] = ()
-    seen: MonitorEvents = ()  # the events that the monitor watches, in order
+    monitor_events: MonitorEvents = ()  # the events that the monitor watches, in order
     costs: tuple[Cost, ...] = ()
     done: tuple[Effect, ...] = ()  # the effects that were executed
     fault: Fault | None = None  # the fault that occurred after those effects
@@ -319,7 +319,7 @@ def known_outcomes(
         yield replace(each, local=canonical(model, each.local), sent=sent)
 
 
-def duplicate_left(model: Model, event: Event, outcome: Outcome) -> OptionalEnvelope | None:
+def remaining_duplicate(model: Model, event: Event, outcome: Outcome) -> OptionalEnvelope | None:
     """Return the duplicate that replaces a message in flight when ``event`` delivers it, if any."""
     if isinstance(event, Deliver) and model.tracks_optional:
         return None if outcome.local.status is Status.BYZANTINE else _optional(event.envelope)
@@ -391,9 +391,9 @@ def boot_node(model: Model, node: NodeId) -> Outcome:
         raise ModelError(f"start({node}) raised {start.error}")
     if bound := violated_bound(model, start.local):
         raise ModelError(f"start({node}) is outside the bound {bound!r}: {start.local.state!r}")
-    if model.faults.byzantine and start.seen:
+    if model.faults.byzantine and start.monitor_events:
         raise ModelError(
-            f"the monitor records {start.seen[0]!r} before it is known whether {node} is "
+            f"the monitor records {start.monitor_events[0]!r} before it is known whether {node} is "
             "Byzantine: let the node do this in a later step, such as a timer"
         )
     return start

@@ -34,11 +34,11 @@ from paxiom.model_check.semantics.environment import (
     Outcome,
     boot_node,
     canonical,
-    duplicate_left,
     interleaved,
     known_outcomes,
     local_events,
     memoized,
+    remaining_duplicate,
     violated_bound,
 )
 from paxiom.model_check.semantics.partial_synchrony import (
@@ -91,7 +91,7 @@ def initial_state(model: Model) -> GlobalState:
     history = initial_history(model)
     for boot in boots:
         flight = add_messages(model, flight, boot.sent)
-        history = extend_history(model, history, boot.seen)
+        history = extend_history(model, history, boot.monitor_events)
     if exceeds_capacity(model, flight):
         raise ModelError(f"the initial state exceeds the bound {model.network.bound!r}")
     return GlobalState(tuple(boot.local for boot in boots), flight, history, initial_budgets(model))
@@ -184,7 +184,7 @@ def _state_after(
     after = GlobalState(
         (*state.locals[:position], outcome.local, *state.locals[position + 1 :]),
         canonical(model, add_messages(model, consume(model, state.flight, event, outcome), sent)),
-        extend_history(model, state.history, outcome.seen),
+        extend_history(model, state.history, outcome.monitor_events),
         budgets,
     )
     if model.rounds and (model.rounds.is_stale or model.synchrony is None):
@@ -333,7 +333,7 @@ def longest_inbox(flight: Flight) -> int:
 
 def consume(model: Model, flight: Flight, event: Event, outcome: Outcome) -> Flight:
     """Return the messages in flight after ``event``, which may deliver or lose one of them."""
-    if isinstance(event, Deliver) and (duplicate := duplicate_left(model, event, outcome)):
+    if isinstance(event, Deliver) and (duplicate := remaining_duplicate(model, event, outcome)):
         return add_messages(model, remove_message(model, flight, event.envelope), (duplicate,))
     if isinstance(event, Lose) or (
         isinstance(event, Deliver) and model.network.delivery is not Delivery.DUPLICATING

@@ -56,8 +56,8 @@ MEMOIZED = type(cache(len))
 class Rotation(threading.local):
     """The rotation to apply in the current call, and counters of the collections seen so far."""
 
-    places = 0
-    only = 0  # if not 0, rotate only those collections in the arguments whose index has this bit
+    offset = 0
+    mask = 0  # if not 0, rotate only those collections in the arguments whose index has this bit
     collections = 0  # in the arguments
     orders = 0  # rotations needed for each member to come first
     unseeded = False  # whether a random generator was made with the seed None
@@ -67,7 +67,7 @@ rotation = Rotation()
 
 
 def orders() -> Iterator[tuple[int, int]]:
-    """Yield ``places`` and ``only`` for each repetition of a call; earlier ones decide how many.
+    """Yield ``offset`` and ``mask`` for each repetition of a call; earlier ones decide how many.
 
     First, each member of a collection comes first once. Then, for any two collections, one is
     rotated without the other.
@@ -75,10 +75,10 @@ def orders() -> Iterator[tuple[int, int]]:
     rotation.orders = 0
     yield 1, 0
     collections = rotation.collections if rotation.orders else 0
-    for places in range(2, MAX_ROTATIONS):
-        if places >= rotation.orders:
+    for offset in range(2, MAX_ROTATIONS):
+        if offset >= rotation.orders:
             break
-        yield places, 0
+        yield offset, 0
     for bit in range(max(collections - 1, 0).bit_length()):
         yield 1, 1 << bit
 
@@ -94,15 +94,15 @@ class RotatedSet(frozenset[Any]):
         return iter(self.order)
 
 
-def _rotate(members: list[Any], places: int) -> tuple[Any, ...]:
-    at = places % len(members)
+def _rotate(members: list[Any], offset: int) -> tuple[Any, ...]:
+    at = offset % len(members)
     return (*members[at:], *members[:at])
 
 
 def _rotate_argument(members: list[Any]) -> tuple[Any, ...]:
-    is_selected = not rotation.only or rotation.collections & rotation.only
+    is_selected = not rotation.mask or rotation.collections & rotation.mask
     rotation.collections += 1
-    return _rotate(members, rotation.places if is_selected else 0)
+    return _rotate(members, rotation.offset if is_selected else 0)
 
 
 def rotated(value: Any) -> Any:
@@ -147,10 +147,10 @@ def _is_compound(kind: type) -> bool:
 
 def _iterable(value: Any) -> Any:
     """Return the members of a set in the current order, and any other value as it is."""
-    if type(value) not in (set, frozenset) or len(value) < 2 or not rotation.places:  # noqa: PLR2004
+    if type(value) not in (set, frozenset) or len(value) < 2 or not rotation.offset:  # noqa: PLR2004
         return value
     rotation.orders = max(rotation.orders, len(value) + 1)  # the real order may be none of these
-    return _rotate(sorted(value, key=hash), rotation.places)
+    return _rotate(sorted(value, key=hash), rotation.offset)
 
 
 def rotating(function: Any) -> Any:
@@ -161,7 +161,7 @@ def rotating(function: Any) -> Any:
     if kind is FunctionType or kind is type:
         return _stand_in(function)
     if kind is MEMOIZED:
-        return _memoized_copy(function, rotation.places)
+        return _memoized_copy(function, rotation.offset)
     if kind is partial:
         return partial(rotating(function.func), *function.args, **function.keywords)
     if kind is BuiltinFunctionType:
@@ -241,14 +241,14 @@ def _pop(members: set[Any]) -> Any:
 
 def _hash(value: object) -> int:
     """Return the hash of a value, as another hash seed might make it."""
-    if isinstance(value, int | float) or not rotation.places:
+    if isinstance(value, int | float) or not rotation.offset:
         return hash(value)
     kind: type = type(value)
     parts = value if isinstance(value, tuple) else [getattr(value, n) for n in field_names(kind)]
     if parts and all(_hash(each) == hash(each) for each in parts):
         return hash(value)
-    rotation.orders = rotation.places + 2  # there is always another seed
-    return hash(value) + rotation.places
+    rotation.orders = rotation.offset + 2  # there is always another seed
+    return hash(value) + rotation.offset
 
 
 def _attribute(owner: object, name: str) -> Any:
@@ -283,7 +283,7 @@ HOOKS = {
 
 
 @lru_cache(256)
-def _memoized_copy(function: Any, _places: int) -> Callable[..., Any]:
+def _memoized_copy(function: Any, _offset: int) -> Callable[..., Any]:
     """Give each order its own cache; the function's cache would hide the difference."""
     size: int | None = function.cache_parameters()["maxsize"]
 

@@ -156,10 +156,10 @@ def _require_same_result(
             return differ(first, second)
         return differ(first, second) and differ(unordered(first), unordered(second))
 
-    def repeat(places: int, only: int = 0, *, copied: bool) -> Any:
-        rotation.places, rotation.only, rotation.collections = places, only, 0
+    def repeat(offset: int, mask: int = 0, *, copied: bool) -> Any:
+        rotation.offset, rotation.mask, rotation.collections = offset, mask, 0
         function = rotating(call.function) if copied else call.function
-        arguments = tuple(map(rotated, call.arguments)) if places else call.arguments
+        arguments = tuple(map(rotated, call.arguments)) if offset else call.arguments
         return Invocation(function, arguments, call.convert)()
 
     def reject(second: object, reason: str) -> NoReturn:

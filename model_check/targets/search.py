@@ -15,7 +15,7 @@ from cyclopts.types import Directory, ExistingDirectory
 from cyclopts.validators import Number
 
 from paxiom.model_check.explore.check import check
-from paxiom.model_check.explore.progress import Watch
+from paxiom.model_check.explore.progress import ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.model.model import MAX_COUNT, Model, ModelError, UserError
 from paxiom.model_check.targets import models as load
@@ -94,7 +94,7 @@ class SearchOptions(Limits):
         if self.reference and self.workers:
             raise UserError("the reference explorer does not support --workers")
 
-    def explore(self, model: Model, watch: Watch) -> Result:
+    def explore(self, model: Model, watch: ProgressCallback) -> Result:
         """Search ``model``."""
         return check(model, on_progress=watch, **self._given())
 
@@ -134,10 +134,10 @@ class SimulationOptions(Limits):
     """Maximum number of steps of a walk."""
     seed: Annotated[int, within(0, 2**64 - 1), SEARCH] = 0
     """Seed of the random choices: the same seed gives the same walks."""
-    rarity: Annotated[int, within(1, 1_000), Parameter(name="--fault-one-in"), SEARCH] = 20
+    fault_one_in: Annotated[int, within(1, 1_000), Parameter(name="--fault-one-in"), SEARCH] = 20
     """Make faults, message losses and stuttering steps this many times less likely."""
 
-    def explore(self, model: Model, watch: Watch) -> Result:
+    def explore(self, model: Model, watch: ProgressCallback) -> Result:
         """Run random walks on ``model``."""
         from paxiom.model_check.explore.walks import simulate as simulator  # noqa: PLC0415 - as above
 
@@ -186,7 +186,7 @@ def _locating_errors(found: load.Target) -> Iterator[None]:
 def search(
     model: Model,
     how: SearchOptions | SimulationOptions,
-    watch: Watch = lambda _: None,
+    watch: ProgressCallback = lambda _: None,
     found: load.Target | None = None,
 ) -> Result:
     """Search ``model``; errors name their line in the file of ``found``."""

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.model.options import suggestion
-from paxiom.model_check.refinement.instance import instance, numbers_of
+from paxiom.model_check.refinement.instance import instance, instance_parameters
 from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.model_check.targets import models as load
 from paxiom.spec.abstract import SPECS
@@ -41,7 +41,7 @@ def target(text: str) -> load.Target:
     source.__doc__ = system.doc
     sizes = [
         Parameter(name, Parameter.KEYWORD_ONLY, default=size)
-        for name, size in numbers_of(system).items()
+        for name, size in instance_parameters(system).items()
     ]
     source.__annotations__ = {each.name: int | None for each in sizes}
     vars(source)["__signature__"] = Signature(sizes)  # so that each size is an option

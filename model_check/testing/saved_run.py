@@ -25,7 +25,7 @@ NEARBY_STATES = 2000  # states to search for a message that the replay does not 
 
 
 def check_saved_run(
-    trace: Path, target: str | None = None, *options: str, departs: int | None = None
+    trace: Path, target: str | None = None, *options: str, diverges_at: int | None = None
 ) -> None:
     """Replay a saved trace, and fail if it still violates its property.
 
@@ -37,7 +37,7 @@ def check_saved_run(
         target: The model, named as for ``paxiom check``; by default, the one that the trace names.
             A model file is looked up in the directories above the trace.
         options: The model's command-line options.
-        departs: The step at which the replay is known to diverge, to silence the warning.
+        diverges_at: The step at which the replay is known to diverge, to silence the warning.
 
     Raises:
         AssertionError: If the property is still violated.
@@ -56,10 +56,10 @@ def check_saved_run(
     found = [folder / target for folder in trace.absolute().parents] if target else []
     target = next((str(each) for each in found if _file(each).is_file()), target)
     with model_of(document.origin, [target, *options] if target else options) as model:
-        require_holds(model, document, departs=departs)
+        require_holds(model, document, diverges_at=diverges_at)
 
 
-def require_holds(model: Model, document: TraceDocument, *, departs: int | None = None) -> None:
+def require_holds(model: Model, document: TraceDocument, *, diverges_at: int | None = None) -> None:
     """Fail if a saved trace still violates its property in ``model``, ignoring its bounds."""
     __tracebackhide__ = True
     steps = len(document.steps)
@@ -76,10 +76,10 @@ def require_holds(model: Model, document: TraceDocument, *, departs: int | None 
         raise TraceMismatchError(
             f"{model.name} no longer sends {', '.join(kinds)}: record the trace again"
         )
-    if again.left_out not in (None, departs):
+    if again.first_skipped not in (None, diverges_at):
         warn(
-            f"step {again.left_out} of {steps} is no longer enabled. If that is the fix, add "
-            f"departs={again.left_out}; if not, record the trace again",
+            f"step {again.first_skipped} of {steps} is no longer enabled. If that is the fix, add "
+            f"diverges_at={again.first_skipped}; if not, record the trace again",
             ModelCheckWarning,
             stacklevel=3,
         )

@@ -18,7 +18,7 @@ from random import Random
 from typing import Any, ClassVar
 
 from hypothesis import HealthCheck, Phase, Verbosity, event, settings
-from hypothesis import seed as seeded
+from hypothesis import seed as with_seed
 from hypothesis import strategies as st
 from hypothesis.stateful import (
     RuleBasedStateMachine,
@@ -103,7 +103,7 @@ class Plan:
 
     model: Model
     directory: Path | None
-    tally: RunStats = field(default_factory=RunStats)
+    stats: RunStats = field(default_factory=RunStats)
     cache: dict[tuple[int, LocalState], Outcomes] = field(default_factory=dict)
     failures: list[tuple[Violation, Violated]] = field(default_factory=list)
 
@@ -138,17 +138,17 @@ class ProtocolMachine(RuleBasedStateMachine):
     @initialize(mix=st.integers(0, MAX_PICK))
     def set_fault_mix(self, mix: int) -> None:
         """Choose the weight of each kind of fault and, initially, the Byzantine nodes."""
-        chance = Random(mix)  # noqa: S311 - the same number gives the same mix
+        rng = Random(mix)  # noqa: S311 - the same number gives the same mix
         for _ in range(self.plan.model.faults.byzantine if mix % FAULTLESS else 0):
-            self.schedule.make(BYZANTINE.label, chance.randrange(MAX_PICK), 0)
+            self.schedule.make(BYZANTINE.label, rng.randrange(MAX_PICK), 0)
         moves: list[str] = []
         for move, weight in WEIGHTS.items():
             intensity = 1
             if move not in IN_EVERY_MIX:
-                intensity = chance.choice(INTENSITIES) if mix % FAULTLESS else 0
+                intensity = rng.choice(INTENSITIES) if mix % FAULTLESS else 0
             moves += [move] * (weight * intensity)
-        delivered = max(DRAWS - len(moves), DRAWS // 4)
-        self.table = (Move.DELIVER,) * delivered + tuple(moves)
+        deliveries = max(DRAWS - len(moves), DRAWS // 4)
+        self.table = (Move.DELIVER,) * deliveries + tuple(moves)
 
     def step(self, index: int, pick: int, roll: int) -> None:
         """Make the move that ``roll`` selects, or another if it is not enabled."""
@@ -174,12 +174,12 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     def teardown(self) -> None:
         """Add this run to the statistics."""
-        tally = self.plan.tally
-        tally.runs += 1
-        tally.steps += len(self.schedule.steps)
-        tally.moves.update(self.moves)
-        tally.actions.update(step.outcome.action for step in self.schedule.steps)
-        tally.reached.update(self.reached)
+        stats = self.plan.stats
+        stats.runs += 1
+        stats.steps += len(self.schedule.steps)
+        stats.moves.update(self.moves)
+        stats.actions.update(step.outcome.action for step in self.schedule.steps)
+        stats.reached.update(self.reached)
         for name in sorted(self.reached):
             event(f"reached: {name}")
 
@@ -254,9 +254,11 @@ def run(model: Model, *, runs: int = 100, seed: int | None = None, **options: An
     constants that it finds in code outside site-packages.
     """
     options.setdefault("directory", None)
-    made = machine(model, runs=runs, **options)
+    machine_class = machine(model, runs=runs, **options)
     if seed is not None:
-        seeded(seed)(made)
+        with_seed(seed)(machine_class)
     with requiring_purity(model):
-        run_state_machine_as_test(made, settings=settings(made.TestCase.settings, database=None))
-    return made.plan.tally
+        run_state_machine_as_test(
+            machine_class, settings=settings(machine_class.TestCase.settings, database=None)
+        )
+    return machine_class.plan.stats

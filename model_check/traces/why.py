@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
 
-from paxiom.model_check.model.json_values import Json, kind_of, short
+from paxiom.model_check.model.json_values import Json, message_class, short
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.traces.causes import past
 from paxiom.model_check.traces.format import FoundQuorumRecord, StepRecord, TraceDocument
@@ -130,7 +130,8 @@ def _count(
         found = [
             (each.body == received, end.step, each)
             for each in messages
-            if (each.source, each.to) == (member, node) and kind_of(each.body) == kind_of(received)
+            if (each.source, each.to) == (member, node)
+            and message_class(each.body) == message_class(received)
             for end in each.ends
             if begun < end.step <= number and end.how == "delivered"
         ]

@@ -12,14 +12,14 @@ from collections.abc import Set as AbstractSet
 from itertools import combinations
 from pathlib import Path
 
-from paxiom.model_check.explore.liveness.graph import Graph, Kind
+from paxiom.model_check.explore.liveness.graph import Action, Graph
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.fairness import Fairness, fairness
 from paxiom.model_check.semantics.global_state import satisfied, successors
-from paxiom.spec.property import Kind as PropertyKind
+from paxiom.spec.property import Action as PropertyKind
 
-Edge = tuple[int, Kind, int]
+Edge = tuple[int, Action, int]
 HOW = {"W": Fairness.WEAK, "S": Fairness.STRONG}
 FOLDER = Path(__file__).parents[1] / "model_check/explore/liveness"
 CASES = json.loads((FOLDER / "cases.json").read_text())
@@ -45,7 +45,7 @@ def random_graph(chance: random.Random) -> Graph:
         steps[chance.randrange(size)].append((chance.randrange(size), chance.choice("abc")))
     beyond = frozenset(s for s in range(1, size) if not steps[s] and chance.random() < 0.5)
     ways = (None, Fairness.WEAK, Fairness.STRONG)
-    fair: dict[Kind, Fairness] = {k: how for k in "abc" if (how := chance.choice(ways))}
+    fair: dict[Action, Fairness] = {k: how for k in "abc" if (how := chance.choice(ways))}
     return Graph(steps, fair, beyond)
 
 

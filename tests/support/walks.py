@@ -25,9 +25,11 @@ from paxiom.model_check.semantics.global_state import (
 )
 
 
-def walked(model: Model, *, walks: int, depth: int, rarity: int = 1) -> list[list[GlobalState]]:
+def walked(
+    model: Model, *, walks: int, depth: int, fault_one_in: int = 1
+) -> list[list[GlobalState]]:
     """Return the states that random walks visit, in order."""
-    shared = WalkTables(model, rarity)
+    shared = WalkTables(model, fault_one_in)
     keys = np.arange(1, walks + 1, dtype=np.uint64) << np.uint64(40)
     batch = WalkBatch(shared, WalkCoverage(model, 2), keys, 0)
     paths: list[list[GlobalState]] = [[] for _ in range(walks)]

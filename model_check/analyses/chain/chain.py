@@ -24,7 +24,7 @@ from paxiom.model_check.analyses.chain.records import (
 )
 from paxiom.model_check.analyses.chain.specs import prove_spec
 from paxiom.model_check.analyses.record import ResultRecord, record_of
-from paxiom.model_check.explore.progress import Counting
+from paxiom.model_check.explore.progress import CounterFactory
 from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.explore.result import Verdict as Searched
 from paxiom.model_check.model.model import Model
@@ -147,7 +147,7 @@ def _refinement(
 # --- 2 to 4: proofs of the spec, its axioms and refinement ---------------------------------------
 
 
-def proved_links(scope: Scope, how: Options, watch: Counting) -> Iterator[ChainLink]:
+def proved_links(scope: Scope, how: Options, watch: CounterFactory) -> Iterator[ChainLink]:
     """Prove links 2 to 4 in order, stopping if one is interrupted."""
     system = scope.system
     proofs = prove_spec(system.name, system, how, watch)
@@ -174,7 +174,7 @@ def _any_number(system: System) -> str:
     return f"any number of each of {', '.join(sort.__name__ for sort in system.sorts)}"
 
 
-def _axioms_link(scope: Scope, watch: Counting, *, cross_check: bool) -> ChainLink:
+def _axioms_link(scope: Scope, watch: CounterFactory, *, cross_check: bool) -> ChainLink:
     """Check that each axiom is an instance of its theorem, and prove that theorem."""
     system = scope.system
     began, count = time.perf_counter(), watch("quorums", "axioms")
@@ -233,7 +233,7 @@ def _abstraction_of(system: System) -> Abstraction | None:
 
 
 def _abstraction_link(
-    system: System, abstraction: Abstraction, how: Options, watch: Counting
+    system: System, abstraction: Abstraction, how: Options, watch: CounterFactory
 ) -> ChainLink:
     name = abstraction.abstract.name
     proofs = prove_spec(name, system, how, watch, abstraction=abstraction)

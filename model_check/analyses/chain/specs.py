@@ -11,7 +11,7 @@ from paxiom.model_check.analyses.chain.records import (
     SpecProofs,
     VacuityRecord,
 )
-from paxiom.model_check.explore.progress import Counting
+from paxiom.model_check.explore.progress import CounterFactory
 from paxiom.proofs import audit as auditing
 from paxiom.proofs import prove as proving
 from paxiom.proofs import vacuity
@@ -38,7 +38,7 @@ def prove_spec(
     name: str,
     system: System,
     how: Options,
-    watch: Counting,
+    watch: CounterFactory,
     *,
     abstraction: Abstraction | None = None,
     audit: bool = False,

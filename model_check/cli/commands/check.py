@@ -24,7 +24,7 @@ from paxiom.model_check.cli.options import (
 from paxiom.model_check.cli.output import notify, save_trace, search, show_result, view_of
 from paxiom.model_check.cli.reports import ReportOptions, Strict
 from paxiom.model_check.explore.result import MANIFEST, Verdict
-from paxiom.model_check.model.source import changed_part, place_of_rules
+from paxiom.model_check.model.source import location_of_rules, overriding_layer
 from paxiom.model_check.targets.search import CI, OUTPUT, CheckOptions, find, make
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline as baselines
@@ -80,7 +80,9 @@ def check(
             point_of_no_return = no_return(made, result.violation)
 
     save_trace(output, record.trace, lambda trace: page_of(trace, point_of_no_return))
-    suite = suite_of(name, record, place_of_rules(type(changed_part(made.protocol)), _workspace()))
+    suite = suite_of(
+        name, record, location_of_rules(type(overriding_layer(made.protocol)), _workspace())
+    )
     suite = suite.strict() if strict else suite
     if baseline and (case := _counts(baseline, name, record, update=update_baseline)):
         suite = replace(suite, cases=(*suite.cases, case))

@@ -13,7 +13,7 @@ from paxiom.model_check.cli.commands.bugs import show_bug
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import NoSearch, Quiet, TraceOptions
 from paxiom.model_check.cli.output import save_trace, search, show, view_of
-from paxiom.model_check.model.source import changed_part
+from paxiom.model_check.model.source import overriding_layer
 from paxiom.model_check.targets.models import split_target
 from paxiom.model_check.targets.search import SearchOptions, find, make
 from paxiom.model_check.view.page.page import Shown, page, page_data
@@ -60,7 +60,7 @@ def _explain_deviation(
     found = find(name)
     model = make(found, ())
     original = rules.without_overrides(model)
-    show(lambda width: report.overridden_lines(type(changed_part(model.protocol)), width))
+    show(lambda width: report.overridden_lines(type(overriding_layer(model.protocol)), width))
     if no_search:
         return SUCCESS
     result = search(model, how, quiet=quiet, found=found)

@@ -29,7 +29,7 @@ from paxiom.model_check.explore.engine import explore as explore_partition
 from paxiom.model_check.explore.engine.checkpoint import ENGINE
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.explorer import interruptible
-from paxiom.model_check.explore.progress import SearchProgress, Watch
+from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
 from paxiom.model_check.explore.result import MANIFEST, Result
 from paxiom.model_check.model.model import Model, ModelError, UserError
 
@@ -135,7 +135,7 @@ class _Partitions:
         return cls(actors, exchange)
 
     def explore(
-        self, model: bytes, per_rank: list[dict[str, Any]], on_progress: Watch | None
+        self, model: bytes, per_rank: list[dict[str, Any]], on_progress: ProgressCallback | None
     ) -> Result:
         """Run the search on all partitions, and wait for the result."""
         pending = [
@@ -167,7 +167,7 @@ def explore(
     model: Model,
     address: str | None = None,
     *,
-    on_progress: Watch | None = None,
+    on_progress: ProgressCallback | None = None,
     checkpoint: Path | None = None,
     resume: Path | None = None,
     workers: int | None = None,

@@ -25,7 +25,7 @@ from paxiom.model_check.explore.engine.search import Search, ViolationSite, new_
 from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.images import is_small
 from paxiom.model_check.explore.engine.tracing import states_at_gst, trace_of
-from paxiom.model_check.explore.gst import continued
+from paxiom.model_check.explore.gst import search_after_gst
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
@@ -109,7 +109,7 @@ def explore(
                 if model.temporal_properties and not (search.violations or search.stopped):
                     search.stopped = watchdog.over_memory(graph_size(search.store))
                 if model.temporal_properties and not (search.violations or search.stopped):
-                    watchdog.limits, watchdog.phase = replace(limits, states=None), "judging"
+                    watchdog.limits, watchdog.phase = replace(limits, states=None), "liveness"
                     liveness, violation = check_liveness(search, watchdog)
                 if search.stopped and saved and not search.lost_successors:
                     search.stopped = _save(search, saved) or search.stopped
@@ -136,7 +136,7 @@ def _check_after_gst(search: Search, result: Result, limits: SearchLimits) -> Re
     def path_to(state: GlobalState) -> Trace:
         return trace_of(search, ViolationSite(0, reached[state]))
 
-    return continued(
+    return search_after_gst(
         result, search.model, starts(), path_to, limits.states, limits.seconds, limits.memory
     )
 

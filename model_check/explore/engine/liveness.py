@@ -23,10 +23,10 @@ from paxiom.model_check.explore.engine.state_graph import (
 from paxiom.model_check.explore.engine.tracing import global_state_of
 from paxiom.model_check.explore.liveness.check import (
     Labels,
-    concluded,
+    combine_results,
     corruptions,
+    fairness_action,
     groups_of,
-    kind_of,
     labels_of,
     steps_from,
     trace_of,
@@ -50,11 +50,11 @@ def check_liveness(
     """
     unknown = GraphResult(Verdict.INCOMPLETE, 0)
     results = dict.fromkeys(search.model.temporal_properties, unknown)
-    checker, lasting = _LivenessChecker(search, interrupted), True
+    checker, has_fair_behaviour = _LivenessChecker(search, interrupted), True
     try:
         for prop in results:
             results[prop] = checker.check(prop)
-        lasting = not checker.pruned_count or checker.graph.has_fair_behaviours()
+        has_fair_behaviour = not checker.pruned_count or checker.graph.has_fair_behaviours()
     except StoppedError as error:
         search.stopped = str(error)
     except (MemoryError, OSError):  # allocating huge pages raises OSError
@@ -62,7 +62,7 @@ def check_liveness(
     if search.stopped:
         for prop, result in results.items():
             results[prop] = result if result.verdict is Verdict.VIOLATED else unknown
-    return concluded(results.items(), checker.trace, lasting=lasting)
+    return combine_results(results.items(), checker.trace, has_fair_behaviour=has_fair_behaviour)
 
 
 class _LivenessChecker:
@@ -143,8 +143,8 @@ class _LivenessChecker:
                 result = state_graph.stays_reachable(self.progress, labels)
             case _:
                 result = state_graph.at_terminal_states(self.graph, labels, self.terminal)
-        if result.run is not None and result.run.end == OUTSIDE:
-            return replace(result, run=self._with_last_step(result.run, prop, group))
+        if result.behaviour is not None and result.behaviour.end == OUTSIDE:
+            return replace(result, behaviour=self._with_last_step(result.behaviour, prop, group))
         return result
 
     def _label(self, prop: Property, group: tuple[int, ...], graph: StateGraph) -> StateLabels:
@@ -208,7 +208,7 @@ class _LivenessChecker:
         ]
         step, after = next((each for each in steps if labels_at(each[1]).start), steps[0])
         self.beyond.append(after)
-        last = state, kind_of(self.model, step)
+        last = state, fairness_action(self.model, step)
         return replace(behaviour, stem=(*behaviour.stem[:-1], last), end=OUTSIDE + len(self.beyond))
 
     def trace(self, behaviour: Behaviour) -> Trace:

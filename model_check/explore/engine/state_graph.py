@@ -15,7 +15,13 @@ from paxiom.model_check.explore.engine.kernel.encoding import action_of, record_
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS
 from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.store import Store
-from paxiom.model_check.explore.liveness.graph import Behaviour, Graph, GraphResult, Kind, shortest
+from paxiom.model_check.explore.liveness.graph import (
+    Action,
+    Behaviour,
+    Graph,
+    GraphResult,
+    shortest,
+)
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
 
@@ -32,7 +38,7 @@ STRENGTH = {None: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRO
 Flags = NDArray[np.bool_]  # indexed by state, like the next two
 StateLabels = NDArray[np.uint8]  # GOAL, START ...
 Marks = NDArray[np.uint32]
-Path = tuple[tuple[int, Kind], ...]
+Path = tuple[tuple[int, Action], ...]
 
 
 class StoppedError(Exception):
@@ -57,8 +63,8 @@ class StateGraph:
         self,
         c: maps.Components,
         store: Store,
-        kinds: Sequence[Kind],
-        fairness: dict[Kind, Fairness],
+        kinds: Sequence[Action],
+        fairness: dict[Action, Fairness],
         transitions: int,
         interrupted: Callable[[], str | None] = lambda: None,
     ) -> None:
@@ -83,7 +89,7 @@ class StateGraph:
         self._has_fair_behaviours = False
         self._continue_full_bfs = self._continue_bfs  # stays bound to self in without()
 
-    def without(self, kinds: Container[Kind]) -> "StateGraph":
+    def without(self, kinds: Container[Action]) -> "StateGraph":
         """Return this graph without the steps of ``kinds``; only ``path_to`` still takes them."""
         dropped = np.array([kind in kinds for kind in self.names], np.bool_)[self.steps.kinds]
         if not dropped.any():
@@ -202,7 +208,7 @@ class StateGraph:
         exempt = np.count_nonzero(marks[labels & EXEMPT != 0])
         return SccResult(marks, int(dfs.io[scc.IO_PENDING] - exempt))
 
-    def enabled(self, kinds: Container[Kind]) -> Flags:
+    def enabled(self, kinds: Container[Action]) -> Flags:
         """Return which states enable a non-stuttering step of one of ``kinds``."""
         wanted = np.array([kind in kinds for kind in self.names], np.uint8)
         found = np.zeros(self.count, np.uint8)
@@ -278,20 +284,20 @@ class _Bfs(NamedTuple):
     parents: Marks  # 1 + each state's parent, or OUTSIDE for a root
 
 
-class _Steps(Sequence[list[tuple[int, Kind]]]):
+class _Steps(Sequence[list[tuple[int, Action]]]):
     """The steps of each state, computed on demand."""
 
     def __init__(self, graph: StateGraph) -> None:
         self._graph = graph
-        self._known: dict[int, list[tuple[int, Kind]]] = {}
+        self._known: dict[int, list[tuple[int, Action]]] = {}
 
     def __len__(self) -> int:
         return self._graph.count
 
     @overload
-    def __getitem__(self, state: int) -> list[tuple[int, Kind]]: ...
+    def __getitem__(self, state: int) -> list[tuple[int, Action]]: ...
     @overload
-    def __getitem__(self, state: slice) -> Sequence[list[tuple[int, Kind]]]: ...
+    def __getitem__(self, state: slice) -> Sequence[list[tuple[int, Action]]]: ...
     def __getitem__(self, state: int | slice) -> Any:
         if isinstance(state, slice):
             return [self[each] for each in range(len(self))[state]]

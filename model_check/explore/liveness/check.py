@@ -7,7 +7,13 @@ from itertools import permutations
 from typing import NamedTuple
 
 from paxiom.model_check.explore.liveness import graph as graphs
-from paxiom.model_check.explore.liveness.graph import Behaviour, Graph, GraphResult, Kind, fair_sccs
+from paxiom.model_check.explore.liveness.graph import (
+    Action,
+    Behaviour,
+    Graph,
+    GraphResult,
+    fair_sccs,
+)
 from paxiom.model_check.explore.result import LivenessResult, TemporalResult, Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
@@ -23,8 +29,7 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.semantics.purity import evaluate
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.spec.property import Kind as PropertyKind
-from paxiom.spec.property import Property, Subject, visible
+from paxiom.spec.property import Kind, Property, Subject, visible
 
 LAPS = 3  # times that a cycle is replayed, to confirm that it closes
 WORST_FIRST = (Verdict.VIOLATED, Verdict.INCONCLUSIVE, Verdict.HOLDS)
@@ -45,61 +50,64 @@ def check_liveness(
         (prop, worst(check_groups(model, graph, global_states, prop).values()))
         for prop in model.temporal_properties
     ]
-    lasting = any(True for _ in fair_sccs(graph, graph.reached.keys()))
+    has_fair_behaviour = any(True for _ in fair_sccs(graph, graph.reached.keys()))
     state = global_states.__getitem__
-    return concluded(results, lambda behaviour: trace_of(states, state, behaviour), lasting=lasting)
+    return combine_results(
+        results,
+        lambda behaviour: trace_of(states, state, behaviour),
+        has_fair_behaviour=has_fair_behaviour,
+    )
 
 
-def concluded(
+def combine_results(
     results: Iterable[tuple[Property, GraphResult]],
     trace: Callable[[Behaviour], Trace],
     *,
-    lasting: bool,
+    has_fair_behaviour: bool,
 ) -> tuple[LivenessResult, Violation | None]:
     """Combine per-property results, keeping the first violation and first exit from the bounds."""
     properties, traces = {}, dict[Verdict, tuple[Property, Trace]]()
     for prop, result in results:
         properties[prop.name] = TemporalResult(result.verdict, result.pending)
-        if result.run is not None and result.verdict not in traces:
-            traces[result.verdict] = prop, trace(result.run)
-    violated, left = traces.get(Verdict.VIOLATED), traces.get(Verdict.INCONCLUSIVE)
-    return LivenessResult(properties, left and left[1], lasting), violated and Violation.of(
-        *violated
-    )
+        if result.behaviour is not None and result.verdict not in traces:
+            traces[result.verdict] = prop, trace(result.behaviour)
+    violated, inconclusive = traces.get(Verdict.VIOLATED), traces.get(Verdict.INCONCLUSIVE)
+    liveness = LivenessResult(properties, inconclusive and inconclusive[1], has_fair_behaviour)
+    return liveness, violated and Violation.of(*violated)
 
 
 def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
     """Build the state graph; append each new successor, pruned or not, to ``global_states``."""
     numbers = {state: number for number, state in enumerate(global_states)}
-    steps: list[list[tuple[int, Kind]]] = []
-    fair: dict[Kind, Fairness] = {}
-    raising = set[tuple[int, Kind]]()
-    beyond, passive = set[int](), set[Kind]()
+    steps: list[list[tuple[int, Action]]] = []
+    fair: dict[Action, Fairness] = {}
+    round_increases = set[tuple[int, Action]]()
+    beyond, passive = set[int](), set[Action]()
     for number, here in enumerate(global_states):  # grows during the loop
         steps.append([])
         for step, after in steps_from(states, here) if number not in beyond else ():
-            there = states.lowered(after) if step.pruned_by else states.renamed(after)
+            there = states.normalized(after) if step.pruned_by else states.renamed(after)
             if there not in numbers:
                 numbers[there] = len(numbers)
                 global_states.append(there)
                 if step.pruned_by:
                     beyond.add(numbers[there])
-            kind = kind_of(states.model, step)
-            steps[-1].append((numbers[there], kind))
+            action = fairness_action(states.model, step)
+            steps[-1].append((numbers[there], action))
             if there == here != after:
-                raising.add((number, kind))
-            if how := fairness(states.model, step.event, step.outcome):
-                fair[kind] = how
+                round_increases.add((number, action))
+            if strength := fairness(states.model, step.event, step.outcome):
+                fair[action] = strength
             elif not is_progress(states.model, step.event, step.outcome):
-                passive.add(kind)
+                passive.add(action)
     initial = tuple(numbers[start] for start in states.starts)
     return Graph(
-        steps, fair, frozenset(beyond), initial, raising, passive, corruptions(states.model)
+        steps, fair, frozenset(beyond), initial, round_increases, passive, corruptions(states.model)
     )
 
 
-def corruptions(model: Model) -> set[Kind]:
-    """Return the actions (see :func:`kind_of`) that make a node Byzantine."""
+def corruptions(model: Model) -> set[Action]:
+    """Return the actions (see :func:`fairness_action`) that make a node Byzantine."""
     nodes = model.nodes if model.faults.byzantine else ()
     return {(node, BYZANTINE.label) for node in nodes}
 
@@ -113,7 +121,7 @@ def steps_from(states: States, state: GlobalState) -> Iterator[tuple[Transition,
             yield step, step.target
 
 
-def kind_of(model: Model, step: Transition) -> Kind:
+def fairness_action(model: Model, step: Transition) -> Action:
     """Return the action that a step belongs to for fairness: its node, event and message.
 
     With unbounded rounds, messages or timers that differ only in their rounds are one action.
@@ -138,17 +146,17 @@ def trace_of(
     ends = [*(state for state, _ in taken), behaviour.end][1:]
     here = start = states.starts[global_state(taken[0][0] if taken else behaviour.end)]
     steps = []
-    for (_, kind), end in zip(taken, ends, strict=True):
+    for (_, action), end in zip(taken, ends, strict=True):
         step, here = next(
             (step, after)
             for step, after in steps_from(states, here)
-            if kind_of(model, step) == kind
+            if fairness_action(model, step) == action
             and global_state(end)
-            == (states.lowered(after) if step.pruned_by else states.renamed(after))
+            == (states.normalized(after) if step.pruned_by else states.renamed(after))
         )
         steps.append(replace(step, target=here))
-    shown = steps[: len(behaviour.stem) + len(cycle)]
-    return Trace(start, tuple(shown), None if behaviour.cycle is None else len(behaviour.stem))
+    first_lap = steps[: len(behaviour.stem) + len(cycle)]
+    return Trace(start, tuple(first_lap), None if behaviour.cycle is None else len(behaviour.stem))
 
 
 def groups_of(model: Model, prop: Property) -> list[Group]:
@@ -163,31 +171,31 @@ def check_groups(
     model: Model, graph: Graph, global_states: Sequence[GlobalState], prop: Property
 ) -> dict[Group, GraphResult]:
     """Check ``prop`` for each group of nodes."""
-    seen = [
+    observations = [
         tuple(observation(model, local) for local in global_state.locals)
         for global_state in global_states
     ]
-    label, found = cache(partial(labels_of, prop)), {}
+    label, results = cache(partial(labels_of, prop)), {}
     for group in groups_of(model, prop):
         labels = [
             label(tuple(nodes[at] for at in group), global_state.history)
-            for nodes, global_state in zip(seen, global_states, strict=True)
+            for nodes, global_state in zip(observations, global_states, strict=True)
         ]
         goal = {state for state, each in enumerate(labels) if each.goal}
         start = {state for state, each in enumerate(labels) if each.start}
         down = {state for state, each in enumerate(labels) if each.down}
         match prop.kind:
-            case PropertyKind.EVENTUALLY:
-                found[group] = graphs.leads_to(graph, graph.starts, goal, down)
-            case PropertyKind.ALWAYS_EVENTUALLY | PropertyKind.LEADS_TO:
-                found[group] = graphs.leads_to(graph, start, goal, down)
-            case PropertyKind.EVENTUALLY_ALWAYS:
-                found[group] = graphs.eventually_always(graph, goal | down)
-            case PropertyKind.STAYS_REACHABLE:
-                found[group] = graphs.stays_reachable(graph, goal, down)
+            case Kind.EVENTUALLY:
+                results[group] = graphs.leads_to(graph, graph.starts, goal, down)
+            case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
+                results[group] = graphs.leads_to(graph, start, goal, down)
+            case Kind.EVENTUALLY_ALWAYS:
+                results[group] = graphs.eventually_always(graph, goal | down)
+            case Kind.STAYS_REACHABLE:
+                results[group] = graphs.stays_reachable(graph, goal, down)
             case _:
-                found[group] = graphs.at_terminal_states(graph, goal | down)
-    return found
+                results[group] = graphs.at_terminal_states(graph, goal | down)
+    return results
 
 
 def worst(results: Iterable[GraphResult]) -> GraphResult:
@@ -216,5 +224,5 @@ def labels_of(prop: Property, observed: tuple[Hashable, ...], history: Hashable)
     def holds(predicate: Callable[..., bool]) -> bool:
         return evaluate(lambda: f"property {prop.name!r}", predicate, *map(visible, arguments))
 
-    start = holds(prop.after) if prop.after else prop.kind is not PropertyKind.EVENTUALLY
+    start = holds(prop.after) if prop.after else prop.kind is not Kind.EVENTUALLY
     return Labels(goal=holds(prop.predicate), start=start, down=False)

@@ -14,7 +14,7 @@ from itertools import islice
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
 
-Kind = Hashable  # an action: an event at a node
+Action = Hashable  # an action: an event at a node
 MAX_STARTS = 100  # candidate cycle starts to try when choosing the shortest lasso
 
 
@@ -22,30 +22,30 @@ MAX_STARTS = 100  # candidate cycle starts to try when choosing the shortest las
 class Graph:
     """A state graph: numbered states, and edges labelled with actions.
 
-    The states in ``beyond`` lie outside the bounds, so their successors are unknown. ``raising``
-    holds the edges (state, action) that only increase rounds: they are self-loops after
-    renumbering, but not stuttering steps.
+    The states in ``beyond`` lie outside the bounds, so their successors are unknown.
+    ``round_increases`` holds the edges (state, action) that only increase rounds: they are
+    self-loops after renumbering, but not stuttering steps.
     """
 
-    steps: Sequence[Sequence[tuple[int, Kind]]]  # per state: (successor, action)
-    fairness: Mapping[Kind, Fairness]
+    steps: Sequence[Sequence[tuple[int, Action]]]  # per state: (successor, action)
+    fairness: Mapping[Action, Fairness]
     beyond: frozenset[int] = frozenset()
     initial: tuple[int, ...] = (0,)
-    raising: AbstractSet[tuple[int, Kind]] = frozenset()
-    passive: AbstractSet[Kind] = frozenset()  # do not rule out a deadlock: faults, for example
-    setup: AbstractSet[Kind] = frozenset()  # precede a behaviour: they choose the Byzantine nodes
+    round_increases: AbstractSet[tuple[int, Action]] = frozenset()
+    passive: AbstractSet[Action] = frozenset()  # do not rule out a deadlock: faults, for example
+    setup: AbstractSet[Action] = frozenset()  # precede a behaviour: they choose the Byzantine nodes
 
-    def changes(self, state: int) -> Iterator[tuple[int, Kind]]:
+    def changes(self, state: int) -> Iterator[tuple[int, Action]]:
         """Yield the non-stuttering steps from ``state``."""
         return (
-            (to, kind)
-            for to, kind in self.steps[state]
-            if to != state or (state, kind) in self.raising
+            (to, action)
+            for to, action in self.steps[state]
+            if to != state or (state, action) in self.round_increases
         )
 
-    def enabled(self, state: int) -> set[Kind]:
+    def enabled(self, state: int) -> set[Action]:
         """Return the fair actions that are enabled in ``state``."""
-        return {kind for _, kind in self.changes(state) if kind in self.fairness}
+        return {action for _, action in self.changes(state) if action in self.fairness}
 
     @cached_property
     def reached(self) -> "Paths":
@@ -65,8 +65,8 @@ class Behaviour:
     Each step is (source state, action). If the cycle is empty, the behaviour stutters in ``end``.
     """
 
-    stem: tuple[tuple[int, Kind], ...]
-    cycle: tuple[tuple[int, Kind], ...] | None  # None if the path leaves the bounds instead
+    stem: tuple[tuple[int, Action], ...]
+    cycle: tuple[tuple[int, Action], ...] | None  # None if the path leaves the bounds instead
     end: int  # the state after the last step
 
     def __len__(self) -> int:
@@ -79,12 +79,13 @@ class GraphResult:
 
     verdict: Verdict
     pending: int  # the number of states within the bounds where the property is pending
-    run: Behaviour | None = None  # a counterexample, or a path that leaves the bounds
+    behaviour: Behaviour | None = None  # a counterexample, or a path that leaves the bounds
 
 
 # --- paths -------------------------------------------------------------------------------------
 
-Paths = Mapping[int, tuple[int, Kind] | None]  # each state in the order found -> the step before it
+# Maps each state, in the order of discovery, to the step that reached it.
+Paths = Mapping[int, tuple[int, Action] | None]
 
 
 def paths(
@@ -92,26 +93,26 @@ def paths(
     sources: Iterable[int],
     within: Container[int] | None = None,
     until: Callable[[int], object] = lambda _: False,
-    follows: Callable[[Kind], bool] = lambda _: True,
+    follows: Callable[[Action], bool] = lambda _: True,
 ) -> Paths:
     """Find shortest paths from ``sources``, through states of ``within`` if given.
 
     The search takes only actions that satisfy ``follows``, and stops at the nearest state that
     satisfies ``until``.
     """
-    before: dict[int, tuple[int, Kind] | None] = {
+    before: dict[int, tuple[int, Action] | None] = {
         state: None for state in sources if within is None or state in within
     }
     waiting = deque(before)
     while waiting and not until(state := waiting.popleft()):
-        for to, kind in graph.changes(state):
-            if to not in before and follows(kind) and (within is None or to in within):
-                before[to] = state, kind
+        for to, action in graph.changes(state):
+            if to not in before and follows(action) and (within is None or to in within):
+                before[to] = state, action
                 waiting.append(to)
     return before
 
 
-def path(before: Paths, state: int) -> tuple[tuple[int, Kind], ...]:
+def path(before: Paths, state: int) -> tuple[tuple[int, Action], ...]:
     """Return the steps that lead to ``state``."""
     steps = []
     while (step := before[state]) is not None:
@@ -145,13 +146,13 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
     while waiting:
         for scc in sccs(graph, waiting.pop()):
             enabled = {state: graph.enabled(state) for state in scc}
-            taken = {kind for s in scc for to, kind in graph.changes(s) if to in scc}
+            taken = {action for s in scc for to, action in graph.changes(s) if to in scc}
             if set.intersection(*enabled.values()) - taken:
                 continue
             starved = {
-                kind
-                for kind in set.union(*enabled.values()) - taken
-                if graph.fairness[kind] is Fairness.STRONG
+                action
+                for action in set.union(*enabled.values()) - taken
+                if graph.fairness[action] is Fairness.STRONG
             }
             if starved:
                 waiting.append({s for s in scc if not enabled[s] & starved})
@@ -170,7 +171,9 @@ def leads_to(
 ) -> GraphResult:
     """Check that after ``start``, every fair behaviour reaches ``goal`` or stays in ``exempt``."""
     rest = graph.reached.keys() - goal
-    pending = paths(graph, sorted(rest & start), rest, follows=lambda kind: kind not in graph.setup)
+    pending = paths(
+        graph, sorted(rest & start), rest, follows=lambda action: action not in graph.setup
+    )
     return _verdict(graph, pending, pending.keys() - exempt, fair_sccs(graph, pending.keys()))
 
 
@@ -191,17 +194,17 @@ def stays_reachable(
     for verdict, leading in ((Verdict.VIOLATED, optimistic), (Verdict.INCONCLUSIVE, certain)):
         for state in graph.reached:
             if state not in leading and state not in exempt:
-                run = Behaviour(path(graph.reached, state), None, state)
-                return GraphResult(verdict, len(pending), run)
+                behaviour = Behaviour(path(graph.reached, state), None, state)
+                return GraphResult(verdict, len(pending), behaviour)
     return GraphResult(Verdict.HOLDS, len(pending))
 
 
-def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Kind] = ()) -> set[int]:
+def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Action] = ()) -> set[int]:
     """Return the reachable states that can reach ``goal`` without the actions in ``without``."""
     before: dict[int, list[int]] = {state: [] for state in graph.reached}
     for state in graph.reached:
-        for to, kind in graph.changes(state):
-            if kind not in without:
+        for to, action in graph.changes(state):
+            if action not in without:
                 before[to].append(state)
     found, waiting = set(goal), list(goal)
     while waiting:
@@ -217,7 +220,7 @@ def at_terminal_states(graph: Graph, goal: AbstractSet[int]) -> GraphResult:
     ends = [
         s
         for s in graph.reached
-        if s not in graph.beyond and all(kind in graph.passive for _, kind in graph.changes(s))
+        if s not in graph.beyond and all(action in graph.passive for _, action in graph.changes(s))
     ]
     for state in ends:
         if state not in goal:
@@ -235,20 +238,20 @@ def _verdict(
     ``fair`` are the fair SCCs of ``region``, in one of which such a behaviour must end. Otherwise
     the verdict is INCONCLUSIVE if ``region`` leaves the bounds, and HOLDS if it does not.
     """
-    run = _shortest(graph, region, pending, fair)
-    if run is not None:
-        return GraphResult(Verdict.VIOLATED, len(pending - graph.beyond), run)
+    behaviour = _shortest(graph, region, pending, fair)
+    if behaviour is not None:
+        return GraphResult(Verdict.VIOLATED, len(pending - graph.beyond), behaviour)
     for state in region:
         if state in graph.beyond:
-            run = Behaviour(_stem(graph, region, state), None, state)
-            return GraphResult(Verdict.INCONCLUSIVE, len(pending - graph.beyond), run)
+            behaviour = Behaviour(_stem(graph, region, state), None, state)
+            return GraphResult(Verdict.INCONCLUSIVE, len(pending - graph.beyond), behaviour)
     return GraphResult(Verdict.HOLDS, len(pending))
 
 
 # --- counterexamples ---------------------------------------------------------------------------
 
 
-def _stem(graph: Graph, region: Paths, state: int) -> tuple[tuple[int, Kind], ...]:
+def _stem(graph: Graph, region: Paths, state: int) -> tuple[tuple[int, Action], ...]:
     """Return a path from an initial state to ``state`` that ends with a path inside ``region``."""
     inside = path(region, state)
     return path(graph.reached, inside[0][0] if inside else state) + inside
@@ -258,71 +261,71 @@ def _shortest(
     graph: Graph, region: Paths, pending: AbstractSet[int], fair: Iterable[set[int]]
 ) -> Behaviour | None:
     """Return a short lasso whose fair cycle starts in ``pending``, if there is one."""
-    places = {state: scc for scc in fair for state in scc & pending}
-    starts = ((state, places[state]) for state in region if state in places)
+    scc_of = {state: scc for scc in fair for state in scc & pending}
+    starts = ((state, scc_of[state]) for state in region if state in scc_of)
     return shortest(graph, starts, lambda state: _stem(graph, region, state))
 
 
 def shortest(
     graph: Graph,
     starts: Iterable[tuple[int, Container[int]]],
-    stem: Callable[[int], tuple[tuple[int, Kind], ...]],
+    stem: Callable[[int], tuple[tuple[int, Action], ...]],
 ) -> Behaviour | None:
     """Return the shortest fair lasso among the first ``MAX_STARTS`` candidates.
 
     ``starts`` yields the states at which a cycle may start, nearest first, each with its SCC.
     """
-    runs = (
+    lassos = (
         Behaviour(stem(state), fair_cycle(graph, scc, state), state)
         for state, scc in islice(starts, MAX_STARTS)
     )
-    return min(runs, key=len, default=None)
+    return min(lassos, key=len, default=None)
 
 
 @dataclass
 class _Walk:
-    """A closed walk through an SCC, from ``start`` to ``far`` and back."""
+    """A closed walk through an SCC, from ``start`` to ``turn`` and back."""
 
     graph: Graph
     scc: Container[int]
     start: int
-    out: tuple[tuple[int, Kind], ...] = ()
-    far: int = field(init=False)
+    outbound: tuple[tuple[int, Action], ...] = ()
+    turn: int = field(init=False)
 
     def __post_init__(self) -> None:
-        self.far = self.start
+        self.turn = self.start
 
     @property
-    def steps(self) -> tuple[tuple[int, Kind], ...]:
-        back = paths(self.graph, [self.far], self.scc, self.start.__eq__)
-        return self.out + path(back, self.start)
+    def steps(self) -> tuple[tuple[int, Action], ...]:
+        back = paths(self.graph, [self.turn], self.scc, self.start.__eq__)
+        return self.outbound + path(back, self.start)
 
-    def extend(self, is_wanted: Callable[[Kind, int], bool]) -> None:
+    def extend(self, is_wanted: Callable[[Action, int], bool]) -> None:
         """Extend the walk through the nearest step (action, successor) that is wanted."""
 
-        def wanted(state: int) -> Iterator[tuple[int, Kind]]:
-            for to, kind in self.graph.changes(state):
-                if to in self.scc and is_wanted(kind, to):
-                    yield to, kind
+        def wanted(state: int) -> Iterator[tuple[int, Action]]:
+            for to, action in self.graph.changes(state):
+                if to in self.scc and is_wanted(action, to):
+                    yield to, action
 
-        before = paths(self.graph, [self.far], self.scc, lambda state: any(wanted(state)))
+        before = paths(self.graph, [self.turn], self.scc, lambda state: any(wanted(state)))
         state = next(state for state in before if any(wanted(state)))
-        to, kind = next(wanted(state))
-        self.out, self.far = (*self.out, *path(before, state), (state, kind)), to
+        to, action = next(wanted(state))
+        self.outbound, self.turn = (*self.outbound, *path(before, state), (state, action)), to
 
 
-def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int, Kind], ...]:
+def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int, Action], ...]:
     """Return a short fair cycle through ``start``, adding detours until no action is starved."""
     walk = _Walk(graph, scc, start)
     while True:
         steps = walk.steps
         states = [state for state, _ in steps] or [start]
-        starved = _starved(graph, states, {kind for _, kind in steps})
+        starved = _starved(graph, states, {action for _, action in steps})
         if not starved:
             return steps
         walk.extend(
-            lambda kind, to, starved=starved: (  # type: ignore[misc]
-                kind in starved
+            lambda action, to, starved=starved: (  # type: ignore[misc]
+                action in starved
                 or any(
                     graph.fairness[each] is Fairness.WEAK and each not in graph.enabled(to)
                     for each in starved
@@ -331,11 +334,11 @@ def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int
         )
 
 
-def _starved(graph: Graph, states: Sequence[int], taken: AbstractSet[Kind]) -> set[Kind]:
+def _starved(graph: Graph, states: Sequence[int], taken: AbstractSet[Action]) -> set[Action]:
     """Return the actions that fairness requires of a cycle through ``states`` but it omits."""
     enabled = [graph.enabled(state) for state in states]
     return {
-        kind
-        for kind in set.union(*enabled) - taken
-        if graph.fairness[kind] is Fairness.STRONG or all(kind in each for each in enabled)
+        action
+        for action in set.union(*enabled) - taken
+        if graph.fairness[action] is Fairness.STRONG or all(action in each for each in enabled)
     }

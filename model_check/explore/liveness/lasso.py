@@ -7,11 +7,11 @@ from paxiom.model_check.explore.liveness.check import (
     LAPS,
     Group,
     check_groups,
-    kind_of,
+    fairness_action,
     steps_from,
     worst,
 )
-from paxiom.model_check.explore.liveness.graph import Graph, GraphResult, Kind
+from paxiom.model_check.explore.liveness.graph import Action, Graph, GraphResult
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
@@ -55,7 +55,8 @@ def closes(model: Model, trace: Trace) -> bool:
             (
                 after
                 for again, after in steps_from(states, here)
-                if kind_of(model, again) == kind_of(model, step) and states.renamed(after) == end
+                if fairness_action(model, again) == fairness_action(model, step)
+                and states.renamed(after) == end
             ),
             None,
         )
@@ -75,31 +76,31 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
     repeated = global_states[first:-1] or global_states[-1:]
     enabled = [_enabled(states, state) for state in repeated]
     taken = {
-        kind_of(model, step): (number, step)
+        fairness_action(model, step): (number, step)
         for number, step in enumerate(trace.steps[first:], start=first + 1)
     }
     earlier = {
-        kind: step
+        action: step
         for state in global_states[:first]
-        for kind, step in _enabled(states, state).items()
+        for action, step in _enabled(states, state).items()
         if isinstance(step.event, Fire)
     }
-    for kind, step in {**earlier, **{k: s for each in enabled for k, s in each.items()}}.items():
-        how = fairness(model, step.event, step.outcome)
-        if how is None and not isinstance(step.event, ClientRequest | Recover):
+    for action, step in {**earlier, **{k: s for each in enabled for k, s in each.items()}}.items():
+        strength = fairness(model, step.event, step.outcome)
+        if strength is None and not isinstance(step.event, ClientRequest | Recover):
             continue  # nobody expects a fault or a loss to occur
-        if kind in taken:
-            number, step = taken[kind]  # noqa: PLW2901 - as it was taken
-            yield FairnessConstraint(step, how, taken=number)
+        if action in taken:
+            number, step = taken[action]  # noqa: PLW2901 - as it was taken
+            yield FairnessConstraint(step, strength, taken=number)
             continue
-        without = [at for at, each in enumerate(enabled) if kind not in each]
-        needed = len(enabled) if how is Fairness.STRONG else 1
+        without = [at for at, each in enumerate(enabled) if action not in each]
+        needed = len(enabled) if strength is Fairness.STRONG else 1
         after = (
             first + (without[0] or len(global_states) - 1 - first)
             if len(without) >= needed
             else None
         )
-        yield FairnessConstraint(step, how, disabled=after)
+        yield FairnessConstraint(step, strength, disabled=after)
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
@@ -130,11 +131,11 @@ def _global_states(trace: Trace) -> list[GlobalState]:
     return [trace.initial, *(step.target for step in trace.steps if step.target)]
 
 
-def _enabled(states: States, state: GlobalState) -> dict[Kind, Transition]:
+def _enabled(states: States, state: GlobalState) -> dict[Action, Transition]:
     """Return one non-stuttering step for each action that is enabled in ``state``."""
     here = states.renamed(state)
     return {
-        kind_of(states.model, step): step
+        fairness_action(states.model, step): step
         for step, after in steps_from(states, state)
         if step.pruned_by or states.renamed(after) != here
     }

@@ -42,7 +42,7 @@ from paxiom.model_check.semantics.trace import replay
 INITIAL_BATCH, MAX_BATCH = 64, 4096  # walks per batch; start small while the cache is cold
 BATCH_STEPS = 1 << 20  # the approximate limit of steps per batch
 MAX_TABLE_BYTES = 1 << 28  # bytes: larger tables are reset between batches
-MAX_RARITY = 1_000  # the 32 random bits of a choice would not suffice for more
+MAX_FAULT_ONE_IN = 1_000  # the 32 random bits of a choice would not suffice for more
 STRIDE = np.uint64(0xD1342543DE82EF95)  # between keys; odd, and different from GOLDEN
 
 
@@ -53,12 +53,13 @@ class WalkLimits:
     walks: int
     depth: int  # steps of one walk
     seed: int
-    rarity: int = 1
+    fault_one_in: int = 1
     seconds: float | None = None
 
     def __post_init__(self) -> None:
         """Reject values that are out of range."""
-        for name, limit in (("walks", None), ("depth", MAX_COUNT), ("rarity", MAX_RARITY)):
+        maxima = {"walks": None, "depth": MAX_COUNT, "fault_one_in": MAX_FAULT_ONE_IN}
+        for name, limit in maxima.items():
             value = getattr(self, name)
             if value < 1:
                 raise ValueError(f"{name}={value}: must be at least 1")
@@ -74,7 +75,7 @@ def simulate(
     walks: int = 10_000,
     depth: int = 100,
     seed: int = 0,
-    rarity: int = 20,
+    fault_one_in: int = 20,
     workers: int | None = None,
     max_seconds: float | None = None,
     on_progress: Callable[[SearchProgress], None] | None = None,
@@ -89,17 +90,15 @@ def simulate(
         walks: The number of walks.
         depth: The maximum number of steps in a walk.
         seed: The same seed gives the same walks.
-        rarity: Faults, message losses and stuttering steps have ``1 / rarity`` times the weight of
-            other steps; 1 gives a uniform choice.
+        fault_one_in: Faults, message losses and stuttering steps are this many times less likely
+            than other steps; 1 gives a uniform choice.
         workers: The number of threads; by default, one per core.
         max_seconds: Stop after this many seconds.
         on_progress: Called with a progress report a few times per second.
 
     Returns:
-        The result. Without a violation its verdict is PASSED, never HOLDS, so it is always false.
-            The
-        verdict is INCOMPLETE if the walks end early, or if none satisfies some ``reachable``
-            property.
+        The result. Without a violation, the verdict is PASSED, or INCOMPLETE if the simulation
+        stops early or misses a ``reachable`` property. It is never HOLDS, so the result is falsy.
 
     Raises:
         ValueError: If a number is out of range.
@@ -113,15 +112,17 @@ def simulate(
 
     """
     reject_temporal(model, "random walks")
-    limits = WalkLimits(walks=walks, depth=depth, seed=seed, rarity=rarity, seconds=max_seconds)
-    began = time.monotonic()
+    limits = WalkLimits(
+        walks=walks, depth=depth, seed=seed, fault_one_in=fault_one_in, seconds=max_seconds
+    )
+    start_time = time.monotonic()
     prepare(lambda: on_progress(SearchProgress("compiling")) if on_progress else None)
-    compiled = time.monotonic() - began
+    compile_seconds = time.monotonic() - start_time
     with requiring_purity(model):
         simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)
         with interruptible(simulator), simulator.pool:
             simulator.run()
-    return simulator.result(compiled)
+    return simulator.result(compile_seconds)
 
 
 class Simulator:
@@ -140,11 +141,14 @@ class Simulator:
             workers,
             on_progress,
         )
-        self.began, self._reported = time.monotonic(), 0.0
+        self.start_time, self._reported = time.monotonic(), 0.0
         self.interrupted = False
         self.pool = ThreadPoolExecutor(workers)
-        self.shared, self.coverage = WalkTables(model, limits.rarity), WalkCoverage(model, workers)
-        self.ended = self.stuck = self.deepest = 0
+        self.shared, self.coverage = (
+            WalkTables(model, limits.fault_one_in),
+            WalkCoverage(model, workers),
+        )
+        self.completed = self.terminal_walks = self.max_length = 0
         self.stopped: str | None = None
         self.violation: Violation | None = None
         self._key = mix(np.uint64(limits.seed) + GOLDEN)
@@ -152,22 +156,22 @@ class Simulator:
     @property
     def seconds(self) -> float:
         """The elapsed time."""
-        return time.monotonic() - self.began
+        return time.monotonic() - self.start_time
 
     def run(self) -> None:
         """Run batches of walks until all are done, one finds a violation, or a limit is hit."""
-        if ranks := self.shared.violated_at_start():
+        if violated := self.shared.violated_at_start():
             self.violation = self._violation(
-                ViolatingWalk(0, by_step=False, rank=min(ranks), key=0)
+                ViolatingWalk(0, is_step_violation=False, property_index=min(violated), key=0)
             )
-        walks, depth, begun, size = self.limits.walks, self.limits.depth, 0, INITIAL_BATCH
-        while begun < walks and not (self.violation or self.stopped):
+        walks, depth, started, size = self.limits.walks, self.limits.depth, 0, INITIAL_BATCH
+        while started < walks and not (self.violation or self.stopped):
             if self.shared.tables.memory > MAX_TABLE_BYTES:
                 self.shared = self.shared.reset()
-            size = min(size, walks - begun, max(1, BATCH_STEPS // depth))
-            keys = np.arange(begun, begun + size, dtype=np.uint64) * STRIDE + self._key
+            size = min(size, walks - started, max(1, BATCH_STEPS // depth))
+            keys = np.arange(started, started + size, dtype=np.uint64) * STRIDE + self._key
             self._walk(WalkBatch(self.shared, self.coverage, keys, depth))
-            begun, size = begun + size, min(4 * size, MAX_BATCH)
+            started, size = started + size, min(4 * size, MAX_BATCH)
 
     def _walk(self, batch: WalkBatch) -> None:
         """Complete one batch, and turn its shortest violation into a trace."""
@@ -178,8 +182,11 @@ class Simulator:
                 self._report(batch)
         except TablesFullError as error:
             self.stopped = str(error)
-        self.ended, self.stuck = self.ended + batch.ended, self.stuck + batch.stuck
-        self.deepest = max(self.deepest, batch.deepest)
+        self.completed, self.terminal_walks = (
+            self.completed + batch.completed,
+            self.terminal_walks + batch.terminal_walks,
+        )
+        self.max_length = max(self.max_length, batch.max_length)
         self.coverage.collect(self.shared.tables.objects.actions)
         if batch.violations:
             self.violation = self._violation(min(batch.violations))
@@ -198,9 +205,9 @@ class Simulator:
             self.on_progress(
                 SearchProgress(
                     "walking",
-                    walks=self.ended + batch.ended,
+                    walks=self.completed + batch.completed,
                     steps=self.coverage.steps,
-                    depth=max(self.deepest, batch.deepest),
+                    depth=max(self.max_length, batch.max_length),
                     memory=psutil.Process().memory_info().rss,
                 )
             )
@@ -212,25 +219,25 @@ class Simulator:
         model, global_states = self.model, global_states_of(self.shared, walk.key, walk.length)
         for local in global_states[-1].locals:  # the walk may have ended because observe= raises
             observation(model, local)
-        path = _without_cycles(global_states[:-1] if walk.by_step else global_states)
+        path = _without_cycles(global_states[:-1] if walk.is_step_violation else global_states)
         goals = [_reaches(state) for state in path[1:]]
-        if walk.by_step:
+        if walk.is_step_violation:
             goals.append(_violates(model, global_states[-1]))
         trace = replay(model, goals)
-        prop = None if walk.by_step else model.properties[walk.rank]
-        if walk.by_step and trace.steps[-1].target:
+        prop = None if walk.is_step_violation else model.properties[walk.property_index]
+        if walk.is_step_violation and trace.steps[-1].target:
             before = trace.steps[-2].target if len(trace) > 1 else trace.initial
             assert before is not None
             prop = violated_by_step(model, before, trace.steps[-1])[0]
         return shortened(model, Violation.of(prop, trace))
 
     def _incomplete_reason(self) -> str | None:
-        if self.ended < self.limits.walks:
+        if self.completed < self.limits.walks:
             return self.stopped
         missed = [repr(name) for name, seen in self.shared.checker.examples.items() if not seen]
         return f"no walk reached {', '.join(missed)}" if missed else None
 
-    def result(self, compiled: float) -> RandomWalkResult:
+    def result(self, compile_seconds: float) -> RandomWalkResult:
         """Return the result."""
         limits, tables = self.limits, self.shared.tables
         states, exact = self.coverage.distinct()
@@ -245,18 +252,18 @@ class Simulator:
             states=max(states, 1),
             exact=exact,
             transitions=self.coverage.steps,
-            depth=self.deepest,
-            walks=self.ended,
-            stuck=self.stuck,
+            depth=self.max_length,
+            walks=self.completed,
+            terminal_walks=self.terminal_walks,
             limit=limits.depth,
             seed=limits.seed,
-            rarity=limits.rarity,
+            fault_one_in=limits.fault_one_in,
             examples=dict(self.shared.checker.examples),
             actions=dict(self.coverage.actions),
             pruned=self.coverage.pruned,
             workers=self.workers,
             seconds=self.seconds,
-            compile_seconds=compiled,
+            compile_seconds=compile_seconds,
             tables=tables.memory,
             handler_calls=tables.handlers.count,
             local_states=len(self.shared.locals.known),

@@ -76,12 +76,12 @@ class WalkTables:
     def __init__(
         self,
         model: Model,
-        rarity: int = 1,
+        fault_one_in: int = 1,
         locals_: dict[Hashable, int] | None = None,
         envelopes: dict[Hashable, int] | None = None,
     ) -> None:
         """Build the initial state, continuing the numbering of ``locals_`` and ``envelopes``."""
-        self.tables, self.rarity = Tables(model, None), rarity
+        self.tables, self.fault_one_in = Tables(model, None), fault_one_in
         self.start = self.tables.initial()
         self.checker, self.store = InvariantChecker(self.tables), Store(self.tables.slots)
         self.locals = Fingerprints({} if locals_ is None else locals_, 0)
@@ -92,14 +92,16 @@ class WalkTables:
 
     def reset(self) -> "WalkTables":
         """Return empty tables that keep the fingerprints, examples and call count."""
-        fresh = WalkTables(self.tables.model, self.rarity, self.locals.known, self._envelopes.known)
+        fresh = WalkTables(
+            self.tables.model, self.fault_one_in, self.locals.known, self._envelopes.known
+        )
         fresh.checker.examples.update(self.checker.examples)
         fresh.tables.handlers.count += self.tables.handlers.count
         return fresh
 
     @property
     def data(self) -> kernel.WalkData:
-        """The data that walkers index up by number."""
+        """The data that walkers look up by number."""
         return kernel.WalkData(self.locals.prints, self._envelopes.prints, self._weights)
 
     @property
@@ -139,34 +141,39 @@ class WalkTables:
         if len(tables.objects.actions) > self._weights.shape[0]:
             self._weights = larger(self._weights, len(tables.objects.actions))
         for number in range(self._weighted, len(tables.objects.actions)):
-            self._weights[number] = 1 if is_fault(tables.objects.actions[number]) else self.rarity
+            self._weights[number] = (
+                1 if is_fault(tables.objects.actions[number]) else self.fault_one_in
+            )
         self._weighted = len(tables.objects.actions)
 
     def violated_at_start(self) -> list[int]:
-        """Return the ranks of the properties that the initial state violates."""
+        """Return the indexes of the properties that the initial state violates."""
         _, words = self.store.pack(self.start)
-        return [rank for rank, _ in self.check_invariants(words, np.zeros(1, np.int64))]
+        return [
+            property_index
+            for property_index, _ in self.check_invariants(words, np.zeros(1, np.int64))
+        ]
 
     def check_invariants(
         self, words: NDArray[np.uint64], positions: NDArray[np.int64]
     ) -> list[tuple[int, int]]:
-        """Return (rank of property, position) for each violation among packed states."""
+        """Return (property index, position) for each violation among packed states."""
         self.store.shards[0].words = words
         violations = self.checker.check(self.store, [(0, positions)])
-        return [(rank, state // SHARDS) for rank, state in violations]
+        return [(property_index, state // SHARDS) for property_index, state in violations]
 
 
 @dataclass(frozen=True, order=True, slots=True)
 class ViolatingWalk:
     """A walk that ends in a violation, by its last step or in its last state.
 
-    ``rank`` identifies the property; it is -1 for a step, whose property is determined on replay.
+    ``property_index`` is -1 for a step, whose property is determined on replay.
     ``key`` seeds the walk's random choices.
     """
 
     length: int
-    by_step: bool
-    rank: int
+    is_step_violation: bool
+    property_index: int
     key: int
 
 
@@ -280,17 +287,17 @@ class WalkBatch:
         return not (self.walkers.status == kernel.WALKING).any()
 
     @property
-    def stuck(self) -> int:
+    def terminal_walks(self) -> int:
         """The number of walks that ended in a terminal state."""
         return int((self.walkers.status == kernel.STUCK).sum())
 
     @property
-    def ended(self) -> int:
+    def completed(self) -> int:
         """The number of walks that have ended."""
         return int((self.walkers.status != kernel.WALKING).sum())
 
     @property
-    def deepest(self) -> int:
+    def max_length(self) -> int:
         """The number of steps of the longest walk."""
         return int(self.walkers.length.max())
 
@@ -330,14 +337,22 @@ class WalkBatch:
         """Record the violating walks, and limit the others to fewer steps than the shortest."""
         walkers = self.walkers
         kept = np.arange(kernel.MAX_UNCHECKED) < walkers.unchecked[:, None]
-        for rank, position in self.shared.check_invariants(walkers.words, np.flatnonzero(kept)):
+        for property_index, position in self.shared.check_invariants(
+            walkers.words, np.flatnonzero(kept)
+        ):
             walker, index = divmod(position, kernel.MAX_UNCHECKED)
             length, key = int(walkers.unchecked_at[walker, index]), int(walkers.key[walker])
-            self.violations.append(ViolatingWalk(length, by_step=False, rank=rank, key=key))
+            self.violations.append(
+                ViolatingWalk(
+                    length, is_step_violation=False, property_index=property_index, key=key
+                )
+            )
         walkers.unchecked[:] = 0
         failed = walkers.status == kernel.FAILED
         for length, key in zip(walkers.length[failed], walkers.key[failed], strict=True):
-            self.violations.append(ViolatingWalk(int(length), by_step=True, rank=-1, key=int(key)))
+            self.violations.append(
+                ViolatingWalk(int(length), is_step_violation=True, property_index=-1, key=int(key))
+            )
         walkers.status[failed] = kernel.ENDED
         if self.violations:
             self.limit = min(self.limit, min(each.length for each in self.violations) - 1)

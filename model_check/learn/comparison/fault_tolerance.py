@@ -15,7 +15,7 @@ from typing import Any
 from msgspec import Struct
 
 from paxiom.impl.protocol import Effect
-from paxiom.model_check.explore.progress import Watch
+from paxiom.model_check.explore.progress import ProgressCallback
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.learn.comparison.measure import ProtocolRecord
@@ -59,7 +59,7 @@ def explore_tolerance(
     faults: int,
     rounds: int,
     how: SearchOptions,
-    watch: Watch,
+    watch: ProgressCallback,
 ) -> dict[str, list[ToleranceRecord]]:
     """Check each protocol's tolerance of 1 to ``faults`` failures; stop early on Ctrl-C.
 
@@ -93,7 +93,7 @@ def check_tolerance(
     entry: ComparedProtocol,
     model: Model,
     how: SearchOptions = SearchOptions(),
-    watch: Watch = lambda _: None,
+    watch: ProgressCallback = lambda _: None,
 ) -> ToleranceRecord:
     """Search ``model`` for a state from which the running nodes cannot decide.
 

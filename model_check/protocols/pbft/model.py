@@ -144,7 +144,7 @@ def pbft(
         network=network,
         faults=faults,
         requests=Requests(nodes=names, commands=commands, per_node=slots),
-        monitor=LogMonitor(asked=commands),
+        monitor=LogMonitor(initial_commands=commands),
         observe=lambda replica: replica.state,
         bounds=(
             Bound(f"views <= {views}", lambda replica: replica.view < views),

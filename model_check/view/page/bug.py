@@ -2,7 +2,7 @@
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import ReplayComparison
-from paxiom.model_check.model.source import text_of_rule
+from paxiom.model_check.model.source import rule_description
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.page.page import Shown, page, page_data
@@ -19,7 +19,7 @@ def page_of_bug(
         Shown(title=bug.number, document=trace),
         Shown(title=f"with {bug.rule}", document=comparison.document, taken=comparison.taken),
     )
-    rule = f"{bug.rule}: {' '.join(text_of_rule(bug.original, bug.rule).split())}"
+    rule = f"{bug.rule}: {' '.join(rule_description(bug.original, bug.rule).split())}"
     return page(
         page_data(
             traces,

@@ -18,7 +18,7 @@ from paxiom.model_check.analyses.chain.records import (
 from paxiom.model_check.analyses.record import ResultRecord, SearchCounts
 from paxiom.model_check.explore.result import Verdict as Searched
 from paxiom.model_check.model.model import UserError
-from paxiom.model_check.model.source import Place
+from paxiom.model_check.model.source import SourceLocation
 from paxiom.model_check.view.text.chain import link_lines
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
 from paxiom.model_check.view.text.proofs import failure_lines, theorem_lines
@@ -62,7 +62,7 @@ class Suite:
     facts: Mapping[str, str]
     warnings: tuple[str, ...] = ()
     seconds: float = 0.0
-    place: Place | None = None
+    place: SourceLocation | None = None
 
     def having(self, outcome: CaseOutcome) -> tuple[Case, ...]:
         """Return the cases with an outcome."""
@@ -88,7 +88,7 @@ PROPERTIES = {
 }
 
 
-def suite_of(name: str, result: ResultRecord, place: Place | None = None) -> Suite:
+def suite_of(name: str, result: ResultRecord, place: SourceLocation | None = None) -> Suite:
     """Convert a search result to a suite."""
     rest = CaseOutcome.UNKNOWN if result.verdict is Searched.INCOMPLETE else CaseOutcome.SKIPPED
     trace = as_text(trace_lines(result.trace, WIDTH_PIPED)) if result.trace else ""
@@ -114,7 +114,7 @@ def suite_of(name: str, result: ResultRecord, place: Place | None = None) -> Sui
     )
 
 
-def _facts(result: ResultRecord, place: Place | None) -> dict[str, str]:
+def _facts(result: ResultRecord, place: SourceLocation | None) -> dict[str, str]:
     """Describe the model, and the search statistics."""
     facts = {"model": result.model.name, "verdict": result.verdict.value}
     counts = {name: getattr(result, name) for name in SearchCounts.__struct_fields__}

@@ -10,7 +10,7 @@ from rich.live import Live
 from rich.spinner import Spinner
 from rich.text import Text
 
-from paxiom.model_check.explore.progress import Counting, SearchProgress, Watch
+from paxiom.model_check.explore.progress import CounterFactory, ProgressCallback, SearchProgress
 from paxiom.model_check.view.text.layout import count, duration, rate, size
 
 PLAIN_SECONDS = 10.0  # between two lines when standard error is not a terminal
@@ -20,7 +20,7 @@ PHASES = {
     "starting": "starting the engine",
     "reference": "exploring with the reference explorer, which reports its counts at the end",
     "compiling": "compiling the search kernel: once per machine, about ten seconds",
-    "judging": "all states visited; checking temporal properties",
+    "liveness": "all states visited; checking temporal properties",
     "tracing": "replaying the trace through the handlers",
 }
 
@@ -61,7 +61,9 @@ class ProgressLine:
 
 
 @contextmanager
-def progress(*, quiet: bool, clock: Callable[[], float] = time.monotonic) -> Iterator[Watch]:
+def progress(
+    *, quiet: bool, clock: Callable[[], float] = time.monotonic
+) -> Iterator[ProgressCallback]:
     """Show the snapshots passed to the yielded function while the block runs."""
     console = Console(stderr=True, highlight=False)
     line = ProgressLine(clock)
@@ -86,7 +88,7 @@ def progress(*, quiet: bool, clock: Callable[[], float] = time.monotonic) -> Ite
             yield line.update
 
 
-def _plain(console: Console, line: ProgressLine) -> Watch:
+def _plain(console: Console, line: ProgressLine) -> ProgressCallback:
     """Print a line when the kernel is compiled, which takes a while, and then every ten seconds."""
     printed = line.began
     announced = False
@@ -104,7 +106,7 @@ def _plain(console: Console, line: ProgressLine) -> Watch:
 
 
 @contextmanager
-def counting(*, quiet: bool) -> Iterator[Counting]:
+def counting(*, quiet: bool) -> Iterator[CounterFactory]:
     """Show on a terminal the number of finished proofs while the block runs."""
     terminal = Console(stderr=True)
     with terminal.status("", spinner="line") as status:

@@ -248,11 +248,15 @@ def _search(result: ResultRecord) -> Iterator[Row]:
 
 
 def _walks(result: ResultRecord, simulation: Walks) -> Iterator[Row]:
-    stuck = f"; {simulation.stuck:,} ended in a terminal state" if simulation.stuck else ""
+    stuck = (
+        f"; {simulation.terminal_walks:,} ended in a terminal state"
+        if simulation.terminal_walks
+        else ""
+    )
     limit = count(simulation.limit, "step")
     yield "walks", f"{simulation.walks:,} of up to {limit}{stuck}"
     yield "steps", f"{result.transitions:,}; the longest walk took {result.depth:,}"
     yield "states", f"{'' if simulation.exact else 'about '}{result.states:,} distinct"
-    rarity = f", faults, losses and stuttering steps {simulation.rarity:,} times rarer"
-    choice = f"uniform among all enabled steps{rarity if simulation.rarity > 1 else ''}"
+    fault_one_in = f", faults, losses and stuttering steps {simulation.fault_one_in:,} times rarer"
+    choice = f"uniform among all enabled steps{fault_one_in if simulation.fault_one_in > 1 else ''}"
     yield "choice", f"{choice}; seed {simulation.seed}"

@@ -112,9 +112,9 @@ def test_json_reports_the_coverage(simulate: Run) -> None:
     assert document["simulation"] == {
         "walks": 1000,
         "limit": 100,
-        "stuck": 1000,
+        "terminal_walks": 1000,
         "seed": 0,
-        "rarity": 1,
+        "fault_one_in": 1,
         "exact": True,
     }
 

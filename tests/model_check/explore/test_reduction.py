@@ -22,7 +22,7 @@ from paxiom.model_check.model.model import (
     ModelError,
     Network,
     NoMonitor,
-    show_nothing,
+    observe_nothing,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.semantics.global_state import initial_state
@@ -44,7 +44,7 @@ class Spy:
     def watch(self, model: Model) -> Model:
         """Add a spy for each kind of property that applies to the model."""
         shown, recorded = (
-            model.observe is not show_nothing,
+            model.observe is not observe_nothing,
             not isinstance(model.monitor, NoMonitor),
         )
         subjects = {

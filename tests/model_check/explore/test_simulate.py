@@ -116,11 +116,11 @@ def test_all_enabled_steps_are_equally_likely(model: Model, depth: int) -> None:
 
 
 def test_faults_are_rarer_by_the_given_factor() -> None:
-    """One node with two timers and a crash: a crash is one step in 2 * rarity + 1."""
+    """One node with two timers and a crash: a crash is one step in 2 * fault_one_in + 1."""
     model = counting(Counting(9), faults=CRASH)
-    for rarity in (1, 20):
-        crashes = simulate(model, walks=40_000, depth=1, rarity=rarity).actions["crash"]
-        probability = 1 / (2 * rarity + 1)
+    for fault_one_in in (1, 20):
+        crashes = simulate(model, walks=40_000, depth=1, fault_one_in=fault_one_in).actions["crash"]
+        probability = 1 / (2 * fault_one_in + 1)
 
         assert abs(crashes - 40_000 * probability) < 5 * sqrt(
             40_000 * probability * (1 - probability)
@@ -147,7 +147,7 @@ class Repeating(Counting):
 def test_stuttering_steps_are_rarer_by_the_same_factor(delivery: Delivery, moves: int) -> None:
     """On a duplicating network, resending a message is a stuttering step."""
     model = counting(Repeating(9), network=Network(delivery=delivery))
-    ends = Counter(len(set(path)) for path in walked(model, walks=40_000, depth=1, rarity=20))
+    ends = Counter(len(set(path)) for path in walked(model, walks=40_000, depth=1, fault_one_in=20))
     probability = moves * 20 / (moves * 20 + 3 - moves)
 
     assert abs(ends[2] - 40_000 * probability) < 5 * sqrt(40_000 * probability * (1 - probability))
@@ -308,8 +308,8 @@ def test_completed_walks_are_counted() -> None:
     stuck = simulate(counting(Counting(4)), walks=100, depth=50)
     cut = simulate(bounded, walks=100, depth=50)
 
-    assert (stuck.walks, stuck.stuck, stuck.pruned) == (100, 100, {})
-    assert (cut.walks, cut.stuck) == (100, 100)
+    assert (stuck.walks, stuck.terminal_walks, stuck.pruned) == (100, 100, {})
+    assert (cut.walks, cut.terminal_walks) == (100, 100)
     assert 200 <= cut.pruned["small"] <= 300  # both steps from 3, and one from 2 if it was visited
 
 
@@ -395,7 +395,9 @@ def test_a_time_limit_ends_a_simulation() -> None:
 
 
 @pytest.mark.parametrize(
-    "numbers", [{"walks": 0}, {"depth": 0}, {"seed": -1}, {"seed": 2**64}, {"rarity": 0}], ids=str
+    "numbers",
+    [{"walks": 0}, {"depth": 0}, {"seed": -1}, {"seed": 2**64}, {"fault_one_in": 0}],
+    ids=str,
 )
 def test_numbers_out_of_range_are_rejected(numbers: dict[str, int]) -> None:
     """The error names the parameter."""

@@ -8,7 +8,7 @@ import pytest
 from paxiom.impl.ben_or import VALUES, BenOr, Coin, Node, Proposal, Report, WithoutCoin
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Send, Step
-from paxiom.model_check.explore.liveness.graph import Graph, Kind
+from paxiom.model_check.explore.liveness.graph import Action, Graph
 from paxiom.model_check.learn.flp.valency import (
     INPUTS,
     ValencyMap,
@@ -174,7 +174,7 @@ def tossing(*ends: int) -> Graph:
     """Node n1 tosses a coin in state 0, with one end for each value; from 1 it comes back."""
     shows = [(N1, Fire(Coin(value)), None) for value in VALUES]
     back = (N1, "back", None)
-    steps: list[list[tuple[int, Kind]]] = [[], [(0, back)], [(0, back)], []]
+    steps: list[list[tuple[int, Action]]] = [[], [(0, back)], [(0, back)], []]
     steps[0] += zip(ends, shows, strict=True)
     return Graph(steps, dict.fromkeys([*shows, back], Fairness.WEAK))
 

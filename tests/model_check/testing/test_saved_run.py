@@ -116,9 +116,9 @@ def test_a_replay_that_diverges_warns_unless_expected() -> None:
     document = read(violation_of(model)[1])
     mended = replace(model, protocol=Deaf())
 
-    with pytest.warns(ModelCheckWarning, match="step 2 of 2 is no longer enabled.* departs=2"):
+    with pytest.warns(ModelCheckWarning, match="step 2 of 2 is no longer enabled.* diverges_at=2"):
         require_holds(mended, document)
-    require_holds(mended, document, departs=2)
+    require_holds(mended, document, diverges_at=2)
 
 
 # --- the command -------------------------------------------------------------------------------

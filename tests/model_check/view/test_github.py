@@ -10,7 +10,7 @@ from markdown_it import MarkdownIt
 
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.model.source import Place
+from paxiom.model_check.model.source import SourceLocation
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.view.reports.github import MESSAGE_MAX, annotations, summary
 from paxiom.model_check.view.reports.suites import Case, CaseOutcome, Suite, suite_of
@@ -162,7 +162,7 @@ def test_a_coverage_gap_is_a_warning() -> None:
     assert any("there is no property to check" in message for _, _, message in found)
 
 
-def suite(*, name: str = "s", detail: str = "", place: Place | None = None) -> Suite:
+def suite(*, name: str = "s", detail: str = "", place: SourceLocation | None = None) -> Suite:
     case = Case(name=name, outcome=CaseOutcome.FAILED, verdict="violated", detail=detail)
     return Suite(
         name=name, verdict="V", summary=name, cases=(case,), facts={name: name}, place=place
@@ -172,7 +172,7 @@ def suite(*, name: str = "s", detail: str = "", place: Place | None = None) -> S
 def test_hostile_names_cannot_end_a_command() -> None:
     hostile = "100%0A,file=x::error title=y::z\r\n\x1b]0;\N{RIGHT-TO-LEFT OVERRIDE}é"
     shown = "100%0A,file=x::error title=y::z\\r\n\\x1b]0;\\u202eé"
-    place = Place(Path("a,b:c%.py"), 7)
+    place = SourceLocation(Path("a,b:c%.py"), 7)
     (line,) = annotations([suite(name=hostile, detail=hostile, place=place)])
     kind, pairs, message = understood(line)
 

@@ -32,7 +32,7 @@ from paxiom.model_check.model.model import (
     Network,
     NoMonitor,
     Requests,
-    show_nothing,
+    observe_nothing,
 )
 from support.random.properties import (
     OBSERVERS,
@@ -341,7 +341,7 @@ def models_with_cycles(draw: st.DrawFn) -> Model:
     model = draw(random_models(small=False))
     assert isinstance(model.protocol, TableProtocol)
     protocol = replace(model.protocol, tireless=True)
-    shown, history = model.observe is not show_nothing, not isinstance(model.monitor, NoMonitor)
+    shown, history = model.observe is not observe_nothing, not isinstance(model.monitor, NoMonitor)
     assume(shown or history)
     capacity = None if model.faults.byzantine else draw(st.sampled_from([None, None, 1, 2]))
     asked = draw(temporal_properties(shown=shown, history=history))
@@ -377,13 +377,13 @@ def random_models(
     if struck.byzantine:  # a monitor must not see any step before the Byzantine nodes are chosen
         protocol = protocol.quietly_started()
     asked = nodes if alike else nodes[: draw(st.integers(1, len(nodes)))]
-    observe = draw(st.sampled_from((show_nothing, *OBSERVERS)))
+    observe = draw(st.sampled_from((observe_nothing, *OBSERVERS)))
     symmetry: list[tuple[Label, ...]] = [nodes] if alike else []
     symmetry += [NAMES] if values_alike else []
     model = Model(
         name="random",
         protocol=protocol,
-        properties=draw(properties(shown=observe is not show_nothing, history=bool(kinds))),
+        properties=draw(properties(shown=observe is not observe_nothing, history=bool(kinds))),
         network=network,
         faults=struck,
         requests=Requests(nodes=asked, commands=NAMES) if draw(st.booleans()) else None,

@@ -28,14 +28,14 @@ from paxiom.model_check.explore.engine.tables.evaluations import Evaluations
 from paxiom.model_check.explore.engine.tables.interning import Interner
 from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
-from paxiom.model_check.explore.liveness.check import kind_of
+from paxiom.model_check.explore.liveness.check import fairness_action
 from paxiom.model_check.semantics.budgets import FirstStep, Loss
 from paxiom.model_check.semantics.environment import (
     Event,
     LocalState,
     Lose,
     Outcome,
-    duplicate_left,
+    remaining_duplicate,
 )
 from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
 from paxiom.model_check.semantics.global_state import Transition, observation
@@ -61,7 +61,7 @@ class OutcomeEncoder:
         """Return the record of an outcome at the local state ``before``."""
         objects, network = self._objects, self.model.network
         slot, operations, flags = objects.locals[before][0], list[int](), 0
-        duplicate = duplicate_left(self.model, event, outcome)
+        duplicate = remaining_duplicate(self.model, event, outcome)
         sent = (*outcome.sent, duplicate) if duplicate else outcome.sent
         if outcome.costs:
             operations.append(objects.operation("cost", outcome.costs, objects.budget_slot))
@@ -71,8 +71,10 @@ class OutcomeEncoder:
             flags = int(encoding.PRUNED)
         elif isinstance(event, Lose) or duplicate:
             flags = int(encoding.LOST)
-        if outcome.seen and (self.is_temporal or not flags & NO_STATE):
-            operations.append(objects.operation("see", outcome.seen, objects.history_slot))
+        if outcome.monitor_events and (self.is_temporal or not flags & NO_STATE):
+            operations.append(
+                objects.operation("see", outcome.monitor_events, objects.history_slot)
+            )
         if not flags & NO_STATE:
             operations += objects.additions(sent)
         operations.sort(reverse=True)  # budgets, which may disable the step, come first
@@ -103,7 +105,7 @@ class OutcomeEncoder:
         if not self.is_temporal:
             return self._objects.action(outcome.action)
         step = Transition(self.model.nodes[slot], event, outcome, None)
-        action = self._objects.action(outcome.action, kind_of(self.model, step))
+        action = self._objects.action(outcome.action, fairness_action(self.model, step))
         if how := fairness(self.model, event, outcome):
             self.fairness[action] = how
         if is_progress(self.model, event, outcome):
@@ -250,7 +252,7 @@ def _may_exceed_budget(operation: Iterable[Hashable]) -> bool:
 
 def has_effect(before: LocalState, outcome: Outcome) -> bool:
     """Whether an outcome has any effect beyond that of its fault, if it has one."""
-    if outcome.sent or outcome.seen or outcome.error:
+    if outcome.sent or outcome.monitor_events or outcome.error:
         return True
     if outcome.fault:
         return bool(outcome.local.disk != (before.disk if outcome.fault.keeps_disk else None))

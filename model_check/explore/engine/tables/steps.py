@@ -217,7 +217,7 @@ class Tables:
         boots = [boot_node(self.model, node) for node in self.model.nodes]
         for boot in boots:
             observation(self.model, boot.local)  # an exception here is certainly reachable
-            history = extend_history(self.model, history, boot.seen)
+            history = extend_history(self.model, history, boot.monitor_events)
         sent = [envelope for boot in boots for envelope in boot.sent]
         budgets = initial_budgets(self.model)
         return self.ids_of([*(boot.local for boot in boots), history, budgets], sent)

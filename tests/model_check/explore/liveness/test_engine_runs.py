@@ -63,9 +63,9 @@ def test_random_graphs(seed: int, count: int) -> None:
         ):
             ours, theirs, fair = both(graph, operator, start, goal)
             assert (ours.verdict, ours.pending, fair) == (theirs.verdict, theirs.pending, lasting)
-            if start == every and theirs.run is not None and theirs.run.cycle is None:
-                assert ours.run is not None
-                assert len(ours.run) == len(theirs.run)
+            if start == every and theirs.behaviour is not None and theirs.behaviour.cycle is None:
+                assert ours.behaviour is not None
+                assert len(ours.behaviour) == len(theirs.behaviour)
             verdicts.add((operator, ours.verdict))
     assert len(verdicts) == 9
 
@@ -112,7 +112,7 @@ def test_ctrl_c_during_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr(state_graph, "POLL_STATES", 1)
 
     def on_progress(progress: SearchProgress) -> None:
-        if progress.phase == "judging":
+        if progress.phase == "liveness":
             signal.raise_signal(signal.SIGINT)
 
     complete, interrupted = explore(DECIDING), explore(DECIDING, on_progress=on_progress)

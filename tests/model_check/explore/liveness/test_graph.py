@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.explore.liveness import graph as graphs
-from paxiom.model_check.explore.liveness.graph import Behaviour, Graph, GraphResult, Kind
+from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, GraphResult
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
 from support.liveness import CASES, edges, graph_of, is_fair, is_violated, random_graph
@@ -72,8 +72,8 @@ def test_random_graphs_agree_with_the_definition(seed: int, count: int) -> None:
             violated = is_violated(graph, question, start, goal)
             assert (answer.verdict is Verdict.VIOLATED) == violated
             if violated:
-                assert answer.run is not None
-                require_run(graph, question, start, goal, answer.run)
+                assert answer.behaviour is not None
+                require_run(graph, question, start, goal, answer.behaviour)
             verdicts.add((question, answer.verdict))
     assert len(verdicts) == 6
 
@@ -86,7 +86,7 @@ def test_stays_reachable_and_terminal_states() -> None:
     assert graphs.at_terminal_states(graph, {2}).verdict is Verdict.HOLDS
     ended = graphs.at_terminal_states(graph, {1})
     assert (ended.verdict, ended.pending) == (Verdict.VIOLATED, 1)
-    assert ended.run == Behaviour(((0, "a"), (1, "a")), (), 2)
+    assert ended.behaviour == Behaviour(((0, "a"), (1, "a")), (), 2)
 
     leaving = graph_of("0a1 1b0 1aX", "")
     assert graphs.stays_reachable(leaving, {0}).verdict is Verdict.INCONCLUSIVE
@@ -98,10 +98,12 @@ def test_stays_reachable_and_terminal_states() -> None:
     [(frozenset({(0, "a")}), Verdict.VIOLATED), (frozenset(), Verdict.HOLDS)],
 )
 def test_a_step_that_only_starts_a_round_is_not_stuttering(
-    raising: frozenset[tuple[int, Kind]], right: Verdict
+    round_increases: frozenset[tuple[int, Action]], right: Verdict
 ) -> None:
     """It is a self-loop after renumbering, but it counts as taken for fairness."""
     steps = [[(0, "a"), (1, "b")], [(0, "b"), (2, "a")], []]
-    graph = Graph(steps, {"a": Fairness.STRONG, "b": Fairness.WEAK}, raising=raising)
+    graph = Graph(
+        steps, {"a": Fairness.STRONG, "b": Fairness.WEAK}, round_increases=round_increases
+    )
 
     assert graphs.leads_to(graph, {0}, {2}).verdict is right
