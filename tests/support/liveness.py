@@ -17,7 +17,7 @@ from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.fairness import Fairness, fairness
 from paxiom.model_check.semantics.global_state import satisfied, successors
-from paxiom.spec.property import Action as PropertyKind
+from paxiom.spec.property import Kind
 
 Edge = tuple[int, Action, int]
 HOW = {"W": Fairness.WEAK, "S": Fairness.STRONG}
@@ -127,8 +127,8 @@ def is_fair_violation(model: Model, violation: Violation) -> bool:
         times = [event in each for each in possible]
         if event not in events and (any(times) if how is Fairness.STRONG else all(times)):
             return False
-    if prop.kind is PropertyKind.AT_TERMINAL_STATES:
+    if prop.kind is Kind.AT_TERMINAL_STATES:
         return not any(possible) and not satisfied(model, global_states[-1], prop)
-    if prop.kind is PropertyKind.EVENTUALLY_ALWAYS:
+    if prop.kind is Kind.EVENTUALLY_ALWAYS:
         return loop[0] == loop[-1] and not all(satisfied(model, each, prop) for each in loop)
     return loop[0] == loop[-1]
