@@ -238,9 +238,11 @@ class Overdeclared(Lock):
 
 @pytest.mark.parametrize(("spec", "wrong"), [(Undeclared, "take[1]"), (Overdeclared, "take[0]")])
 def test_a_wrong_declaration_is_found(spec: type[Spec], wrong: str) -> None:
-    judged = {each.name: each.as_declared for each in audit(spec().system) if each.kind == "guard"}
+    as_declared = {
+        each.name: each.as_declared for each in audit(spec().system) if each.kind == "guard"
+    }
 
-    assert [name for name, right in judged.items() if not right] == [wrong]
+    assert [name for name, right in as_declared.items() if not right] == [wrong]
 
 
 def test_a_solver_that_gives_up_breaks_nothing() -> None:

@@ -168,15 +168,15 @@ def test_the_command_takes_what_check_and_simulate_write(
         if found == "--json":
             (tmp_path / "found").write_text(told.out)
         again = paxiom("trace", "replay", "found", mine)
-        mended = paxiom("trace", "replay", "found", mine, "--correct")
+        fixed = paxiom("trace", "replay", "found", mine, "--correct")
 
         assert told.code == again.code == 1
         assert again.out.startswith('Counterexample to "monotone commit": ')
         assert again.out.splitlines()[1:] == paxiom("trace", "show", "found").out.splitlines()[1:]
-        assert mended.code == 0
-        assert mended.out.startswith("On the current model, ")
-        assert "\nmonotone commit holds: " in mended.out
-        assert mended.out.endswith(" steps of raft\n")
+        assert fixed.code == 0
+        assert fixed.out.startswith("On the current model, ")
+        assert "\nmonotone commit holds: " in fixed.out
+        assert fixed.out.endswith(" steps of raft\n")
 
 
 def test_it_reads_standard_input(paxiom: Run, mine: str) -> None:
@@ -302,8 +302,8 @@ def test_options_are_added_to_those_of_the_trace(paxiom: Run) -> None:
     assert paxiom("check", *words, "--trace=found").code == 1
 
     assert paxiom("trace", "replay", "found", "paxos", "--ballots=3").code == 1
-    mended = paxiom("trace", "replay", "found", "paxos", "--phase2=2")
-    assert (mended.code, mended.out.split()[0]) == (0, "On")
+    fixed = paxiom("trace", "replay", "found", "paxos", "--phase2=2")
+    assert (fixed.code, fixed.out.split()[0]) == (0, "On")
 
 
 def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:

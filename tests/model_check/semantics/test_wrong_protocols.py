@@ -153,7 +153,7 @@ def test_a_handler_that_breaks_a_rule(
     [
         pytest.param(Slippery, lambda state: Step(state.increase()), id="hashed by value"),
         pytest.param(
-            lambda kept=Identical(): kept,  # noqa: B008 - one object for ever is the point
+            lambda kept=Identical(): kept,  # noqa: B008 - the shared default is intended
             lambda state: Step(state.append(1)),
             id="hashed by identity",
         ),
@@ -289,7 +289,7 @@ class Homeless(Protocol[Any, Any]):
         pytest.param(
             {"faults": Faults(disk_losses=1)},
             r"it allows crashes, but Ticking does not define recover\(node, record\)",
-            id="no recover after amnesia",
+            id="no recover after a disk loss",
         ),
         pytest.param(
             {"requests": Requests(nodes=NODES, commands=("go",))},

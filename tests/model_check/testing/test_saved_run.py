@@ -114,11 +114,11 @@ def test_a_trace_whose_message_is_no_longer_sent_fails() -> None:
 def test_a_replay_that_diverges_warns_unless_expected() -> None:
     model = counting(silence)
     document = read(violation_of(model)[1])
-    mended = replace(model, protocol=Deaf())
+    fixed = replace(model, protocol=Deaf())
 
     with pytest.warns(ModelCheckWarning, match="step 2 of 2 is no longer enabled.* diverges_at=2"):
-        require_holds(mended, document)
-    require_holds(mended, document, diverges_at=2)
+        require_holds(fixed, document)
+    require_holds(fixed, document, diverges_at=2)
 
 
 # --- the command -------------------------------------------------------------------------------
