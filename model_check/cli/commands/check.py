@@ -70,16 +70,16 @@ def check(
     made = make(found, args)
     result = search(made, how, quiet=quiet, found=found)
     record = record_of(made, result)
-    point_of_no_return = None
+    point = None
     if point_of_no_return and result.violation:
         if record.trace and record.trace.property and record.trace.property.kind.is_temporal:
             notify(
                 f"{result.violation.name!r} is a temporal property: it has no point of no return"
             )
         else:
-            point_of_no_return = no_return(made, result.violation)
+            point = no_return(made, result.violation)
 
-    save_trace(output, record.trace, lambda trace: page_of(trace, point_of_no_return))
+    save_trace(output, record.trace, lambda trace: page_of(trace, point))
     suite = suite_of(
         name, record, location_of_rules(type(overriding_layer(made.protocol)), _workspace())
     )
@@ -90,14 +90,10 @@ def check(
 
     def lines(width: int) -> list[Text]:
         steps = len(record.trace.steps) if record.trace else 0
-        end = (
-            [Text(), *hang("", no_return_text(point_of_no_return, steps), width)]
-            if point_of_no_return
-            else []
-        )
+        end = [Text(), *hang("", no_return_text(point, steps), width)] if point else []
         return [*result_lines(record, width, view_of(output.detail)), *end]
 
-    extra = {"point_of_no_return": point_of_no_return} if point_of_no_return else {}
+    extra = {"point_of_no_return": point} if point else {}
     show_result({**to_builtins(record), **extra}, lines, as_json=as_json)
     code = exit_code(result.verdict.value, result.stopped)
     saved = (each for each in (how.checkpoint, how.resume) if each and (each / MANIFEST).exists())
