@@ -62,8 +62,8 @@ SUBCOMMANDS = {
 HELP = ("-h", "--help")
 OPTIONS = (*HELP, "--version")
 RAY = "--ray"
-PORTABLE = {"check-history", *HELP}  # what follows ``cluster`` and works on every platform
-OWN_OPTIONS = Group("Options", sort_key=-1)  # listed before the groups that commands share
+PORTABLE = {"check-history", *HELP}  # the arguments of ``cluster`` that do not need POSIX
+COMMAND_OPTIONS = Group("Options", sort_key=-1)  # listed before the groups that commands share
 
 app = App(
     name="paxiom",
@@ -71,7 +71,7 @@ app = App(
     help_epilogue="Exit codes, unless a command lists its own: 0 success, 1 a property is "
     "violated, 2 invalid command or model, 3 the search is incomplete, 130 interrupted, "
     "70 a bug in paxiom.",
-    group_parameters=OWN_OPTIONS,
+    group_parameters=COMMAND_OPTIONS,
     help_flags=HELP,
     version=lambda: f"paxiom {paxiom_version()}",
     default_parameter=Parameter(
@@ -92,7 +92,7 @@ def _register(parent: App, package: str, summaries: Mapping[str, str], group: Gr
         }
         module = name.replace("-", "_")
         if name in SUBCOMMANDS:
-            parent.command(App(**listing, help_epilogue="", group_parameters=OWN_OPTIONS))
+            parent.command(App(**listing, help_epilogue="", group_parameters=COMMAND_OPTIONS))
             _register(parent[name], f"{package}.{module}", SUBCOMMANDS[name], "Commands")
         else:
             parent.command(f"{package}.{module}:{module}", **listing)
@@ -111,7 +111,7 @@ def run(args: Sequence[str]) -> int:
         command, rest = _find_command(args)
         code = app(args, exit_on_error=False, print_error=False, result_action="return_value")
         if command and not set(HELP).isdisjoint(rest):
-            _show_options_of_model(command, rest[0])
+            _show_model_options(command, rest[0])
     except (CycloptsError, UserError) as error:
         message = _describe(error, args)
         notify(f"error: {message}")
@@ -173,7 +173,7 @@ def _describe(error: Exception, args: Sequence[str]) -> str:
     return text[:1].lower() + text[1:] if isinstance(error, CycloptsError) else text
 
 
-def _show_options_of_model(command: App, target: str) -> None:
+def _show_model_options(command: App, target: str) -> None:
     """Add the options of a model to the help of a command that takes one: check paxos -h."""
     if target not in HELP and command.assemble_argument_collection()[0].name == "MODEL":
         from paxiom.model_check.cli.model_options import show_model  # noqa: PLC0415 - rarely needed

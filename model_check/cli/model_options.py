@@ -35,8 +35,8 @@ def model_lines(target: Target, width: int) -> Iterator[Text]:
     """Render a model's docstring and the usage of its options."""
     yield Text(plain(target.name), "bold")
     options = target.options()
-    spelled = {option.field or option.parameter: str(option) for option in options}
-    doc = PARAMETER.sub(lambda name: spelled.get(name[1], name[1]), getdoc(target.source) or "")
+    flags = {option.field or option.parameter: str(option) for option in options}
+    doc = PARAMETER.sub(lambda name: flags.get(name[1], name[1]), getdoc(target.source) or "")
     prose, helps = SECTION.split(doc)[0].strip(), dict(ARGUMENT.findall(doc))
     for paragraph in prose.split("\n\n") if prose else ():
         yield from hang("  ", plain(" ".join(paragraph.split())), width)

@@ -34,7 +34,7 @@ ModelArgs = Annotated[
         help="A built-in model or FILE.py:NAME, followed by its options.",
     ),
 ]
-HowDetailed = Annotated[
+DetailOption = Annotated[
     Detail, OUTPUT, Parameter(help="Show the relevant steps, all steps, or every effect and state.")
 ]
 AsJson = Annotated[bool, OUTPUT, Parameter(name="--json", help="Print the result as JSON.")]
@@ -47,7 +47,7 @@ NoSearch = Annotated[bool, OUTPUT, Parameter(help="Print only the description, w
 class TraceOptions:
     """How to show a trace, and where to save it."""
 
-    detail: HowDetailed = Detail.LANES
+    detail: DetailOption = Detail.LANES
     trace: Annotated[OutputFile | None, OUTPUT] = None
     """Save the trace to this file as JSON."""
     html: Annotated[OutputFile | None, OUTPUT] = None
@@ -57,5 +57,5 @@ class TraceOptions:
 def require_model(args: tuple[str, ...]) -> tuple[str, tuple[str, ...]]:
     """Split a command's arguments into the name of the model and its options."""
     if not args:
-        raise UserError(f"no model given: name one of {', '.join(MODELS)}, or your own file")
+        raise UserError(f"no model given: specify one of {', '.join(MODELS)}, or your own file")
     return args[0], args[1:]

@@ -24,14 +24,14 @@ from paxiom.model_check.view.text.trace import Detail, View
 
 def search(
     model: Model,
-    how: searches.SearchOptions | searches.SimulationOptions,
+    options: searches.SearchOptions | searches.SimulationOptions,
     *,
     quiet: bool,
-    found: Target | None = None,
+    target: Target | None = None,
 ) -> Result:
     """Search a model and show progress."""
     with progress(quiet=quiet) as watch:
-        return searches.search(model, how, watch, found)
+        return searches.search(model, options, watch, target)
 
 
 def notify(message: str) -> None:
@@ -75,7 +75,7 @@ def save_trace(
 
 
 def write_out(content: bytes, path: Path | None) -> None:
-    """Write a conversion to a file, or to standard output."""
+    """Write exported content to a file, or to standard output."""
     if path:
         save(path, content)
     else:

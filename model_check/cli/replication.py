@@ -65,7 +65,7 @@ class Replication:
 def find_mutant(name: str, protocol: str) -> tuple[str, type]:
     """Return ``name`` and its mutant class; ``name`` is a mutant's number or a rule."""
     from paxiom.model_check.analyses import rules  # noqa: PLC0415 - slow, and rarely needed
-    from paxiom.model_check.protocols import zoo  # noqa: PLC0415 - the same
+    from paxiom.model_check.protocols import zoo  # noqa: PLC0415 - slow, and rarely needed
 
     if "." in name:
         _, rule = rules.find(name)

@@ -53,20 +53,22 @@ class Target:
     def model(self, args: Sequence[str]) -> Model:
         """Build the model with the command-line options in ``args``."""
         try:
-            given = parse_options(self.name, self.options(), args)
-            made = self.source
-            if not isinstance(made, Model):
-                made = made(**arguments(given))
+            values = parse_options(self.name, self.options(), args)
+            model = self.source
+            if not isinstance(model, Model):
+                model = model(**arguments(values))
         except (UserError, KeyboardInterrupt):
             raise
         except BaseException as error:
             if self.path is None and not isinstance(error, ValueError):
                 raise  # a bug in paxiom
-            raise UserError(f"{self.name} cannot be made: {explain(error, self.path)}") from None
-        if not isinstance(made, Model):
-            raise UserError(f"{self.name} returned {kind_of(made)}, not a Model")
-        origin = {"target": recorded_name(self.name), "options": option_values(given)}
-        return replace(made, _origin={**(made._origin or {}), **origin})
+            raise UserError(
+                f"cannot instantiate {self.name}: {explain(error, self.path)}"
+            ) from None
+        if not isinstance(model, Model):
+            raise UserError(f"{self.name} returned {describe_value(model)}, not a Model")
+        origin = {"target": recorded_name(self.name), "options": option_values(values)}
+        return replace(model, _origin={**(model._origin or {}), **origin})
 
 
 def built_in() -> dict[str, Callable[..., Model]]:
@@ -83,7 +85,7 @@ def _factory(name: str) -> Callable[..., Model]:
 def find(target: str) -> Target:
     """Find the model named ``target``."""
     if target.startswith("-"):
-        raise UserError(f"name the model first, then its options: paxiom check MODEL {target} ...")
+        raise UserError(f"the model must precede its options: paxiom check MODEL {target} ...")
     path, name = split_target(target)
     if path:
         return _in_file(path, name or DEFAULT_NAME)
@@ -92,7 +94,7 @@ def find(target: str) -> Target:
     require_name(target)
     raise UserError(
         f"there is no built-in model {target!r}{suggestion(target, MODELS)}; the built-in models "
-        f"are {', '.join(MODELS)}. To check your own, name its file: my_protocol.py:{DEFAULT_NAME}"
+        f"are {', '.join(MODELS)}. To check your own, give its file: my_protocol.py:{DEFAULT_NAME}"
     )
 
 
@@ -100,20 +102,20 @@ def require_name(target: str) -> None:
     """Raise UserError for a file whose colon is not followed by a Python name."""
     file, colon, name = target.rpartition(":")
     if colon and file.endswith(".py"):
-        what = f"{name!r} is not a Python name" if name else f"{target!r} ends with a colon"
-        raise UserError(f"{what}; write {file}:NAME or just {file}")
+        problem = f"{name!r} is not a Python name" if name else f"{target!r} ends with a colon"
+        raise UserError(f"{problem}; write {file}:NAME or just {file}")
 
 
 def recorded_name(target: str) -> str:
-    """Return the name that models made from ``target`` record under ``origin``.
+    """Return the name that models built from ``target`` record under ``origin``.
 
     The name is portable: a file's path is relative to the current directory.
     """
     path, name = split_target(target)
     if path is None:
         return target
-    absolute, here = path.resolve(), Path.cwd()
-    relative = absolute.relative_to(here) if absolute.is_relative_to(here) else Path(path.name)
+    absolute, cwd = path.resolve(), Path.cwd()
+    relative = absolute.relative_to(cwd) if absolute.is_relative_to(cwd) else Path(path.name)
     return f"{relative}:{name or DEFAULT_NAME}"
 
 
@@ -131,23 +133,29 @@ def split_target(target: str) -> tuple[Path | None, str | None]:
 
 def _in_file(path: Path, name: str) -> Target:
     module = import_file(path)
-    own_label = f"{path}:{name}"
+    label = f"{path}:{name}"
     if not hasattr(module, name):
-        own = [
+        candidates = [
             each
             for each, value in vars(module).items()
             if isinstance(value, Model)
             or (inspect.isfunction(value) and value.__module__ == module.__name__)
         ]
-        known = f"it defines {', '.join(own)}" if own else "it defines no Model and no function"
-        raise UserError(f"{path} has no {name!r}; {known}")
+        hint = (
+            f"it defines {', '.join(candidates)}"
+            if candidates
+            else "it defines no Model and no function"
+        )
+        raise UserError(f"{path} has no {name!r}; {hint}")
     source = getattr(module, name)
     if isinstance(source, Model) or (callable(source) and not isinstance(source, type | Protocol)):
-        return Target(own_label, source, path)
-    raise UserError(f"{own_label} is {kind_of(source)}, not a Model or a function that returns one")
+        return Target(label, source, path)
+    raise UserError(
+        f"{label} is {describe_value(source)}, not a Model or a function that returns one"
+    )
 
 
-def kind_of(value: object) -> str:
+def describe_value(value: object) -> str:
     """Describe a value that is not a model."""
     if isinstance(value, type):
         return f"the class {value.__name__}"
@@ -185,9 +193,9 @@ def explain(error: BaseException, path: Path | None) -> str:
         text = (error.text or "").rstrip("\n")
         stripped = text.lstrip()
         caret = " " * max((error.offset or 1) - 1 - (len(text) - len(stripped)), 0) + "^"
-        place = "" if path and _same(error.filename, path) else f"{error.filename}, "
-        shown = f"\n  {stripped}\n  {caret}" if stripped else ""
-        return f"{place}line {error.lineno}: {error.msg}{shown}"
+        location = "" if path and _is_same_file(error.filename, path) else f"{error.filename}, "
+        excerpt = f"\n  {stripped}\n  {caret}" if stripped else ""
+        return f"{location}line {error.lineno}: {error.msg}{excerpt}"
     line = line_in(error, path)
     return f"line {line}: {describe_error(error)}" if line else describe_error(error)
 
@@ -197,9 +205,9 @@ def line_in(error: BaseException, path: Path | None) -> int | None:
     if path is None:
         return None
     frames = traceback.extract_tb(error.__traceback__)
-    lines = [frame.lineno for frame in frames if _same(frame.filename, path)]
+    lines = [frame.lineno for frame in frames if _is_same_file(frame.filename, path)]
     return lines[-1] if lines else None
 
 
-def _same(filename: Any, path: Path) -> bool:
+def _is_same_file(filename: Any, path: Path) -> bool:
     return bool(filename) and Path(filename).resolve() == path.resolve()

@@ -66,7 +66,7 @@ class Limits:
         if self.max_seconds is not None and not self.max_seconds > 0:
             raise UserError(f"--max-seconds must be above 0, not {self.max_seconds:g}")
 
-    def _given(self) -> dict[str, Any]:
+    def _as_kwargs(self) -> dict[str, Any]:
         """Return the fields by name: they are the parameters of the functions called below."""
         return {each.name: getattr(self, each.name) for each in fields(self)}
 
@@ -96,7 +96,7 @@ class SearchOptions(Limits):
 
     def explore(self, model: Model, watch: ProgressCallback) -> Result:
         """Search ``model``."""
-        return check(model, on_progress=watch, **self._given())
+        return check(model, on_progress=watch, **self._as_kwargs())
 
 
 @Parameter(name="*")
@@ -139,9 +139,9 @@ class SimulationOptions(Limits):
 
     def explore(self, model: Model, watch: ProgressCallback) -> Result:
         """Run random walks on ``model``."""
-        from paxiom.model_check.explore.walks import simulate as simulator  # noqa: PLC0415 - as above
+        from paxiom.model_check.explore.walks import simulate as simulator  # noqa: PLC0415 - slow to import
 
-        return simulator.simulate(model, on_progress=watch, **self._given())
+        return simulator.simulate(model, on_progress=watch, **self._as_kwargs())
 
 
 def find(target: str) -> load.Target:
@@ -150,60 +150,60 @@ def find(target: str) -> load.Target:
         return load_spec.target(target)
 
 
-def make(found: load.Target, args: Sequence[str]) -> Model:
+def make(target: load.Target, args: Sequence[str]) -> Model:
     """Build the model with the command-line options in ``args``."""
     with redirect_stdout(sys.stderr):
-        return found.model(args)
+        return target.model(args)
 
 
 @contextmanager
-def load_model(target: str, args: Sequence[str]) -> Iterator[Model]:
+def load_model(name: str, args: Sequence[str]) -> Iterator[Model]:
     """Build a model; errors raised inside the block name the line in the user's file."""
     with redirect_stdout(sys.stderr):
-        found = find(target)
-        model = make(found, args)
-        with _locating_errors(found):
+        target = find(name)
+        model = make(target, args)
+        with _locating_errors(target):
             yield model
 
 
 @contextmanager
-def _locating_errors(found: load.Target) -> Iterator[None]:
+def _locating_errors(target: load.Target) -> Iterator[None]:
     """Prefix errors with the innermost line of the user's file in their traceback."""
     try:
         yield
     except ModelError as error:
-        line = load.line_in(error.__cause__ or error, found.path)
-        where = f"{found.path}, line {line}: " if line else ""
-        raise ModelError(f"{where}{error}") from error
+        line = load.line_in(error.__cause__ or error, target.path)
+        location = f"{target.path}, line {line}: " if line else ""
+        raise ModelError(f"{location}{error}") from error
     except (UserError, KeyboardInterrupt):
         raise
     except BaseException as error:
-        if load.line_in(error, found.path) is None:
+        if load.line_in(error, target.path) is None:
             raise  # a bug in paxiom
-        raise UserError(f"{found.path}, {load.explain(error, found.path)}") from error
+        raise UserError(f"{target.path}, {load.explain(error, target.path)}") from error
 
 
 def search(
     model: Model,
-    how: SearchOptions | SimulationOptions,
+    options: SearchOptions | SimulationOptions,
     watch: ProgressCallback = lambda _: None,
-    found: load.Target | None = None,
+    target: load.Target | None = None,
 ) -> Result:
-    """Search ``model``; errors name their line in the file of ``found``."""
-    with redirect_stdout(sys.stderr), _locating_errors(found) if found else nullcontext():
+    """Search ``model``; errors report their line in ``target``'s file."""
+    with redirect_stdout(sys.stderr), _locating_errors(target) if target else nullcontext():
         try:
-            return how.explore(model, watch)
+            return options.explore(model, watch)
         except KeyboardInterrupt:  # from the reference explorer, or a second Ctrl-C
-            return empty_result(model, how, INTERRUPTED)
+            return empty_result(model, options, INTERRUPTED)
         except MemoryError:
-            return empty_result(model, how, "out of memory")
+            return empty_result(model, options, "out of memory")
 
 
-def empty_result(model: Model, how: Limits, stopped: str) -> Result:
+def empty_result(model: Model, options: Limits, stopped: str) -> Result:
     """Return an INCOMPLETE result for a search that was aborted before it reported any."""
     return Result(
         model=model.name,
-        explorer="reference" if getattr(how, "reference", False) else "engine",
+        explorer="reference" if getattr(options, "reference", False) else "engine",
         verdict=Verdict.INCOMPLETE,
         states=0,
         transitions=0,

@@ -8,7 +8,7 @@ from paxiom.impl.services.kv import KeyValueStore
 from paxiom.impl.services.lock import LockService
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.options import suggestion
-from paxiom.model_check.targets.models import explain, import_file, kind_of, split_target
+from paxiom.model_check.targets.models import describe_value, explain, import_file, split_target
 
 SERVICES: dict[str, Callable[[], Service]] = {"kv": KeyValueStore, "lock": LockService}
 
@@ -20,28 +20,34 @@ def find_service(target: str) -> tuple[str, Service]:
         if target not in SERVICES:
             raise UserError(
                 f"there is no built-in service {target!r}{suggestion(target, SERVICES)}; there are "
-                f"{', '.join(SERVICES)}. To run your own, name its file: counter.py:Counter"
+                f"{', '.join(SERVICES)}. To run your own, specify its file: counter.py:Counter"
             )
         return target, SERVICES[target]()
     module = import_file(path)
-    own = [each for each, value in vars(module).items() if _is_service_in(module.__name__, value)]
-    if name is None and len(own) == 1:
-        name = own[0]
+    candidates = [
+        each for each, value in vars(module).items() if _is_service_in(module.__name__, value)
+    ]
+    if name is None and len(candidates) == 1:
+        name = candidates[0]
     if name is None or not hasattr(module, name):
-        known = f"its services are {', '.join(own)}" if own else "it has no class with an apply"
-        raise UserError(f"name a service in {path}, as in {path}:NAME; {known}")
-    made = getattr(module, name)
-    if isinstance(made, type):
-        try:
-            made = made()
-        except Exception as error:  # noqa: BLE001 - whatever the user's class does
-            raise UserError(f"{path}:{name} cannot be made: {explain(error, path)}") from None
-    if not (hasattr(made, "initial") and callable(getattr(made, "apply", None))):
-        raise UserError(
-            f"{path}:{name} is {kind_of(made)}, not a service: a class with "
-            "initial, the first state, and apply(self, state, operation)"
+        hint = (
+            f"its services are {', '.join(candidates)}"
+            if candidates
+            else "it has no class with apply()"
         )
-    service: Service = made
+        raise UserError(f"specify a service in {path}, as in {path}:NAME; {hint}")
+    instance = getattr(module, name)
+    if isinstance(instance, type):
+        try:
+            instance = instance()
+        except Exception as error:  # noqa: BLE001 - whatever the user's class does
+            raise UserError(f"cannot instantiate {path}:{name}: {explain(error, path)}") from None
+    if not (hasattr(instance, "initial") and callable(getattr(instance, "apply", None))):
+        raise UserError(
+            f"{path}:{name} is {describe_value(instance)}, not a service: a class with "
+            "an attribute initial and a method apply(self, state, operation)"
+        )
+    service: Service = instance
     return f"{path.name}:{name}", service
 
 

@@ -14,17 +14,17 @@ from paxiom.spec.logic.system import Spec, System
 PREFIX = "spec:"  # marks a spec where a model is expected: paxiom check spec:paxos
 
 
-def find(target: str, besides: tuple[str, ...] = ()) -> System:
-    """Build the spec named ``target``; ``besides`` are other names that the command accepts."""
+def find(target: str, other_names: tuple[str, ...] = ()) -> System:
+    """Build the spec named ``target``; the command also accepts ``other_names``."""
     path, name = load.split_target(target)
     if path:
         return _system(target, _in_file(path, name), path)
     if target not in SPECS:
         load.require_name(target)
-        known = (*SPECS, *besides)
+        names = (*SPECS, *other_names)
         raise UserError(
-            f"there is no spec {target!r}{suggestion(target, known)}; the built-in specs are "
-            f"{', '.join(known)}. To use your own, name its file: my_spec.py:MySpec"
+            f"there is no spec {target!r}{suggestion(target, names)}; the built-in specs are "
+            f"{', '.join(names)}. To use your own, specify its file: my_spec.py:MySpec"
         )
     return _system(target, SPECS[target], None)
 
@@ -50,26 +50,28 @@ def target(text: str) -> load.Target:
 
 def _in_file(path: Path, name: str | None) -> type[Spec]:
     module = load.import_file(path)
-    own = [
+    candidates = [
         each
         for each in vars(module).values()
         if isinstance(each, type) and issubclass(each, Spec) and each.__module__ == module.__name__
     ]
-    if name is None and len(own) == 1:
-        return own[0]
-    known = ", ".join(each.__name__ for each in own)
+    if name is None and len(candidates) == 1:
+        return candidates[0]
+    names = ", ".join(each.__name__ for each in candidates)
     if name is None or not hasattr(module, name):
-        what = f"which spec? {path}" if name is None else f"{path} has no {name!r}; it"
-        raise UserError(f"{what} defines {known}" if own else f"{what} defines no Spec")
-    found = getattr(module, name)
-    if not (isinstance(found, type) and issubclass(found, Spec)):
-        raise UserError(f"{path}:{name} is {load.kind_of(found)}, not a subclass of Spec")
-    return found
+        prefix = f"which spec? {path}" if name is None else f"{path} has no {name!r}; it"
+        raise UserError(f"{prefix} defines {names}" if candidates else f"{prefix} defines no Spec")
+    spec_class = getattr(module, name)
+    if not (isinstance(spec_class, type) and issubclass(spec_class, Spec)):
+        raise UserError(
+            f"{path}:{name} is {load.describe_value(spec_class)}, not a subclass of Spec"
+        )
+    return spec_class
 
 
-def _system(target: str, made: type[Spec], path: Path | None) -> System:
+def _system(target: str, spec_class: type[Spec], path: Path | None) -> System:
     try:
-        return made().system
+        return spec_class().system
     except BaseException as error:
         if path is None or isinstance(error, KeyboardInterrupt):
             raise  # a bug in paxiom, or Ctrl-C

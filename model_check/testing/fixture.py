@@ -15,7 +15,7 @@ from paxiom.model_check.analyses.record import ModelCheckWarning, ResultRecord, 
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import Model, UserError
-from paxiom.model_check.targets.models import Target, kind_of
+from paxiom.model_check.targets.models import Target, describe_value
 from paxiom.model_check.targets.search import SearchOptions, quantity, search
 from paxiom.model_check.traces import files as trace_file
 from paxiom.model_check.traces.format import TraceDocument
@@ -107,7 +107,7 @@ class ModelCheck:
 
     def _search(self, model: Model, options: Mapping[str, Any]) -> Result:
         if not isinstance(model, Model):
-            raise ReportError(f"model_check takes a Model, not {kind_of(model)}")
+            raise ReportError(f"model_check takes a Model, not {describe_value(model)}")
         known = [each.name for each in fields(SearchOptions)]
         if unknown := [name for name in options if name not in known]:
             has = ", ".join([*known, "allow_incomplete", "strict"])
@@ -117,7 +117,7 @@ class ModelCheck:
         workers = None if options.get("reference") else _share_of_cores()
         limits = {name: _parsed(name, options[name]) for name in PARSED if name in options}
         how = SearchOptions(**{"workers": workers, **options, **limits})
-        result = search(model, how, found=Target(self.name, model, self.item.path))
+        result = search(model, how, target=Target(self.name, model, self.item.path))
         if result.stopped == INTERRUPTED:
             raise KeyboardInterrupt
         return result
@@ -126,7 +126,7 @@ class ModelCheck:
         """Add the result to the report of the test, and so to pytest's JUnit file."""
         suite = suite_of(self.name, record)
         again = f"{self.searches}." if self.searches > 1 else ""
-        for name, value in suite.facts.items():
+        for name, value in suite.metadata.items():
             self.item.user_properties.append((f"paxiom.{again}{name}", plain(value)))
 
     def _failure(self, record: ResultRecord, *, allow_incomplete: bool, strict: bool) -> str:

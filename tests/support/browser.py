@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
-from paxiom.model_check.view.page.page import Shown, page, page_data
+from paxiom.model_check.view.page.page import TitledTrace, page, page_data
 from support.tools import missing
 from support.traces import read
 
@@ -76,7 +76,8 @@ class Reader:
     ) -> "Page":
         """Open trace documents as a page from a file; ``more`` is for ``page_data``."""
         shown = [
-            Shown(title=f"run {n}", document=read(each)) for n, each in enumerate(documents, 1)
+            TitledTrace(title=f"run {n}", document=read(each))
+            for n, each in enumerate(documents, 1)
         ]
         file = self.folder / f"page-{len(self.contexts)}.html"
         file.write_text(page(page_data(shown, **more or {})), encoding="utf-8")

@@ -20,7 +20,7 @@ def bugs(
     number: str | None = None,
     /,
     *,
-    how: SearchOptions = SearchOptions(),
+    options: SearchOptions = SearchOptions(),
     output: TraceOptions = TraceOptions(),
     no_search: NoSearch = False,
     as_json: AsJson = False,
@@ -41,29 +41,29 @@ def bugs(
     if not as_json:
         show(lambda width: report.bug_lines(bug, width))
     if not no_search:
-        return show_bug(bug, how, output, as_json=as_json, quiet=quiet)
+        return show_bug(bug, options, output, as_json=as_json, quiet=quiet)
     if as_json:
         show_result(BugSearchRecord(bug=bug_record(bug)), lambda _: (), as_json=True)
     return SUCCESS
 
 
 def show_bug(
-    bug: Bug, how: SearchOptions, output: TraceOptions, *, as_json: bool = False, quiet: bool
+    bug: Bug, options: SearchOptions, output: TraceOptions, *, as_json: bool = False, quiet: bool
 ) -> int:
     """Check a mutant, show its counterexample, and return the exit code."""
-    found = BugSearch(bug, search(bug.mutant_model(), how, quiet=quiet))
+    bug_search = BugSearch(bug, search(bug.mutant_model(), options, quiet=quiet))
     save_trace(
         output,
-        found.record.trace,
-        lambda trace: page_of_bug(bug, found.comparison, trace, found.point_of_no_return),
+        bug_search.record.trace,
+        lambda trace: page_of_bug(bug, bug_search.comparison, trace, bug_search.point_of_no_return),
     )
     show_result(
-        found.document(),
-        lambda width: report.found_lines(found, width, view_of(output.detail)),
+        bug_search.document(),
+        lambda width: report.bug_search_lines(bug_search, width, view_of(output.detail)),
         as_json=as_json,
     )
-    match found.as_recorded:
+    match bug_search.as_recorded:
         case None:
-            return exit_code(found.result.verdict.value, found.result.stopped)
+            return exit_code(bug_search.result.verdict.value, bug_search.result.stopped)
         case as_recorded:
             return SUCCESS if as_recorded else VIOLATED

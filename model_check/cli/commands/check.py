@@ -36,7 +36,7 @@ from paxiom.model_check.view.text.result import result_lines
 
 def check(
     *model: ModelArgs,
-    how: CheckOptions = CheckOptions(),
+    options: CheckOptions = CheckOptions(),
     output: TraceOptions = TraceOptions(),
     reports: ReportOptions = ReportOptions(),
     point_of_no_return: Annotated[bool, OUTPUT] = False,
@@ -58,7 +58,7 @@ def check(
     :param baseline: Exit with 1 if a count differs from the one recorded in this file.
     :param update_baseline: Record the counts in the baseline.
     """
-    target, args = require_model(model)
+    model_name, args = require_model(model)
     name = shlex.join(model)
     if update_baseline and not baseline:
         raise ReportError("--update-baseline needs --baseline FILE")
@@ -66,10 +66,10 @@ def check(
         if update_baseline:
             require_writable(None, baseline)
         baselines.require_usable(baseline, name, update=update_baseline)
-    found = find(target)
-    made = make(found, args)
-    result = search(made, how, quiet=quiet, found=found)
-    record = record_of(made, result)
+    target = find(model_name)
+    instance = make(target, args)
+    result = search(instance, options, quiet=quiet, target=target)
+    record = record_of(instance, result)
     point = None
     if point_of_no_return and result.violation:
         if record.trace and record.trace.property and record.trace.property.kind.is_temporal:
@@ -77,14 +77,14 @@ def check(
                 f"{result.violation.name!r} is a temporal property: it has no point of no return"
             )
         else:
-            point = no_return(made, result.violation)
+            point = no_return(instance, result.violation)
 
     save_trace(output, record.trace, lambda trace: page_of(trace, point))
     suite = suite_of(
-        name, record, location_of_rules(type(overriding_layer(made.protocol)), _workspace())
+        name, record, location_of_rules(type(overriding_layer(instance.protocol)), _workspace())
     )
     suite = suite.strict() if strict else suite
-    if baseline and (case := _counts(baseline, name, record, update=update_baseline)):
+    if baseline and (case := _baseline_case(baseline, name, record, update=update_baseline)):
         suite = replace(suite, cases=(*suite.cases, case))
     reports.publish([suite])
 
@@ -96,9 +96,11 @@ def check(
     extra = {"point_of_no_return": point} if point else {}
     show_result({**to_builtins(record), **extra}, lines, as_json=as_json)
     code = exit_code(result.verdict.value, result.stopped)
-    saved = (each for each in (how.checkpoint, how.resume) if each and (each / MANIFEST).exists())
-    if result.verdict is Verdict.INCOMPLETE and (place := next(saved, None)):
-        notify(f"the search is saved: resume it with --resume {place}")
+    checkpoints = (
+        each for each in (options.checkpoint, options.resume) if each and (each / MANIFEST).exists()
+    )
+    if result.verdict is Verdict.INCOMPLETE and (directory := next(checkpoints, None)):
+        notify(f"the search is saved: resume it with --resume {directory}")
     return VIOLATED if code == SUCCESS and suite.having(CaseOutcome.FAILED) else code
 
 
@@ -107,7 +109,7 @@ def _workspace() -> Path:
     return Path(os.environ.get("GITHUB_WORKSPACE") or Path.cwd())
 
 
-def _counts(path: Path, name: str, record: ResultRecord, *, update: bool) -> Case | None:
+def _baseline_case(path: Path, name: str, record: ResultRecord, *, update: bool) -> Case | None:
     """Compare the counts with the baseline, or record them there."""
     if record.verdict in (Verdict.VIOLATED, Verdict.INCOMPLETE):
         notify(f"{path}: not compared: the search was incomplete")

@@ -29,9 +29,9 @@ def explore(
     :param port: Port to listen on; default: any free one.
     :param browse: Open the URL in the browser.
     """
-    with load_model(*require_model(model)) as made:
-        session = Session(made)
-    with _listening(session, port) as server:
+    with load_model(*require_model(model)) as instance:
+        session = Session(instance)
+    with _listen(session, port) as server:
         notify("press Ctrl-C to stop")
         show(lambda _: [Text(server.address)])
         sys.stdout.flush()
@@ -40,10 +40,10 @@ def explore(
         server.serve_forever()
 
 
-def _listening(session: Session, port: int) -> Server:
+def _listen(session: Session, port: int) -> Server:
     try:
         return Server(session, port)
     except OSError as error:
         raise UserError(
-            f"cannot listen on {HOST}, port {port}: {error.strerror}; --port 0 takes a free one"
+            f"cannot listen on {HOST}, port {port}: {error.strerror}; --port 0 picks a free port"
         ) from None

@@ -28,6 +28,6 @@ def graph(
     """
     form = form or (None if out else "dot")
     form = formats.choose(form, out, {name: f".{name}" for name in state_graph.FORMATS})
-    with load_model(*require_model(model)) as made:
-        drawn = state_graph.state_graph(made, max_states)
-    write_out(state_graph.FORMATS[form](drawn), out)
+    with load_model(*require_model(model)) as instance:
+        digraph = state_graph.state_graph(instance, max_states)
+    write_out(state_graph.FORMATS[form](digraph), out)

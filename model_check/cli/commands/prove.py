@@ -54,25 +54,25 @@ def prove(
     :param audit: Omit each guard, axiom and invariant in turn, and report which are needed.
     :param show: Print the specs as formulas instead of proving them.
     """
-    wanted = tuple(dict.fromkeys(names)) or (*SPECS, QUORUM)
-    systems = {name: find(name, besides=(QUORUM,)) for name in wanted if name != QUORUM}
+    selected = tuple(dict.fromkeys(names)) or (*SPECS, QUORUM)
+    systems = {name: find(name, other_names=(QUORUM,)) for name in selected if name != QUORUM}
     if show:
-        _show(wanted, systems, as_json=as_json)
+        _show(selected, systems, as_json=as_json)
         return SUCCESS
     if cross_check:
         try:
             require_cvc5()
         except Cvc5MissingError as error:
             raise UserError(str(error)) from None
-    how = Options(cross_check=cross_check, seeds=seeds, workers=workers)
+    options = Options(cross_check=cross_check, seeds=seeds, workers=workers)
     specs: list[SpecProofs] = []
     quorums = None
     with counting(quiet=quiet) as watch:
         for name, system in systems.items():
-            specs.append(prove_spec(name, system, how, watch, audit=audit))
+            specs.append(prove_spec(name, system, options, watch, audit=audit))
             if not specs[-1].complete:
                 break
-        if QUORUM in wanted and all(each.complete for each in specs):
+        if QUORUM in selected and all(each.complete for each in specs):
             quorums = prove_quorums(
                 watch(QUORUM, "theorems"), cross_check=cross_check, workers=workers
             )

@@ -11,7 +11,7 @@ from paxiom.model_check.view.text.result import result_lines
 
 def simulate(
     *model: ModelArgs,
-    how: SimulationOptions = SimulationOptions(),
+    options: SimulationOptions = SimulationOptions(),
     output: TraceOptions = TraceOptions(),
     as_json: AsJson = False,
     quiet: Quiet = False,
@@ -24,11 +24,11 @@ def simulate(
     Exit codes: 0 all walks passed, 1 a property is violated, 2 invalid command or model,
     3 a limit ended the walks early, or none reached a @reachable property, 130 interrupted.
     """
-    target, args = require_model(model)
-    found = find(target)
-    made = make(found, args)
-    result = search(made, how, quiet=quiet, found=found)
-    record = record_of(made, result)
+    name, args = require_model(model)
+    target = find(name)
+    instance = make(target, args)
+    result = search(instance, options, quiet=quiet, target=target)
+    record = record_of(instance, result)
     save_trace(output, record.trace, page_of)
     show_result(
         record, lambda width: result_lines(record, width, view_of(output.detail)), as_json=as_json

@@ -35,13 +35,13 @@ from paxiom.model_check.view.text.progress import counting
 from paxiom.proofs.cross_check import Cvc5MissingError, require_cvc5
 from paxiom.proofs.prove import Options
 
-OPTION = "--refinement"  # of models that refine a spec on request
+REFINEMENT_FLAG = "--refinement"  # the model option that enables refinement checking
 
 
 def verify(
     *model: ModelArgs,
     cross_check: Annotated[bool | None, Parameter(negative="--no-cross-check")] = None,
-    how: SearchOptions = SearchOptions(),
+    options: SearchOptions = SearchOptions(),
     output: TraceOptions = TraceOptions(),
     reports: ReportOptions = ReportOptions(),
     strict: Strict = False,
@@ -56,15 +56,15 @@ def verify(
 
     MODEL must have the option --refinement, or be built with paxiom.logic.refined.
 
-    Exit codes: 0 every link holds, 1 one failed, or there is a warning with --strict, 2 invalid
-    command or model, 3 one is incomplete: a search reached a limit, a solver gave up, or
-    an axiom is not an instance of the theorem that it names, 130 interrupted.
+    Exit codes: 0 every link holds; 1 a link failed, or a warning with --strict; 2 invalid
+    command or model; 3 a link is incomplete (a search reached a limit, a solver gave up, or an
+    axiom is not an instance of the theorem that it names); 130 interrupted.
 
     :param cross_check: Check each proof with cvc5 as well; default: if it is installed.
     """
     name, args = require_model(model)
-    proving = Options(cross_check=_use_cvc5(wanted=cross_check), workers=how.workers)
-    chain = _chain(name, args, how, proving, quiet=quiet)
+    proof_options = Options(cross_check=_use_cvc5(requested=cross_check), workers=options.workers)
+    chain = _chain(name, args, options, proof_options, quiet=quiet)
     traces = (link.search.trace for link in chain.links if link.search is not None)
     save_trace(output, next(filter(None, traces), None), page_of)
     suite = suite_of_chain(chain)
@@ -76,50 +76,54 @@ def verify(
     return VIOLATED if code == SUCCESS and strict and suite.warnings else code
 
 
-def _use_cvc5(*, wanted: bool | None) -> bool:
-    if wanted is False:
+def _use_cvc5(*, requested: bool | None) -> bool:
+    if requested is False:
         return False
     try:
         require_cvc5()
     except Cvc5MissingError as error:
-        if wanted:
+        if requested:
             raise UserError(str(error)) from None
         return False
     return True
 
 
 def _chain(
-    name: str, args: Sequence[str], how: SearchOptions, proving: Options, *, quiet: bool
+    name: str, args: Sequence[str], options: SearchOptions, proof_options: Options, *, quiet: bool
 ) -> ChainRecord:
     """Verify every link, even after a failure; on Ctrl-C, return the links finished so far."""
-    found = find(name)
+    target = find(name)
     try:
-        model = make(found, [*args, *([OPTION] if _has_option(found) else [])])
+        model = make(target, [*args, *([REFINEMENT_FLAG] if _supports_refinement(target) else [])])
     except NoInstanceError as error:
-        scope, own = error.scope, None
+        scope, unrefined = error.scope, None
         links = [no_instance_link(name, scope.system, str(error))]
     else:
         if model._refines is None:
-            raise UserError(_not_refining(name))
+            raise UserError(_no_refinement_message(name))
         scope, system = model._refines, model._refines.system
-        own = make(found, [word for word in args if word != OPTION]).unrefined()
+        unrefined = make(target, [arg for arg in args if arg != REFINEMENT_FLAG]).unrefined()
         if missing := missing_properties(model, system):
             raise UserError(f"{name} refines {system.name}, but lacks the property {missing[0]}")
-        links = [refinement_link(model, search(model, how, quiet=quiet, found=found))]
+        links = [refinement_link(model, search(model, options, quiet=quiet, target=target))]
     if links[0].verdict is not ChainVerdict.INTERRUPTED:
         with counting(quiet=quiet) as watch:
-            links += proved_links(scope, proving, watch)
-    if own and own.properties and links[-1].verdict is not ChainVerdict.INTERRUPTED:
-        links.append(properties_link(own, search(own, how, quiet=quiet, found=found)))
+            links += proved_links(scope, proof_options, watch)
+    if unrefined and unrefined.properties and links[-1].verdict is not ChainVerdict.INTERRUPTED:
+        links.append(
+            properties_link(unrefined, search(unrefined, options, quiet=quiet, target=target))
+        )
     return chain_of(name, scope.system, links)
 
 
-def _has_option(found: Target) -> bool:
-    return OPTION in map(str, found.options())
+def _supports_refinement(target: Target) -> bool:
+    return REFINEMENT_FLAG in map(str, target.options())
 
 
-def _not_refining(name: str) -> str:
-    refining = [each for each, make in built_in().items() if _has_option(Target(each, make))]
+def _no_refinement_message(name: str) -> str:
+    refining = [
+        each for each, factory in built_in().items() if _supports_refinement(Target(each, factory))
+    ]
     return (
         f"{name} refines no spec; the built-in models that do are {', '.join(refining)}. To make "
         "one of your own, use paxiom.logic.refined"

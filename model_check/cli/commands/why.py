@@ -16,7 +16,7 @@ from paxiom.model_check.cli.output import save_trace, search, show, view_of
 from paxiom.model_check.model.source import overriding_layer
 from paxiom.model_check.targets.models import split_target
 from paxiom.model_check.targets.search import SearchOptions, find, make
-from paxiom.model_check.view.page.page import Shown, page, page_data
+from paxiom.model_check.view.page.page import TitledTrace, page, page_data
 from paxiom.model_check.view.text import bugs as report
 from paxiom.model_check.view.text.result import result_lines
 
@@ -25,7 +25,7 @@ def why(
     name: Annotated[str, Parameter(name="RULE")],
     /,
     *,
-    how: SearchOptions = SearchOptions(),
+    options: SearchOptions = SearchOptions(),
     output: TraceOptions = TraceOptions(),
     no_search: NoSearch = False,
     quiet: Quiet = False,
@@ -41,29 +41,29 @@ def why(
     :param name: A rule, such as paxos.may_vote; a protocol, such as paxos; or FILE.py:NAME.
     """
     if split_target(name)[0]:
-        return _explain_deviation(name, how, output, no_search=no_search, quiet=quiet)
-    known = rules.protocols()
-    if name in known:
-        show(lambda width: report.rules_lines(name, known[name], width))
+        return _explain_overrides(name, options, output, no_search=no_search, quiet=quiet)
+    protocols = rules.protocols()
+    if name in protocols:
+        show(lambda width: report.rules_lines(name, protocols[name], width))
         return SUCCESS
-    owner, rule = rules.find(name)
-    show(lambda width: report.why_lines(owner, rule, width))
+    protocol_name, rule = rules.find(name)
+    show(lambda width: report.why_lines(protocol_name, rule, width))
     if no_search or not rule.related_bugs:
         return SUCCESS
-    return show_bug(rule.related_bugs[0], how, output, quiet=quiet)
+    return show_bug(rule.related_bugs[0], options, output, quiet=quiet)
 
 
-def _explain_deviation(
-    name: str, how: SearchOptions, output: TraceOptions, *, no_search: bool, quiet: bool
+def _explain_overrides(
+    name: str, options: SearchOptions, output: TraceOptions, *, no_search: bool, quiet: bool
 ) -> int:
     """Check a model whose protocol overrides rules, and replay its trace with the originals."""
-    found = find(name)
-    model = make(found, ())
+    target = find(name)
+    model = make(target, ())
     original = rules.without_overrides(model)
     show(lambda width: report.overridden_lines(type(overriding_layer(model.protocol)), width))
     if no_search:
         return SUCCESS
-    result = search(model, how, quiet=quiet, found=found)
+    result = search(model, options, quiet=quiet, target=target)
     record = record_of(model, result)
     trace = record.trace
     if result.violation is None or trace is None:
@@ -71,26 +71,22 @@ def _explain_deviation(
         show(lambda width: [Text(), *result_lines(record, width)])
         return exit_code(result.verdict.value, result.stopped) or VIOLATED
     comparison = compare_replay(original, trace)
-    point_of_no_return = no_return(model, result.violation)
+    point = no_return(model, result.violation)
     traces = (
-        Shown(title=model.name, document=trace),
-        Shown(title="with the rule", document=comparison.document, taken=comparison.taken),
+        TitledTrace(title=model.name, document=trace),
+        TitledTrace(title="with the rule", document=comparison.document, taken=comparison.taken),
     )
     save_trace(
         output,
         trace,
         lambda _: page(
-            page_data(
-                traces, diverges_at=comparison.diverges_at, point_of_no_return=point_of_no_return
-            )
+            page_data(traces, diverges_at=comparison.diverges_at, point_of_no_return=point)
         ),
     )
     show(
-        lambda w: [
+        lambda width: [
             Text(),
-            *report.counterexample_lines(
-                trace, comparison, point_of_no_return, w, view_of(output.detail)
-            ),
+            *report.counterexample_lines(trace, comparison, point, width, view_of(output.detail)),
         ]
     )
     return SUCCESS

@@ -218,20 +218,20 @@ class Checkpoint:
 
     def _manifest(self, search: Search) -> dict[str, Any]:
         """Return the latest manifest that all partitions have, and complete its installation."""
-        found = dict[int, tuple[str, dict[str, Any]]]()
+        manifests = dict[int, tuple[str, dict[str, Any]]]()
         for name in (NEW_MANIFEST, MANIFEST):
             try:
                 manifest: dict[str, Any] = read_json((self.directory / name).read_bytes())
                 if manifest.pop("checksum") == _manifest_checksum(manifest):
-                    found[manifest["number"]] = name, manifest
+                    manifests[manifest["number"]] = name, manifest
             except (OSError, ValueError, AttributeError, LookupError, TypeError):
                 pass  # reported below if no manifest is usable
-        common = set.intersection(*search.communicator.all_gather({*found}))
+        common = set.intersection(*search.communicator.all_gather({*manifests}))
         if not common:
             raise ModelError(
                 f"no checkpoint to resume in {self.directory}: {MANIFEST} is damaged or missing"
             )
-        name, manifest = found[max(common)]
+        name, manifest = manifests[max(common)]
         if manifest["engine"] != ENGINE:
             self._reject("from another version of paxiom: start a new search in another directory")
         if name == NEW_MANIFEST:

@@ -68,13 +68,13 @@ class Communicator:
 
         outgoing = list[tuple[NDArray[np.uint64], NDArray[np.uint64]] | None]()
         for rank in range(self.count):
-            theirs = self.shards(rank)
+            remote = self.shards(rank)
             if rank == self.rank:
                 outgoing.append(None)
                 continue
-            states = [out[at][: int(filled[at]) * width] for at in product(self.own, theirs)]
-            outgoing.append((filled[between(self.own, theirs)].copy(), np.concatenate(states)))
-            filled[between(self.own, theirs)] = 0
+            states = [out[at][: int(filled[at]) * width] for at in product(self.own, remote)]
+            outgoing.append((filled[between(self.own, remote)].copy(), np.concatenate(states)))
+            filled[between(self.own, remote)] = 0
         for rank, incoming in enumerate(self.all_to_all(outgoing)):
             if incoming:
                 filled[between(self.shards(rank), self.own)], successors = incoming

@@ -74,21 +74,23 @@ def explore(
             f"model {model.name!r}: only the reference explorer supports rounds=: use paxiom.check"
         )
     directories = _directories(resume, checkpoint, checkpoint_seconds)
-    with infrequent_gc(), directories as (resumed, saved):
+    with infrequent_gc(), directories as (reader, writer):
         needs_full_graph = model.temporal_properties or model.after_gst
         group = Symmetry.of(model) if symmetry and not needs_full_graph else None
-        began = time.monotonic()
+        start_time = time.monotonic()
         needed = {LARGE_GROUPS: not is_small(group), TEMPORAL: model.temporal_properties}
         features = [feature for feature, is_needed in needed.items() if is_needed]
         prepare(
             lambda: on_progress(SearchProgress("compiling")) if on_progress else None,
             features=features,
         )
-        compiled = time.monotonic() - began
+        compile_seconds = time.monotonic() - start_time
         reason = _unreduced_reason(model, deadlock=deadlock) if reduce else ""
         reduced = reduce and not reason
-        used = group if group and group.order > 1 else None
-        search = new_search(model, used, workers, reduced=reduced, communicator=communicator)
+        effective_group = group if group and group.order > 1 else None
+        search = new_search(
+            model, effective_group, workers, reduced=reduced, communicator=communicator
+        )
         search.tables.reduction.unreduced_reason = reason
         memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
         limits = SearchLimits(states=max_states, seconds=max_seconds, memory=memory)
@@ -98,7 +100,7 @@ def explore(
         with closing(search):
             with interruptible(watchdog):
                 try:
-                    _run(search, lambda: _must_stop(search, watchdog, saved), resumed)
+                    _run(search, lambda: _must_stop(search, watchdog, writer), reader)
                 except OSError as error:
                     search.communicator.abort(error)
                     search.stopped = (
@@ -111,13 +113,13 @@ def explore(
                 if model.temporal_properties and not (search.violations or search.stopped):
                     watchdog.limits, watchdog.phase = replace(limits, states=None), "liveness"
                     liveness, violation = check_liveness(search, watchdog)
-                if search.stopped and saved and not search.lost_successors:
-                    search.stopped = _save(search, saved) or search.stopped
+                if search.stopped and writer and not search.lost_successors:
+                    search.stopped = _save(search, writer) or search.stopped
                 count, nearest = (0, None) if violation else search.deadlocks()
             trace = None
             if deadlock and nearest is not None:
                 trace = trace_of(search, ViolationSite(0, nearest))
-            result = _result(search, watchdog, compiled, liveness, violation)
+            result = _result(search, watchdog, compile_seconds, liveness, violation)
             result = replace(result, deadlocks=count, deadlock=trace)
             if not model.after_gst or result.violation or result.stopped:
                 return result
@@ -147,36 +149,36 @@ def _directories(
 ) -> Iterator[tuple[Checkpoint | None, Checkpoint | None]]:
     """Lock the checkpoint directories to read and to write; by default they are the same."""
     with ExitStack() as stack:
-        resumed = stack.enter_context(closing(Checkpoint(resume, seconds))) if resume else None
-        saved = resumed
+        reader = stack.enter_context(closing(Checkpoint(resume, seconds))) if resume else None
+        writer = reader
         if checkpoint and not (resume and checkpoint.resolve() == resume.resolve()):
-            saved = stack.enter_context(closing(Checkpoint(checkpoint, seconds)))
-            saved.require_empty()
-        yield resumed, saved
+            writer = stack.enter_context(closing(Checkpoint(checkpoint, seconds)))
+            writer.require_empty()
+        yield reader, writer
 
 
-def _must_stop(search: Search, watchdog: Watchdog, saved: Checkpoint | None) -> str | None:
+def _must_stop(search: Search, watchdog: Watchdog, writer: Checkpoint | None) -> str | None:
     """Agree with all partitions on a reason to stop, if any; write a checkpoint if one is due."""
-    reports = search.communicator.all_gather((watchdog(), bool(saved and saved.due())))
+    reports = search.communicator.all_gather((watchdog(), bool(writer and writer.due())))
     reason = next((reason for reason, _ in reports if reason), None)
-    if saved and not reason and any(due for _, due in reports):
-        return _save(search, saved)
+    if writer and not reason and any(due for _, due in reports):
+        return _save(search, writer)
     return reason
 
 
-def _save(search: Search, saved: Checkpoint) -> str | None:
+def _save(search: Search, writer: Checkpoint) -> str | None:
     """Write a checkpoint; return an error message if that fails."""
     try:
-        saved.write(search)
+        writer.write(search)
     except OSError as error:
-        return f"cannot write a checkpoint to {saved.directory}: {error.strerror or error}"
+        return f"cannot write a checkpoint to {writer.directory}: {error.strerror or error}"
     return None
 
 
-def _run(search: Search, must_stop: Callable[[], str | None], resumed: Checkpoint | None) -> None:
+def _run(search: Search, must_stop: Callable[[], str | None], reader: Checkpoint | None) -> None:
     """Search level by level until the frontier is empty, a property fails or a limit is hit."""
-    if resumed:
-        resumed.read(search)
+    if reader:
+        reader.read(search)
         if search.check_saved() and not search.must_restart:
             return
     else:
@@ -236,7 +238,7 @@ def interruptible(target: Interruptible) -> Iterator[None]:
 def _result(
     search: Search,
     watchdog: Watchdog,
-    compiled: float,
+    compile_seconds: float,
     liveness: LivenessResult | None,
     violation: Violation | None,
 ) -> Result:
@@ -256,8 +258,8 @@ def _result(
     }
     if tables.reduction.enabled:
         skipped = tables.outcomes.coverage(tables.objects, tables.reduction)
-        for counts, more in zip((actions, pruned), skipped, strict=True):
-            counts[: len(more)] += more
+        for counts, extra in zip((actions, pruned), skipped, strict=True):
+            counts[: len(extra)] += extra
     return Result(
         model=model.name,
         explorer="engine",
@@ -281,7 +283,7 @@ def _result(
         machines=search.communicator.count,
         workers=sum(each.workers for each in partitions),
         seconds=watchdog.seconds,
-        compile_seconds=compiled,
+        compile_seconds=compile_seconds,
         copies=tables.native.max_multiplicity(tables.delivery),
         memory=sum(each.memory for each in partitions),
         disk=sum(each.disk for each in partitions),

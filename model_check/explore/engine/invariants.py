@@ -69,10 +69,12 @@ class InvariantChecker:
             if prop.kind in (Kind.ALWAYS, Kind.REACHABLE):
                 ranks[prop.subject].append(rank)
         self._trie, self._property_groups = Trie(), list[PropertyGroup]()
-        for subject, of in ranks.items():
+        for subject, subject_ranks in ranks.items():
             history = (tables.history_slot,) * subject.reads_history
             groups = [group + history for group in subject.groups(len(self.model.nodes))]
-            self._property_groups.append(PropertyGroup(subject, of, groups, self._trie.new_root()))
+            self._property_groups.append(
+                PropertyGroup(subject, subject_ranks, groups, self._trie.new_root())
+            )
         self._groups = self._native_groups(tables.slots)
         self._look_up = direct(packed.check_invariants)
 
@@ -80,26 +82,26 @@ class InvariantChecker:
         self, store: Store, states: Iterable[tuple[int, NDArray[np.int64]]]
     ) -> list[tuple[int, int]]:
         """Return (property rank, state) for each violation among the given states of each shard."""
-        found = [
-            (shard, places) for shard, places in states if len(places) and self._property_groups
+        pending = [
+            (shard, indices) for shard, indices in states if len(indices) and self._property_groups
         ]
         observed = np.empty((0, store.slots), np.uint32)
-        while found:
-            suspects = [self._suspects(store, *each) for each in found]
-            found = [
-                (shard, places)
-                for (shard, _), (places, _) in zip(found, suspects, strict=True)
-                if len(places)
+        while pending:
+            suspects = [self._suspects(store, *each) for each in pending]
+            pending = [
+                (shard, indices)
+                for (shard, _), (indices, _) in zip(pending, suspects, strict=True)
+                if len(indices)
             ]
-            observed = np.concatenate([seen for _, seen in suspects])
+            observed = np.concatenate([row for _, row in suspects])
             new = [self._evaluate_new(properties, observed) for properties in self._property_groups]
             if not any(new):
                 break
-        numbers = (place * packed.SHARDS + shard for shard, at in found for place in at.tolist())
+        numbers = (index * packed.SHARDS + shard for shard, at in pending for index in at.tolist())
         return [
             (rank, state)
-            for state, seen in zip(numbers, observed, strict=True)
-            for rank in self._violated(seen)
+            for state, row in zip(numbers, observed, strict=True)
+            for rank in self._violated(row)
         ]
 
     def _native_groups(self, longest: int) -> NDArray[np.int64]:
@@ -161,19 +163,19 @@ class InvariantChecker:
     def _evaluate(self, properties: PropertyGroup, key: tuple[int, ...]) -> list[int]:
         """Return the ranks of the properties that some observations violate."""
         observations, subject = self.tables.objects.observations, properties.subject
-        seen = tuple(
+        node_observations = tuple(
             DOWN if observations[number] is DOWN else number
             for number in key[: len(key) - subject.reads_history]
         )
-        return [rank for rank in properties.ranks if self._fails(rank, seen, key[-1])]
+        return [rank for rank in properties.ranks if self._fails(rank, node_observations, key[-1])]
 
-    def _fails(self, rank: int, seen: tuple[int | Down, ...], history: int) -> bool:
+    def _fails(self, rank: int, node_observations: tuple[int | Down, ...], history: int) -> bool:
         prop = self.model.properties[rank]
         if prop.kind is Kind.REACHABLE and self.examples[prop.name]:
             return False
         results = [
             self.tables.evaluations.evaluate(rank, arguments)
-            for arguments in prop.subject.arguments(seen, history)
+            for arguments in prop.subject.arguments(node_observations, history)
         ]
         if prop.kind is Kind.REACHABLE:
             self.examples[prop.name] = any(results)

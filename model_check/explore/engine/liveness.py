@@ -82,7 +82,8 @@ class _LivenessChecker:
         """The complete state graph."""
         tables, search = self.tables, self.search
         fairness = {
-            tables.objects.kinds[action]: how for action, how in tables.encoder.fairness.items()
+            tables.objects.kinds[action]: strength
+            for action, strength in tables.encoder.fairness.items()
         }
         transitions = search.transitions + self.pruned_count
         kinds = tables.objects.kinds
@@ -150,10 +151,10 @@ class _LivenessChecker:
     def _label(self, prop: Property, group: tuple[int, ...], graph: StateGraph) -> StateLabels:
         """Label all states, evaluating ``prop`` once per distinct observation of ``group``."""
         tables, store = self.tables, self.search.store
-        places = [*group, *([tables.history_slot] if prop.subject.reads_history else [])]
+        slots = [*group, *([tables.history_slot] if prop.subject.reads_history else [])]
         trie = Trie()
         root = trie.new_root()
-        labels, miss = np.zeros(graph.count, np.uint8), np.empty(len(places), np.uint32)
+        labels, miss = np.zeros(graph.count, np.uint8), np.empty(len(slots), np.uint32)
         at = 0
         while at < graph.count:
             end = min(at + state_graph.POLL_STATES, graph.count)
@@ -166,7 +167,7 @@ class _LivenessChecker:
                 at,
                 end,
                 scc.Predicate(
-                    np.array(places, np.uint64), self.observation_of, trie.pairs, trie.values, miss
+                    np.array(slots, np.uint64), self.observation_of, trie.pairs, trie.values, miss
                 ),
                 self.pruned(graph),
                 tables.objects.observation_of,
@@ -174,10 +175,17 @@ class _LivenessChecker:
                 np.empty(store.slots, np.uint32),
             )
             if at < end:
-                seen = [tables.objects.observations[each] for each in miss.tolist()]
-                about = tuple(seen[: len(group)]), seen[-1] if len(seen) > len(group) else None
-                truth = labels_of(prop, *about)
-                value = GOAL * truth.goal | START * truth.start | EXEMPT * truth.down
+                observations = [tables.objects.observations[each] for each in miss.tolist()]
+                arguments = (
+                    tuple(observations[: len(group)]),
+                    observations[-1] if len(observations) > len(group) else None,
+                )
+                state_labels = labels_of(prop, *arguments)
+                value = (
+                    GOAL * state_labels.goal
+                    | START * state_labels.start
+                    | EXEMPT * state_labels.down
+                )
                 trie.put([[root, *miss.tolist()]], [value])
             elif reason := graph.interrupted():
                 raise StoppedError(reason)
@@ -197,8 +205,8 @@ class _LivenessChecker:
         """Choose the last step of a behaviour that leaves the bounds with an obligation pending."""
 
         def labels_at(global_state: GlobalState) -> Labels:
-            seen = tuple(observation(self.model, global_state.locals[at]) for at in group)
-            return labels_of(prop, seen, global_state.history)
+            observations = tuple(observation(self.model, global_state.locals[at]) for at in group)
+            return labels_of(prop, observations, global_state.history)
 
         state = behaviour.stem[-1][0]
         steps = [

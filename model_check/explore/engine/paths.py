@@ -28,56 +28,60 @@ def path_to(search: Search, state: int) -> list[int]:
 
 def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
     """Return a state from which one macro-step leads to ``state``."""
-    store, depth, target = search.store, search.store.depth_of(state), Target(search, state, orbits)
-    found, full = [-1] * SHARDS, set[int]()  # the first predecessor in each shard
+    store, depth, finder = (
+        search.store,
+        search.store.depth_of(state),
+        _PredecessorFinder(search, state, orbits),
+    )
+    predecessors, full = [-1] * SHARDS, set[int]()  # the first predecessor in each shard
 
     def task(shard: int) -> None:
         level = store.shards[shard].level(depth - search.length)
         states = store.shards[shard].words.reshape(-1, store.width)
         for begin in range(level.start, level.stop, CHUNK_STATES):
-            if max(found[: shard + 1]) >= 0:
+            if max(predecessors[: shard + 1]) >= 0:
                 return
             chunk = states[begin : min(begin + CHUNK_STATES, level.stop)]
             candidates = (
-                np.flatnonzero(target.may_precede(chunk))
+                np.flatnonzero(finder.may_precede(chunk))
                 if len(chunk) > FILTER_THRESHOLD
                 else np.arange(len(chunk))
             )
-            first = target.first_predecessor(shard, chunk[candidates].reshape(-1))
+            first = finder.first_predecessor(shard, chunk[candidates].reshape(-1))
             if first is None:
                 full.add(shard)
                 return
             if first < len(candidates):
-                found[shard] = begin + int(candidates[first])
+                predecessors[shard] = begin + int(candidates[first])
 
     for length in range(1, min(search.tables.native.longest, depth) + 1):
         search.length = length
         search.run(task, [*search.communicator.own], store.count)
-        gathered = search.communicator.all_gather((bool(full), found))
+        gathered = search.communicator.all_gather((bool(full), predecessors))
         if any(is_full for is_full, _ in gathered):
             # A state has more successors than were known when it was first expanded.
             search.grow_buffers()
             return _predecessor(search, state, orbits)
         for shard in range(SHARDS):
-            first = max(found[shard] for _, found in gathered)
+            first = max(predecessors[shard] for _, predecessors in gathered)
             if first >= 0:
                 return first * SHARDS + shard
     raise AssertionError(f"no step leads to state {state}")
 
 
-class Target:
-    """A state whose predecessors are sought."""
+class _PredecessorFinder:
+    """Finds the predecessors of one state, the target."""
 
     def __init__(self, search: Search, state: int, orbits: NDArray[np.int64]) -> None:
         """``orbits`` maps each local state to its orbit under symmetry."""
         self._search, self._store, self._orbits = search, search.store, orbits
         self._shard, self._words = search.store.pack(search.ids(state))
-        self._wanted = np.unique(self._orbits_in(self._words), return_counts=True)
+        self._orbit_counts = np.unique(self._orbits_in(self._words), return_counts=True)
 
     def _orbits_in(self, words: Words) -> NDArray[np.int64]:
         nodes = range(self._search.tables.history_slot)
-        places = self._store.components(words, nodes) * self._store.slots + nodes
-        orbits: NDArray[np.int64] = self._orbits[self._search.tables.c.local[places]]
+        indices = self._store.components(words, nodes) * self._store.slots + nodes
+        orbits: NDArray[np.int64] = self._orbits[self._search.tables.c.local[indices]]
         return orbits
 
     def may_precede(self, words: Words) -> NDArray[np.bool_]:
@@ -85,12 +89,12 @@ class Target:
 
         Only those can be predecessors, because a step changes the local state of only one node.
         """
-        here = self._orbits_in(words)
+        orbits = self._orbits_in(words)
         common = [
-            np.minimum((here == orbit).sum(axis=1), count)
-            for orbit, count in zip(*self._wanted, strict=True)
+            np.minimum((orbits == orbit).sum(axis=1), count)
+            for orbit, count in zip(*self._orbit_counts, strict=True)
         ]
-        candidates: NDArray[np.bool_] = np.sum(common, axis=0) >= here.shape[1] - 1
+        candidates: NDArray[np.bool_] = np.sum(common, axis=0) >= orbits.shape[1] - 1
         return candidates
 
     def first_predecessor(self, shard: int, words: Words) -> int | None:
@@ -116,8 +120,8 @@ class Target:
         """Expand some states; return whether one reaches the target, and where expansion ended."""
         search, width = self._search, self._store.width
         search.filled[shard], search.work[shard].io[:] = 0, 0
-        end = search.take_steps(shard, words, begin, end)
+        end = search.expand_range(shard, words, begin, end)
         reached = search.out[shard, self._shard, : int(search.filled[shard, self._shard]) * width]
-        same = reached.reshape(-1, width) == self._words
-        same[:, 0] = (reached[::width] & ~VISIBLE_BIT) == self._words[0]
-        return bool(same.all(axis=1).any()), end
+        matches = reached.reshape(-1, width) == self._words
+        matches[:, 0] = (reached[::width] & ~VISIBLE_BIT) == self._words[0]
+        return bool(matches.all(axis=1).any()), end

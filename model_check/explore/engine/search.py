@@ -90,8 +90,8 @@ class Search:
     def __post_init__(self) -> None:
         self._pool = ThreadPoolExecutor(self.workers)
         self._capacity = INITIAL_CAPACITY
-        self._found: list[ViolationSite] = []  # in this superstep and partition
-        self._left = [0] * packed.SHARDS  # per shard: length of the deferred list
+        self._new_violations: list[ViolationSite] = []  # in this superstep and partition
+        self._deferred_lengths = [0] * packed.SHARDS  # per shard: length of the deferred list
         self._visible_counts = [0] * packed.SHARDS  # per shard: states to check
         self.restart_threshold = RESTART_THRESHOLD  # states before the next restart
         self._digest, self._digested = 0, 0
@@ -163,7 +163,7 @@ class Search:
         self.store = Store(self.tables.slots, self.communicator.own)
         self.depth, self.transitions, self.violations, self._digested = -1, 0, [], 0
         self.actions[:], self.pruned[:] = 0, 0
-        self._left = [0] * packed.SHARDS
+        self._deferred_lengths = [0] * packed.SHARDS
         self._make_buffers()
         self.begin()
 
@@ -172,8 +172,8 @@ class Search:
         """Whether the reduction misspeculated, and the restart is now due."""
         if not self.tables.reduction.misspeculated:
             return False
-        learned = self.violations or self.tables.reduction.unreduced_reason
-        return bool(learned) or self.store.count >= self.restart_threshold
+        is_urgent = self.violations or self.tables.reduction.unreduced_reason
+        return bool(is_urgent) or self.store.count >= self.restart_threshold
 
     @property
     def frontier(self) -> int:
@@ -237,12 +237,12 @@ class Search:
     def _backlog(self) -> int:
         """The number of states to expand, plus the number of deferred items."""
         states = sum(shard.stop - shard.cursor for shard in self.store.shards)
-        return states + sum(self._left) // 3
+        return states + sum(self._deferred_lengths) // 3
 
     def _done(self, shard: int) -> bool:
         """Whether a shard has nothing left to expand on this level."""
-        place = self.store.shards[shard]
-        return place.cursor == place.stop and not self._left[shard]
+        stored = self.store.shards[shard]
+        return stored.cursor == stored.stop and not self._deferred_lengths[shard]
 
     def run(self, task: Callable[[Item], None], shards: list[Item], states: int) -> None:
         """Run ``task`` for each shard, in parallel if there are enough ``states`` to process."""
@@ -260,10 +260,10 @@ class Search:
 
     def expand(self, shard: int) -> None:
         """Expand a shard's states until the level ends or a buffer is full."""
-        place = self.store.shards[shard]
-        place.cursor = self.take_steps(shard, place.words, place.cursor, place.stop)
+        stored = self.store.shards[shard]
+        stored.cursor = self.expand_range(shard, stored.words, stored.cursor, stored.stop)
 
-    def take_steps(self, shard: int, words: NDArray[np.uint64], begin: int, end: int) -> int:
+    def expand_range(self, shard: int, words: NDArray[np.uint64], begin: int, end: int) -> int:
         """Expand packed states into a shard's buffers; return the first state not expanded."""
         work, tables = self.work[shard], self.tables
         work.io[kernel.IO_CURSOR] = begin
@@ -300,21 +300,23 @@ class Search:
 
     def _check(self, states: Iterable[tuple[int, NDArray[np.int64]]]) -> None:
         """Check the invariants in the given states of each shard."""
-        self._found += [ViolationSite(*each) for each in self.checker.check(self.store, states)]
+        self._new_violations += [
+            ViolationSite(*each) for each in self.checker.check(self.store, states)
+        ]
 
     def check_saved(self) -> bool:
         """Check the invariants in all states restored from a checkpoint, level by level.
 
         Returns whether there is a violation shallower than any that the search could still find.
         """
-        later, self.violations = self.violations, []
+        saved_violations, self.violations = self.violations, []
         for depth, level in enumerate(self.store.levels()):
             for shard in self.communicator.own:  # one at a time: the cache starts empty
                 self._check([(shard, np.arange(level[shard].start, level[shard].stop))])
             self._gather_violations()
             if self.violations and depth <= self.depth:
                 return True
-        self.violations += later
+        self.violations += saved_violations
         return False
 
     def _collect(self, busy: list[int]) -> None:
@@ -328,7 +330,7 @@ class Search:
             for number, (count, cursor, left) in zip(
                 self.communicator.shards(rank), each.shards, strict=True
             ):
-                shard, self._left[number] = self.store.shards[number], left
+                shard, self._deferred_lengths[number] = self.store.shards[number], left
                 shard.count, shard.cursor = count, cursor
             self.violations += each.violations
             self.transitions += each.transitions
@@ -353,31 +355,37 @@ class Search:
         components, operations, states = [NO_INDICES], [NO_OPERATIONS], [NO_INDICES]
         buffers_full, transitions = False, 0
         for shard in busy:
-            work, place = self.work[shard], self.store.shards[shard]
+            work, stored = self.work[shard], self.store.shards[shard]
             _, left, deferred, operation, unbuilt, violating, taken, state = work.io.tolist()
             components.append(work.unbuilt[:unbuilt].copy())
             operations.append(work.missing_operations[:operation].copy())
             states.append(work.missing_images[:state].copy())
             for origin, slot, at in work.violations[:violating].reshape(-1, 3).tolist():
-                self._found += self._step_violations(origin * packed.SHARDS + shard, slot, at)
-            has_work = bool(left or place.cursor < place.stop)
+                self._new_violations += self._step_violations(
+                    origin * packed.SHARDS + shard, slot, at
+                )
+            has_work = bool(left or stored.cursor < stored.stop)
             buffers_full |= has_work and not (deferred or taken or unbuilt)
             if deferred:  # retry these first: most need no additional space
                 work.todo[deferred : deferred + left] = work.todo[:left].copy()
                 work.todo[:deferred] = work.deferred[:deferred]
             transitions += taken
             work.io[:] = 0
-            work.io[kernel.IO_TODO] = self._left[shard] = left + deferred
-        found, self._found = self._found, []
+            work.io[kernel.IO_TODO] = self._deferred_lengths[shard] = left + deferred
+        violations, self._new_violations = self._new_violations, []
         return SuperstepReport(
             unbuilt=np.concatenate(components),
             missing_operations=np.concatenate(operations),
             missing_images=np.concatenate(states),
-            violations=found,
+            violations=violations,
             transitions=transitions,
             buffers_full=buffers_full,
             shards=[
-                (self.store.shards[each].count, self.store.shards[each].cursor, self._left[each])
+                (
+                    self.store.shards[each].count,
+                    self.store.shards[each].cursor,
+                    self._deferred_lengths[each],
+                )
                 for each in self.communicator.own
             ],
             tables=self._digest_of_tables(),
@@ -393,8 +401,8 @@ class Search:
         return self._digest
 
     def _gather_violations(self) -> None:
-        found, self._found = self._found, []
-        for each in self.communicator.all_gather(found):
+        violations, self._new_violations = self._new_violations, []
+        for each in self.communicator.all_gather(violations):
             self.violations += each
 
     def _fit_layout(self) -> None:
@@ -403,22 +411,22 @@ class Search:
         if not self.store.fits(counts):
             states = self.store.count
             self.store.relayout(counts, lambda task, shards: self.run(task, shards, states))
-            self._keep_work(self._make_buffers)
+            self._reallocate(self._make_buffers)
         while len(self.tables.objects.actions) > self.actions.shape[1]:
             self.actions = np.hstack([self.actions, np.zeros_like(self.actions)])
-            self._keep_work(self._make_buffers)
+            self._reallocate(self._make_buffers)
 
     def grow_buffers(self) -> None:
         """Double the capacity of the buffers."""
         self._capacity *= 2
-        self._keep_work(self._make_buffers)
+        self._reallocate(self._make_buffers)
 
-    def _keep_work(self, change: Callable[[], None]) -> None:
+    def _reallocate(self, change: Callable[[], None]) -> None:
         """Reallocate the buffers, keeping deferred items; all successors must be inserted."""
         self._check_visible()
-        waiting = self.deferred_items()
+        deferred = self.deferred_items()
         change()
-        self._put_back(waiting)
+        self._requeue(deferred)
 
     def _step_violations(self, state: int, slot: int, record: int) -> list[ViolationSite]:
         ranks = self.tables.violated_by_transition(self.store.ids(state), slot, record)
@@ -430,21 +438,23 @@ class Search:
             return 0, None
         tables, store = self.tables, self.store
         unconditional = np.zeros(tables.c.local.shape[0], np.bool_)
-        found = [(0, -1)] * packed.SHARDS
+        results = [(0, -1)] * packed.SHARDS
 
         def task(shard: int) -> None:
             words, count = store.shards[shard].words, store.shards[shard].count
             ids = np.empty(store.slots, np.uint32)
-            found[shard] = packed.deadlocks(
+            results[shard] = packed.deadlocks(
                 tables.c, store.slots, store.layout, store.width, words, count, unconditional, ids
             )
 
         self.run(task, list(self.communicator.own), store.count)
-        own = [found[each] for each in self.communicator.own]
-        every = [*chain.from_iterable(self.communicator.all_gather(own))]
-        firsts = [first * packed.SHARDS + at for at, (_, first) in enumerate(every) if first >= 0]
+        local_results = [results[each] for each in self.communicator.own]
+        all_results = [*chain.from_iterable(self.communicator.all_gather(local_results))]
+        firsts = [
+            first * packed.SHARDS + at for at, (_, first) in enumerate(all_results) if first >= 0
+        ]
         shallowest = min(firsts, key=store.depth_of, default=None)
-        return sum(count for count, _ in every), shallowest
+        return sum(count for count, _ in all_results), shallowest
 
     def ids(self, state: int) -> NDArray[np.uint32]:
         """Return the component indices of a state, from whichever partition owns it."""
@@ -456,9 +466,9 @@ class Search:
         """Return the deferred items of each shard."""
         return [work.todo[: work.io[kernel.IO_TODO]].copy() for work in self.work]
 
-    def _put_back(self, waiting: Sequence[list[int] | NDArray[np.int64]]) -> None:
+    def _requeue(self, deferred: Sequence[list[int] | NDArray[np.int64]]) -> None:
         """Return deferred items to their shards."""
-        for work, items in zip(self.work, waiting, strict=True):
+        for work, items in zip(self.work, deferred, strict=True):
             work.io[kernel.IO_TODO] = count = len(items)
             work.todo[:count] = items
 
@@ -472,15 +482,17 @@ class Search:
         """Restore deferred items, counts and violating steps from a checkpoint."""
         for state, slot, record in violating:
             if state % packed.SHARDS in self.communicator.own:
-                self._found += self._step_violations(state, slot, record)
-        self._left = [len(items) for items in todo]
-        while self.work[0].todo.shape[0] < 2 * max(self.communicator.all_gather(max(self._left))):
+                self._new_violations += self._step_violations(state, slot, record)
+        self._deferred_lengths = [len(items) for items in todo]
+        while self.work[0].todo.shape[0] < 2 * max(
+            self.communicator.all_gather(max(self._deferred_lengths))
+        ):
             self._capacity *= 2
             self._make_buffers()
         self.actions = np.zeros((packed.SHARDS, len(actions)), np.int64)
         self.actions[0], self.pruned[0] = actions, pruned
         self._make_buffers()
-        self._put_back(todo)
+        self._requeue(todo)
         self._collect([])
 
     def close(self) -> None:

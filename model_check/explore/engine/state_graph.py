@@ -152,7 +152,7 @@ class StateGraph:
 
     def path_to(self, state: int) -> Path:
         """Return a shortest path from the initial state."""
-        search = self._from_the_initial_state
+        search = self._initial_bfs
         self._finish(lambda: search.parents[state] != 0 or self._continue_full_bfs(search))
         return self.path(_back_from(state, search.parents))
 
@@ -162,7 +162,7 @@ class StateGraph:
         return _first(self, np.ones(self.count, np.bool_))
 
     @cached_property
-    def _from_the_initial_state(self) -> "_Bfs":
+    def _initial_bfs(self) -> "_Bfs":
         labels = np.zeros(self.count, np.uint8)
         labels[self.initial] = START
         return self._start_bfs(labels)
@@ -170,8 +170,8 @@ class StateGraph:
     def path(self, states: list[int]) -> Path:
         """Return the steps between ``states``."""
         return tuple(
-            next((here, kind) for to, kind in self.explicit.steps[here] if to == there)
-            for here, there in pairwise(states)
+            next((source, kind) for to, kind in self.explicit.steps[source] if to == target)
+            for source, target in pairwise(states)
         )
 
     # Traversals.
@@ -211,12 +211,12 @@ class StateGraph:
     def enabled(self, kinds: Container[Action]) -> Flags:
         """Return which states enable a non-stuttering step of one of ``kinds``."""
         wanted = np.array([kind in kinds for kind in self.names], np.uint8)
-        found = np.zeros(self.count, np.uint8)
+        flags = np.zeros(self.count, np.uint8)
         for at in range(0, self.count, POLL_STATES):
             if reason := self.interrupted():
                 raise StoppedError(reason)
-            scc.mark_enabled(*self.tables, self.steps, wanted, at, found[at : at + POLL_STATES])
-        return found.view(np.bool_)
+            scc.mark_enabled(*self.tables, self.steps, wanted, at, flags[at : at + POLL_STATES])
+        return flags.view(np.bool_)
 
     def has_fair_behaviours(self) -> bool:
         """Whether any fair behaviour stays within the bounds."""
@@ -318,8 +318,8 @@ class SccResult:
 
     def having(self, bits: int) -> Flags:
         """Return which visited states have any of ``bits`` in their mark."""
-        found: Flags = (self.marks & bits != 0) & (self.marks != OUTSIDE)
-        return found
+        flags: Flags = (self.marks & bits != 0) & (self.marks != OUTSIDE)
+        return flags
 
 
 @dataclass(frozen=True)

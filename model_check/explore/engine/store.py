@@ -55,13 +55,13 @@ def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packe
     bits = [max(bits[0], packed.SHARD_BITS), *bits[1:]]
     words, capacity = [[0]], [FIRST_WORD_BITS - bits[0]]
     for slot in sorted(range(1, len(bits)), key=lambda slot: (-bits[slot], slot)):
-        into = next((at for at, free in enumerate(capacity) if bits[slot] <= free), len(words))
-        if into == len(words):
+        index = next((at for at, free in enumerate(capacity) if bits[slot] <= free), len(words))
+        if index == len(words):
             words.append([])
             capacity.append(FURTHER_WORD_BITS)
-        words[into].append(slot)
-        capacity[into] -= bits[slot]
-    place = np.zeros(len(bits), np.uint64)
+        words[index].append(slot)
+        capacity[index] -= bits[slot]
+    word_of = np.zeros(len(bits), np.uint64)
     shift = np.zeros(len(bits), np.uint64)
     mask = np.zeros(len(bits), np.uint64)
     for number, word in enumerate(words):
@@ -73,9 +73,9 @@ def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packe
             width = min(bits[slot] + share, INDEX_BITS)
             free, spare = free - (width - bits[slot]), spare - (width - bits[slot])
             growing -= bits[slot] > 0
-            place[slot], shift[slot], mask[slot] = number, at, (1 << width) - 1
+            word_of[slot], shift[slot], mask[slot] = number, at, (1 << width) - 1
             at += width
-    return len(words), packed.Layout(place, shift, mask, weights(len(bits)))
+    return len(words), packed.Layout(word_of, shift, mask, weights(len(bits)))
 
 
 def geometry_for(layout: packed.Layout, width: int, states: int) -> NDArray[np.uint64]:
@@ -290,10 +290,10 @@ class Store:
         self, states: int, phase: float
     ) -> tuple[NDArray[np.uint8], NDArray[np.uint64], int]:
         """Return an empty hash table for at least ``states`` states, its geometry and capacity."""
-        least = next(each for each in GROWTH if states > each)
-        (growth, load_factor), least = GROWTH[least], max(least, INITIAL_STATES)
-        steps = ceil(log(states / least, growth) - phase)
-        capacity = ceil(least * growth ** (steps + phase))
+        threshold = next(each for each in GROWTH if states > each)
+        (growth, load_factor), threshold = GROWTH[threshold], max(threshold, INITIAL_STATES)
+        steps = ceil(log(states / threshold, growth) - phase)
+        capacity = ceil(threshold * growth ** (steps + phase))
         geometry = geometry_for(self.layout, self.width, ceil(capacity / load_factor))
         size = int(geometry[visited.BUCKETS] * geometry[visited.STRIDE]) + LINE  # loads may overrun
         return self._bytes(size), geometry, capacity
@@ -327,11 +327,11 @@ class Store:
         """Concatenate the states of all shards in memory; no states can be inserted afterwards."""
         words, at = zeros(self.count * self.width, np.uint64), 0
         for shard in self.shards:
-            own = words[at : at + shard.count * self.width]
-            own[:] = shard.words[: len(own)]
+            segment = words[at : at + shard.count * self.width]
+            segment[:] = shard.words[: len(segment)]
             shard.close()
-            shard.words, shard.file, shard.table = own, None, self._bytes(LINE)
-            at += len(own)
+            shard.words, shard.file, shard.table = segment, None, self._bytes(LINE)
+            at += len(segment)
         return words
 
     def move_to_disk(self) -> None:

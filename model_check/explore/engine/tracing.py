@@ -38,7 +38,7 @@ def trace_of(search: Search, site: ViolationSite) -> Trace:
     if site.item:
         goals.append(_violates(search, site.rank))
         depths.append(search.depth + 1)
-    return replay(search.model, goals, [after - here for here, after in pairwise(depths)])
+    return replay(search.model, goals, [after - before for before, after in pairwise(depths)])
 
 
 def _reaches(search: Search, state: int) -> Callable[[GlobalState, Transition], bool]:
@@ -79,19 +79,19 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
     assert after_gst
     slots += [tables.history_slot] if after_gst.has_monitor else []
     classes = tables.c.local if search.model.empty_at_gst else _classes_at_gst(tables, after_gst)
-    found = dict[tuple[int, ...], int]()
+    shallowest = dict[tuple[int, ...], int]()
     for number, shard in enumerate(store.shards):
         words = shard.words[: shard.count * store.width]
-        places = store.components(words, slots) * store.slots + slots
+        indices = store.components(words, slots) * store.slots + slots
         eligible = np.flatnonzero(
-            ~(tables.c.inbox[places].any(axis=1) & search.model.drains_before_gst)
+            ~(tables.c.inbox[indices].any(axis=1) & search.model.drains_before_gst)
         )
-        rows = classes[places[eligible]]
+        rows = classes[indices[eligible]]
         for row, first in zip(*np.unique(rows, axis=0, return_index=True), strict=True):
             key, state = tuple(row.tolist()), int(eligible[first]) * SHARDS + number
-            if key not in found or store.depth_of(state) < store.depth_of(found[key]):
-                found[key] = state
-    nearest_first = sorted(found.values(), key=lambda state: (store.depth_of(state), state))
+            if key not in shallowest or store.depth_of(state) < store.depth_of(shallowest[key]):
+                shallowest[key] = state
+    nearest_first = sorted(shallowest.values(), key=lambda state: (store.depth_of(state), state))
     for state in nearest_first:
         yield state_at_gst(search.model, global_state_of(tables, store.ids(state))), state
 
@@ -99,9 +99,9 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
 def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
     """Number the components so that those that are equivalent after GST get the same number."""
     c, numbers = tables.c, dict[object, int]()
-    found = np.zeros(len(c.local), np.uint32)
-    for place in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
-        number, at = int(c.local[place]), int(c.inbox[place])
+    classes = np.zeros(len(c.local), np.uint32)
+    for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
+        number, at = int(c.local[index]), int(c.inbox[index])
         inbox = [
             tables.objects.envelopes[each] for each in c.pool[c.inbox_at[at] : c.inbox_at[at + 1]]
         ]
@@ -109,16 +109,16 @@ def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
         if after_gst.keeps_all and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_discarded(after_gst, local, each)]
         needed = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
-        found[place] = numbers.setdefault((number, needed), len(numbers))
-    return found
+        classes[index] = numbers.setdefault((number, needed), len(numbers))
+    return classes
 
 
 def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
     """Return the global state with these components."""
-    c, places = tables.c, ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
-    numbers = c.inbox[places[: tables.history_slot]]
+    c, indices = tables.c, ids.astype(np.int64) * tables.slots + np.arange(tables.slots)
+    numbers = c.inbox[indices[: tables.history_slot]]
     inboxes = [c.pool[c.inbox_at[each] : c.inbox_at[each + 1]].tolist() for each in numbers]
-    return compose_state(tables, c.local[places].tolist(), inboxes)
+    return compose_state(tables, c.local[indices].tolist(), inboxes)
 
 
 def compose_state(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> GlobalState:

@@ -16,7 +16,7 @@ def goals(model: Model) -> list[str]:
 
 
 def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | None]:
-    """Return the outcome of a search from the end of ``start``, and the path to what it found."""
+    """Return the outcome of a search from the end of ``start``, and the path to the goal."""
     prop = next((each for each in session.model.properties if each.name == goal), None)
     if prop is None and goal != RAISED:
         raise GoalError(f"{session.model.name} has no property {goal!r}")

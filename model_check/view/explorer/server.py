@@ -64,18 +64,18 @@ class Server(ThreadingHTTPServer):
 
     def index(self) -> str:
         """Return the page, at the initial state."""
-        data = self.session.shown(()) | {"goals": goals(self.session.model)}
+        data = self.session.trace_data(()) | {"goals": goals(self.session.model)}
         return page(data, start="explore.js", connects=True)
 
     def respond(self, name: str, request: dict[str, Json]) -> Json:
         """Handle an API request; ``name`` is one of REQUESTS."""
         path = _path(request)
         if name == "trace":
-            return self.session.shown(path)
+            return self.session.trace_data(path)
         if name == "choices":
             return self.session.choices(path)
-        outcome, found = find(self.session, str(request.get("goal")), path)
-        return {"outcome": outcome, "path": found}
+        outcome, result_path = find(self.session, str(request.get("goal")), path)
+        return {"outcome": outcome, "path": result_path}
 
 
 def _path(request: dict[str, Json]) -> list[int]:
@@ -136,13 +136,13 @@ class Handler(BaseHTTPRequestHandler):
     def _request(self) -> dict[str, Json]:
         """Read the request body, a JSON object."""
         length = self.headers.get("Content-Length", "")
-        closes, self.close_connection = self.close_connection, True  # until the body is read
+        should_close, self.close_connection = self.close_connection, True  # until the body is read
         if self.headers.get("Content-Type") != "application/json" or not length.isdecimal():
             raise RequestError("a request needs the type application/json and a Content-Length")
         if int(length) > REQUEST_MAX:
             raise RequestError(f"a request has at most {REQUEST_MAX:,} bytes")
         content = self.rfile.read(int(length))
-        self.close_connection = closes
+        self.close_connection = should_close
         try:
             request = json.loads(content)
         except (ValueError, RecursionError):

@@ -19,11 +19,11 @@ from paxiom.model_check.semantics.global_state import (
 )
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.recording import behaviour_document, record
-from paxiom.model_check.view.page.page import Shown, page_data, parts_of
+from paxiom.model_check.view.page.page import TitledTrace, page_data, spans_of
 from paxiom.model_check.view.text.trace import headline
 
 Path = Sequence[int]
-CACHED = 2_000  # states whose successors are kept
+CACHE_SIZE = 2_000  # states whose successors are kept
 PATH_MAX = 5_000  # steps
 
 
@@ -37,16 +37,16 @@ class Session:
     def __init__(self, model: Model) -> None:
         self.model = model
         self.initial = initial_state(model)
-        self._successors = lru_cache(CACHED)(lambda state: tuple(successors(model, state)))
+        self._successors = lru_cache(CACHE_SIZE)(lambda state: tuple(successors(model, state)))
 
     def trace(self, path: Path) -> Trace:
         """Take the steps of a path."""
         state, steps = self.initial, list[Transition]()
         if len(path) > PATH_MAX:
             raise PathError(f"a path has at most {PATH_MAX:,} steps, not {len(path):,}")
-        for number, place in enumerate(path, start=1):
+        for number, index in enumerate(path, start=1):
             enabled = self._successors(state)
-            step = enabled[place] if 0 <= place < len(enabled) else None
+            step = enabled[index] if 0 <= index < len(enabled) else None
             if step is None or step.pruned_by or (steps and steps[-1].target is None):
                 raise PathError(f"step {number} of this path is not enabled in {self.model.name}")
             steps.append(step)
@@ -58,10 +58,10 @@ class Session:
         steps = self.trace(path).steps
         return steps[-1].target if steps else self.initial
 
-    def shown(self, path: Path) -> dict[str, Json]:
+    def trace_data(self, path: Path) -> dict[str, Json]:
         """Return the trace along a path as page data."""
         document = behaviour_document(self.model, self.trace(path))
-        return page_data([Shown(title=self.model.name, document=document)])
+        return page_data([TitledTrace(title=self.model.name, document=document)])
 
     def choices(self, path: Path) -> list[Json]:
         """Return the steps enabled after a path, including those pruned by a bound."""
@@ -69,18 +69,18 @@ class Session:
         if state is None:
             return []
         return [
-            self._choice(state, place, step) for place, step in enumerate(self._successors(state))
+            self._choice(state, index, step) for index, step in enumerate(self._successors(state))
         ]
 
-    def _choice(self, state: GlobalState, place: int, step: Transition) -> dict[str, Json]:
+    def _choice(self, state: GlobalState, index: int, step: Transition) -> dict[str, Json]:
         _, (recorded,) = record(self.model, Trace(state, (step,)))
-        more = {
-            "headline": parts_of(headline(recorded)),
-            "place": place,
+        extra = {
+            "headline": spans_of(headline(recorded)),
+            "place": index,
             "pruned_by": step.pruned_by,
         }
-        found: dict[str, Json] = msgspec.to_builtins(recorded) | more
-        return found | {"violates": []} if step.pruned_by else found
+        choice: dict[str, Json] = msgspec.to_builtins(recorded) | extra
+        return choice | {"violates": []} if step.pruned_by else choice
 
     def path_of(self, start: Path, steps: Sequence[Transition]) -> list[int]:
         """Return the path that continues ``start`` by ``steps``."""

@@ -28,9 +28,9 @@ HEXADECIMAL = re.compile(r"-?0x[0-9a-f]{1,1000}")
 
 def to_itf(trace: TraceDocument) -> dict[str, Json]:
     """Return a trace in ITF."""
-    what = f"{plain(trace.property.name)} is violated" if trace.property else "a trace"
-    if how := ending(trace):
-        what += f", {plain(how)}"
+    summary = f"{plain(trace.property.name)} is violated" if trace.property else "a trace"
+    if ending_text := ending(trace):
+        summary += f", {plain(ending_text)}"
     nodes: dict[str, LocalRecord] = {each.node: each for each in trace.initial.nodes}
     in_order = trace.model.network.delivery is Delivery.FIFO
 
@@ -56,7 +56,7 @@ def to_itf(trace: TraceDocument) -> dict[str, Json]:
         "#meta": {
             "format": "ITF",
             "format-description": SPECIFICATION,
-            "description": f"{what}: {plain(trace.model.name)}, written by paxiom",
+            "description": f"{summary}: {plain(trace.model.name)}, written by paxiom",
         },
         "vars": VARIABLES,
         "states": states,

@@ -38,7 +38,7 @@ def _lines(document: TraceDocument, analysis: Story, *, all_steps: bool) -> Iter
     names = {node: f"p{number}" for number, node in enumerate(_participants(analysis), start=1)}
     for node, name in names.items():
         yield f"    participant {name} as {_text(node)}"
-    ended = {end.step: (message, end) for message in analysis.messages for end in message.ends}
+    arrivals = {end.step: (message, end) for message in analysis.messages for end in message.ends}
     skipped = 0
     for step, moment in zip(document.steps, analysis.moments, strict=True):
         if not (all_steps or moment.matters):
@@ -46,7 +46,7 @@ def _lines(document: TraceDocument, analysis: Story, *, all_steps: bool) -> Iter
             continue
         yield from _skipped(names.values(), skipped)
         skipped = 0
-        yield from _step(step, names, ended.get(moment.number))
+        yield from _step(step, names, arrivals.get(moment.number))
     yield from _skipped(names.values(), skipped)
     for message in analysis.messages:
         if all_steps and not message.ends:
@@ -62,13 +62,13 @@ def _participants(analysis: Story) -> tuple[str, ...]:
 
 
 def _step(
-    step: StepRecord, names: Mapping[str, str], ended: tuple[Message, End] | None
+    step: StepRecord, names: Mapping[str, str], arrival: tuple[Message, End] | None
 ) -> Iterator[str]:
     node = names[step.node]
-    if ended is None:
+    if arrival is None:
         yield f"    Note over {node}: {_text(f'{step.number}. {_label(step)}')}"
     else:
-        message, end = ended
+        message, end = arrival
         yield _arrow(message, end.how, names, f"{step.number}. {_label(step)}")
     for outcome in _outcomes(step):
         yield f"    Note over {node}: {_text(outcome)}"
@@ -121,15 +121,15 @@ def _note(names: Iterable[str], text: str) -> str:
     return f"    Note over {','.join([first, *others[-1:]])}: {_text(text)}"
 
 
-def _arrow(message: Message, how: str, names: Mapping[str, str], text: str) -> str:
+def _arrow(message: Message, fate: str, names: Mapping[str, str], text: str) -> str:
     source, to = names[message.source], names[message.to]
     since = f", sent in step {message.sent[0]}" if message.sent[0] else ", sent at the start"
-    return f"    {source}{ARROWS[how]}{to}: {_text(text + since)}"
+    return f"    {source}{ARROWS[fate]}{to}: {_text(text + since)}"
 
 
 def _text(text: str) -> str:
     """Escape text for Mermaid: entities by number, no HTML."""
-    cut = plain(text if len(text) <= MAX_LABEL else text[: MAX_LABEL - 3] + "...")
+    truncated = plain(text if len(text) <= MAX_LABEL else text[: MAX_LABEL - 3] + "...")
     return "".join(
-        each if each.isalnum() or each in UNESCAPED else f"#{ord(each)};" for each in cut
+        each if each.isalnum() or each in UNESCAPED else f"#{ord(each)};" for each in truncated
     )

@@ -33,25 +33,25 @@ ALERT = "#b00020"
 def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
     """Return the unreduced state graph of ``model``; raise UserError above ``limit`` states."""
     start = initial_state(model)
-    numbers, graph, waiting = {start: 0}, nx.MultiDiGraph(name=plain(model.name)), [start]
+    numbers, graph, queue = {start: 0}, nx.MultiDiGraph(name=plain(model.name)), [start]
     graph.add_node(0, depth=0, **_attributes(model, start))
-    for number, here in enumerate(waiting):  # grows during the loop
-        for step in successors(model, here):
+    for number, state in enumerate(queue):  # grows during the loop
+        for step in successors(model, state):
             if step.pruned_by:
                 continue
             if step.target is None:
-                goal: int | str = f"{number} raises {graph.out_degree(number)}"
-                graph.add_node(goal, violates=RAISED)
+                target: int | str = f"{number} raises {graph.out_degree(number)}"
+                graph.add_node(target, violates=RAISED)
             elif step.target in numbers:
-                goal = numbers[step.target]
+                target = numbers[step.target]
             elif len(numbers) == limit:
                 raise UserError(_too_many(model, limit))
             else:
-                goal = numbers[step.target] = len(numbers)
+                target = numbers[step.target] = len(numbers)
                 depth = graph.nodes[number]["depth"] + 1
-                graph.add_node(goal, depth=depth, **_attributes(model, step.target))
-                waiting.append(step.target)
-            graph.add_edge(number, goal, **_labels(model, here, step))
+                graph.add_node(target, depth=depth, **_attributes(model, step.target))
+                queue.append(step.target)
+            graph.add_edge(number, target, **_labels(model, state, step))
     return graph
 
 
@@ -64,16 +64,16 @@ def _too_many(model: Model, limit: int) -> str:
 
 def _attributes(model: Model, state: GlobalState) -> dict[str, str]:
     """Return a state's attributes: observations, history, violations."""
-    found = {}
+    attributes = {}
     for node, local in zip(model.nodes, state.locals, strict=True):
         is_up = local.status is Status.UP
-        found[plain(node)] = (
+        attributes[plain(node)] = (
             short(to_json(visible(observation(model, local)))) if is_up else local.status.value
         )
     if state.history is not None:
-        found["history"] = short(to_json(state.history))
+        attributes["history"] = short(to_json(state.history))
     violated = ", ".join(plain(prop.name) for prop in violated_by_state(model, state))
-    return {"violates": violated, **found}
+    return {"violates": violated, **attributes}
 
 
 def _labels(model: Model, before: GlobalState, step: Transition) -> dict[str, str]:
@@ -88,22 +88,27 @@ def _labels(model: Model, before: GlobalState, step: Transition) -> dict[str, st
 
 def to_graphml(graph: nx.MultiDiGraph) -> bytes:
     """Return the graph as GraphML."""
-    written = BytesIO()
-    nx.write_graphml_xml(graph, written)
-    return written.getvalue()
+    buffer = BytesIO()
+    nx.write_graphml_xml(graph, buffer)
+    return buffer.getvalue()
 
 
 def to_dot(graph: nx.MultiDiGraph) -> bytes:
     """Return the graph as DOT, with labels for Graphviz to draw."""
-    drawn = nx.MultiDiGraph(name=_quoted(graph.name)[1:-1], node={"shape": "box"})
+    dot = nx.MultiDiGraph(name=_quoted(graph.name)[1:-1], node={"shape": "box"})
     for number, state in graph.nodes(data=True):
-        seen = {name: each for name, each in state.items() if name not in ("depth", "violates")}
-        lines = [str(number), *(f"{name}: {each}" for name, each in seen.items() if each != "None")]
-        drawn.add_node(_quoted(str(number)), **_styled(lines, state["violates"]))
-    for source, goal, step in graph.edges(data=True):
+        attributes = {
+            name: each for name, each in state.items() if name not in ("depth", "violates")
+        }
+        lines = [
+            str(number),
+            *(f"{name}: {each}" for name, each in attributes.items() if each != "None"),
+        ]
+        dot.add_node(_quoted(str(number)), **_styled(lines, state["violates"]))
+    for source, target, step in graph.edges(data=True):
         lines = [step["action"], *([step["error"]] if "error" in step else [])]
-        drawn.add_edge(_quoted(str(source)), _quoted(str(goal)), **_styled(lines, step["violates"]))
-    text: str = nx.nx_pydot.to_pydot(drawn).to_string()
+        dot.add_edge(_quoted(str(source)), _quoted(str(target)), **_styled(lines, step["violates"]))
+    text: str = nx.nx_pydot.to_pydot(dot).to_string()
     return text.encode()
 
 

@@ -5,7 +5,7 @@ from paxiom.model_check.analyses.replay import ReplayComparison
 from paxiom.model_check.model.source import rule_description
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.view.page.page import Shown, page, page_data
+from paxiom.model_check.view.page.page import TitledTrace, page, page_data
 
 
 def page_of_bug(
@@ -16,8 +16,8 @@ def page_of_bug(
 ) -> str:
     """Return the page of a mutant; ``comparison`` is the replay with the rule in place."""
     traces = (
-        Shown(title=bug.number, document=trace),
-        Shown(title=f"with {bug.rule}", document=comparison.document, taken=comparison.taken),
+        TitledTrace(title=bug.number, document=trace),
+        TitledTrace(title=f"with {bug.rule}", document=comparison.document, taken=comparison.taken),
     )
     rule = f"{bug.rule}: {' '.join(rule_description(bug.original, bug.rule).split())}"
     return page(

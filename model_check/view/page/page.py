@@ -32,15 +32,15 @@ from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.traces.story import story
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
-from paxiom.model_check.view.text.trace import BAD, WHO, event_text, headline, why_fair
+from paxiom.model_check.view.text.trace import BAD, NODE_STYLE, event_text, headline, why_fair
 
 IMPORT = re.compile(r'^import \{([\w\s,$]+)\} from "\./([a-z]+\.js)";$', re.MULTILINE)
 EXPORT = re.compile(r"^export (?:const|function|class) ([\w$]+)", re.MULTILINE)
-CLASSES = {WHO: "node", BAD: "bad", "bold": "value"}  # of the parts of a headline
+CLASSES = {NODE_STYLE: "node", BAD: "bad", "bold": "value"}  # of the parts of a headline
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Shown:
+class TitledTrace:
     """A trace and its title.
 
     If the trace replays another's schedule, skipping disabled steps, ``taken`` gives each step's
@@ -57,9 +57,9 @@ class Shown:
             "title": self.title,
             "document": msgspec.to_builtins(self.document),
             "story": msgspec.to_builtins(story(self.document)),
-            "headlines": [parts_of(headline(step)) for step in self.document.steps],
+            "headlines": [spans_of(headline(step)) for step in self.document.steps],
             "constraints": [
-                [parts_of(event_text(each)), why_fair(each)]
+                [spans_of(event_text(each)), why_fair(each)]
                 for each in (self.document.cycle.constraints if self.document.cycle else ())
             ],
             "taken": None if self.taken is None else list(self.taken),
@@ -67,7 +67,7 @@ class Shown:
 
 
 def page_data(
-    traces: Sequence[Shown],
+    traces: Sequence[TitledTrace],
     *,
     diverges_at: int | None = None,
     divergence_reason: str | None = None,
@@ -92,15 +92,15 @@ def page_data(
     }
 
 
-def _first_difference(one: list[StepRecord], other: list[StepRecord]) -> int | None:
-    for number, steps in enumerate(zip_longest(one, other), start=1):
-        mine, theirs = (step and outcome_of(step) for step in steps)
-        if mine != theirs:
+def _first_difference(first: list[StepRecord], second: list[StepRecord]) -> int | None:
+    for number, steps in enumerate(zip_longest(first, second), start=1):
+        left, right = (step and outcome_of(step) for step in steps)
+        if left != right:
             return number
     return None
 
 
-def parts_of(line: Text) -> list[Json]:
+def spans_of(line: Text) -> list[Json]:
     """Split a headline into spans, each with its CSS class."""
     styles = {span.start: CLASSES.get(str(span.style), "") for span in line.spans}
     edges = {0, len(line), *styles, *(span.end for span in line.spans)}
@@ -131,14 +131,15 @@ def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = 
         "js": script,
         "data": embedded(data),
     }
-    return re.sub(r"\{\{(\w+)\}\}", lambda found: parts[found[1]], text_of("page.html"))
+    return re.sub(r"\{\{(\w+)\}\}", lambda match: parts[match[1]], text_of("page.html"))
 
 
 def page_of(trace: TraceDocument, point_of_no_return: PointOfNoReturn | None = None) -> str:
     """Return the page of one trace, titled by its model."""
     return page(
         page_data(
-            [Shown(title=trace.model.name, document=trace)], point_of_no_return=point_of_no_return
+            [TitledTrace(title=trace.model.name, document=trace)],
+            point_of_no_return=point_of_no_return,
         )
     )
 
@@ -171,12 +172,12 @@ def joined(start: str) -> str:
     return "\n".join(_as_function(name) for name in _in_order(start, set()))
 
 
-def _in_order(name: str, met: set[str]) -> Iterator[str]:
-    if name in met:
+def _in_order(name: str, visited: set[str]) -> Iterator[str]:
+    if name in visited:
         return
-    met.add(name)
+    visited.add(name)
     for _, needed in IMPORT.findall(text_of(name)):
-        yield from _in_order(needed, met)
+        yield from _in_order(needed, visited)
     yield name
 
 
@@ -184,8 +185,8 @@ def _as_function(name: str) -> str:
     """Wrap a module in a function that returns its exports: its other names stay local."""
     source = text_of(name)
     exports = ", ".join(EXPORT.findall(source))
-    body = EXPORT.sub(lambda found: found[0].removeprefix("export "), source)
-    body = IMPORT.sub(lambda found: f"const {{{found[1]}}} = {_variable(found[2])};", body)
+    body = EXPORT.sub(lambda match: match[0].removeprefix("export "), source)
+    body = IMPORT.sub(lambda match: f"const {{{match[1]}}} = {_variable(match[2])};", body)
     return f"const {_variable(name)} = (() => {{\n{body}return {{ {exports} }};\n}})();\n"
 
 

@@ -19,7 +19,7 @@ from paxiom.model_check.model.json_values import Json, plain, read_json
 from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportError
 
 VERSION = 2
-FOUND = ("states", "transitions", "depth", "local_states", "actions", "pruned")
+COUNT_FIELDS = ("states", "transitions", "depth", "local_states", "actions", "pruned")
 UPDATE = "--update-baseline (with pytest: --paxiom-update-baseline)"
 SAME_CLAIM = "The claim is the same, so the protocol or its model has changed."
 OTHER_CLAIM = "The claim has changed, so these are the counts of a different search."
@@ -43,10 +43,10 @@ class Baseline(msgspec.Struct, frozen=True):
 
 def require_usable(path: Path, name: str, *, update: bool) -> None:
     """Raise ReportError, before the search, if the baseline is invalid or lacks ``name``."""
-    known = _read(path)
-    if not update and name not in known:
-        has = f"it has {', '.join(known)}" if known else "it has none"
-        raise ReportError(f"{path} has no counts of {name}; {has}. To add them: {UPDATE}")
+    entries = _read(path)
+    if not update and name not in entries:
+        hint = f"it has {', '.join(entries)}" if entries else "it has none"
+        raise ReportError(f"{path} has no counts of {name}; {hint}. To add them: {UPDATE}")
 
 
 def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Case:
@@ -70,7 +70,7 @@ def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Cas
 
 def _entry(result: ResultRecord) -> Entry:
     names = [each.name for each in result.properties]
-    found = {name: getattr(result, name) for name in FOUND}
+    counts = {name: getattr(result, name) for name in COUNT_FIELDS}
     verdicts = {each.name: each.verdict for each in result.properties}
     model = msgspec.to_builtins(result.model)
     return Entry(
@@ -81,7 +81,7 @@ def _entry(result: ResultRecord) -> Entry:
             "permutations": result.symmetry,
             "reduced": result.reduced,
         },
-        found={**found, "verdict": result.verdict.value, "properties": verdicts},
+        found={**counts, "verdict": result.verdict.value, "properties": verdicts},
     )
 
 
@@ -129,13 +129,13 @@ def _read(path: Path) -> dict[str, Entry]:
 def _record(path: Path, name: str, new: Entry) -> Entry | None:
     """Record an entry, and return the one that it replaces."""
     with _locked(path.resolve()) as target:
-        known = _read(path)
-        if known.get(name) != new:
-            baseline = Baseline("paxiom baseline", VERSION, known | {name: new})
+        entries = _read(path)
+        if entries.get(name) != new:
+            baseline = Baseline("paxiom baseline", VERSION, entries | {name: new})
             temporary = target.with_name(f".{target.name}.new")
             temporary.write_text(f"{_text(baseline)}\n", encoding="ascii")
             temporary.replace(target)
-    return known.get(name)
+    return entries.get(name)
 
 
 @contextmanager

@@ -98,8 +98,8 @@ def _suite(suite: Suite, *, with_details: bool) -> Iterator[str]:
     for case in suite.cases:
         if case.detail and with_details:
             yield _folded(case.name, case.detail)
-    facts = [f"{name}: {value}" for name, value in suite.facts.items()]
-    yield _folded("What was checked", "\n".join(facts))
+    metadata = [f"{name}: {value}" for name, value in suite.metadata.items()]
+    yield _folded("What was checked", "\n".join(metadata))
 
 
 def _folded(title: str, text: str) -> str:

@@ -27,8 +27,8 @@ def junit(suites: Sequence[Suite]) -> bytes:
         root.set(name, str(sum(int(each.get(name, 0)) for each in root)))
     root.set("time", f"{sum(each.seconds for each in suites):.3f}")
     ET.indent(root)
-    written: bytes = ET.tostring(root, encoding="utf-8", xml_declaration=True)
-    return written + b"\n"
+    content: bytes = ET.tostring(root, encoding="utf-8", xml_declaration=True)
+    return content + b"\n"
 
 
 def _add_suite(root: ET.Element, suite: Suite) -> None:
@@ -39,7 +39,7 @@ def _add_suite(root: ET.Element, suite: Suite) -> None:
         element.set(name, str(len(suite.having(outcome))))
     element.set("time", f"{suite.seconds:.3f}")
     properties = ET.SubElement(element, "properties")
-    for name, value in suite.facts.items():
+    for name, value in suite.metadata.items():
         ET.SubElement(properties, "property", name=plain_lines(name), value=plain_lines(value))
     for case in suite.cases:
         _add_case(element, suite, case)
@@ -56,7 +56,7 @@ def _add_case(parent: ET.Element, suite: Suite, case: Case) -> None:
         element.set("time", f"{case.seconds:.3f}")
     if tag := TAGS.get(case.outcome):
         message = f"{case.verdict}: {case.description}" if case.description else case.verdict
-        ended = ET.SubElement(
+        child = ET.SubElement(
             element, tag, type=plain_lines(case.verdict), message=plain_lines(message)
         )
-        ended.text = plain_lines(case.detail)
+        child.text = plain_lines(case.detail)

@@ -16,7 +16,7 @@ from paxiom.model_check.analyses.chain.records import (
     SpecProofs,
 )
 from paxiom.model_check.analyses.record import ResultRecord, SearchCounts
-from paxiom.model_check.explore.result import Verdict as Searched
+from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.source import SourceLocation
 from paxiom.model_check.view.text.chain import link_lines
@@ -45,7 +45,7 @@ class Case:
 
     name: str
     outcome: CaseOutcome
-    verdict: str  # as the checker or prover words it
+    verdict: str  # as reported by the checker or prover
     description: str = ""
     detail: str = ""  # a counterexample, line by line
     seconds: float | None = None
@@ -59,7 +59,7 @@ class Suite:
     verdict: str
     summary: str
     cases: tuple[Case, ...]
-    facts: Mapping[str, str]
+    metadata: Mapping[str, str]
     warnings: tuple[str, ...] = ()
     seconds: float = 0.0
     place: SourceLocation | None = None
@@ -88,9 +88,11 @@ PROPERTIES = {
 }
 
 
-def suite_of(name: str, result: ResultRecord, place: SourceLocation | None = None) -> Suite:
+def suite_of(name: str, result: ResultRecord, location: SourceLocation | None = None) -> Suite:
     """Convert a search result to a suite."""
-    rest = CaseOutcome.UNKNOWN if result.verdict is Searched.INCOMPLETE else CaseOutcome.SKIPPED
+    default_outcome = (
+        CaseOutcome.UNKNOWN if result.verdict is Verdict.INCOMPLETE else CaseOutcome.SKIPPED
+    )
     trace = as_text(trace_lines(result.trace, WIDTH_PIPED)) if result.trace else ""
     stopped = f"; stopped: {result.stopped}" if result.stopped else ""
     return Suite(
@@ -100,33 +102,33 @@ def suite_of(name: str, result: ResultRecord, place: SourceLocation | None = Non
         cases=tuple(
             Case(
                 name=each.name,
-                outcome=PROPERTIES.get(each.verdict, rest),
+                outcome=PROPERTIES.get(each.verdict, default_outcome),
                 verdict=each.verdict,
                 description=each.description,
                 detail=trace if each.verdict == "violated" else "",
             )
             for each in result.properties
         ),
-        facts=_facts(result, place),
+        metadata=_metadata(result, location),
         warnings=tuple(result.warnings),
         seconds=result.seconds,
-        place=place,
+        place=location,
     )
 
 
-def _facts(result: ResultRecord, place: SourceLocation | None) -> dict[str, str]:
+def _metadata(result: ResultRecord, location: SourceLocation | None) -> dict[str, str]:
     """Describe the model, and the search statistics."""
-    facts = {"model": result.model.name, "verdict": result.verdict.value}
+    metadata = {"model": result.model.name, "verdict": result.verdict.value}
     counts = {name: getattr(result, name) for name in SearchCounts.__struct_fields__}
-    facts |= {name: str(each) for name, each in counts.items() if isinstance(each, int | str)}
+    metadata |= {name: str(each) for name, each in counts.items() if isinstance(each, int | str)}
     for label, text in checked(result):
-        known = facts.get(f"{label}") if label in {"bound", "scope"} else None
-        facts[f"{label}"] = f"{known}; {text}" if known else f"{text}"
+        previous = metadata.get(f"{label}") if label in {"bound", "scope"} else None
+        metadata[f"{label}"] = f"{previous}; {text}" if previous else f"{text}"
     if result.stopped:
-        facts["stopped"] = result.stopped
-    if place:
-        facts["source"] = f"{place.file}:{place.line}"
-    return facts
+        metadata["stopped"] = result.stopped
+    if location:
+        metadata["source"] = f"{location.file}:{location.line}"
+    return metadata
 
 
 # --- proofs and chains -------------------------------------------------------------------------
@@ -138,7 +140,7 @@ PROOFS = {
 }  # everything else failed
 YES_OR_NO = {True: CaseOutcome.PASSED, False: CaseOutcome.FAILED, None: CaseOutcome.UNKNOWN}
 LINKS = {ChainVerdict.HOLDS: CaseOutcome.PASSED, ChainVerdict.FAILED: CaseOutcome.FAILED}
-THE_REST = Case(name="the rest", outcome=CaseOutcome.UNKNOWN, verdict="interrupted")
+REMAINING_CASES = Case(name="the rest", outcome=CaseOutcome.UNKNOWN, verdict="interrupted")
 
 
 def suite_of_spec(spec: SpecProofs) -> Suite:
@@ -147,8 +149,8 @@ def suite_of_spec(spec: SpecProofs) -> Suite:
         name=spec.name,
         verdict=spec.verdict,
         summary=f"{spec.proved} of {count(spec.obligations, 'obligation')} proved",
-        cases=(*_spec_cases(spec), *(() if spec.complete else (THE_REST,))),
-        facts={name: str(getattr(spec, name)) for name in ("verdict", "obligations", "proved")},
+        cases=(*_spec_cases(spec), *(() if spec.complete else (REMAINING_CASES,))),
+        metadata={name: str(getattr(spec, name)) for name in ("verdict", "obligations", "proved")},
         seconds=spec.seconds,
     )
 
@@ -165,18 +167,18 @@ def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
             seconds=proof.seconds,
         )
     for check in spec.checks:
-        words = {True: "possible", False: "impossible", None: "unknown"}
+        labels = {True: "possible", False: "impossible", None: "unknown"}
         yield Case(
             name=f"possible: {check.name}",
             outcome=YES_OR_NO[check.possible],
-            verdict=words[check.possible],
+            verdict=labels[check.possible],
         )
     for each in spec.audit:
-        words = {True: "needed", False: "not needed", None: "unknown"}
+        labels = {True: "needed", False: "not needed", None: "unknown"}
         yield Case(
             name=f"without {each.kind} {each.name}: {each.formula}",
             outcome=YES_OR_NO[None if each.needed is None else each.as_declared],
-            verdict=words[each.needed] + ("" if each.as_declared else ", not as declared"),
+            verdict=labels[each.needed] + ("" if each.as_declared else ", not as declared"),
         )
 
 
@@ -200,8 +202,8 @@ def suite_of_quorums(quorums: QuorumProofs) -> Suite:
         name=quorums.name,
         verdict=quorums.verdict,
         summary=f"{proved} of {count(quorums.expected, 'theorem')} proved",
-        cases=(*cases, *(() if quorums.complete else (THE_REST,))),
-        facts={"verdict": quorums.verdict, "theorems": str(quorums.expected)},
+        cases=(*cases, *(() if quorums.complete else (REMAINING_CASES,))),
+        metadata={"verdict": quorums.verdict, "theorems": str(quorums.expected)},
         seconds=quorums.seconds,
     )
 
@@ -226,7 +228,7 @@ def suite_of_chain(chain: ChainRecord) -> Suite:
             )
             for link in chain.links
         ),
-        facts={name: getattr(chain, name) for name in ("paxiom", "spec", "verdict")},
+        metadata={name: getattr(chain, name) for name in ("paxiom", "spec", "verdict")},
         warnings=tuple(chain.warnings),
         seconds=sum(each.seconds for each in chain.links),
     )

@@ -22,7 +22,7 @@ from paxiom.model_check.model.json_values import Json, plain
 from paxiom.model_check.model.source import overridden
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.view.text.compare_replay import departure_lines
+from paxiom.model_check.view.text.compare_replay import divergence_lines
 from paxiom.model_check.view.text.layout import count, duration, hang, row
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.model_check.view.text.result import distinct_states, result_lines
@@ -47,10 +47,10 @@ def zoo_lines(zoo: ZooRecord, width: int) -> Iterator[Text]:
                 yield from hang(head, _summary(bug), width)
                 yield from hang(" " * head.cell_len, Text(bug.title, DIM), width)
         yield Text()
-    for title, listed in (("surviving mutants", survivors), ("omitted", omitted)):
-        if listed:
+    for title, entries in (("surviving mutants", survivors), ("omitted", omitted)):
+        if entries:
             yield Text(title, HEAD)
-            for number, text in listed:
+            for number, text in entries:
                 yield from hang(f"  {number:<{digits}}  ", text, width)
             yield Text()
     yield from hang("", "paxiom bugs NUMBER shows a mutant's shortest counterexample.", width)
@@ -95,36 +95,36 @@ def why_lines(name: str, rule: Rule, width: int) -> Iterator[Text]:
     yield Text()
     for each in rule.survivors:
         yield from hang("", f"{each.number} changes it and survives: {each.title}", width)
-    found = rule.related_bugs
+    mutants = rule.related_bugs
     if not rule.bugs:
-        rest = ", but one removes a part of it:" if found else "."
+        rest = ", but one removes a part of it:" if mutants else "."
         yield from hang("", f"No mutant removes {name}.{rule.name}{rest}", width)
-    if not found:
+    if not mutants:
         return
-    easiest, *others = found
-    head = Text.assemble(f"Without {name}.{easiest.rule}, as in ", (easiest.number, HEAD), ": ")
-    yield from hang("", head + Text(easiest.title), width)
+    simplest, *others = mutants
+    head = Text.assemble(f"Without {name}.{simplest.rule}, as in ", (simplest.number, HEAD), ": ")
+    yield from hang("", head + Text(simplest.title), width)
     if others:
         numbers = ", ".join(f"{bug.number} ({bug.title.rstrip('.')})" for bug in others)
         yield from hang("", f"See also {numbers}.", width)
-    yield from row("found at", _bounds(easiest, easiest.found_at), width, LABEL)
+    yield from row("found at", _bounds(simplest, simplest.found_at), width, LABEL)
 
 
-def found_lines(found: BugSearch, width: int, view: View = DEFAULT) -> list[Text]:
+def bug_search_lines(search: BugSearch, width: int, view: View = DEFAULT) -> list[Text]:
     """Show a mutant's counterexample, or how the result differs from the catalogue."""
-    result = found.result
+    result = search.result
     if result.verdict is Verdict.INCOMPLETE:
-        return [Text(), *result_lines(found.record, width, view)]
-    if found.difference:
+        return [Text(), *result_lines(search.record, width, view)]
+    if search.difference:
         notice = Text.assemble(
-            ("NOT AS RECORDED", "bold red"), f"  {found.bug.number}: {found.difference}"
+            ("NOT AS RECORDED", "bold red"), f"  {search.bug.number}: {search.difference}"
         )
-        return [Text(), *hang("", notice, width), *result_lines(found.record, width, view)]
+        return [Text(), *hang("", notice, width), *result_lines(search.record, width, view)]
     states = distinct_states(result.states, result.symmetry)
     cost = f"after visiting {states} in {duration(result.seconds)}"
-    assert found.record.trace is not None, "a bug that was found has a violation"
+    assert search.record.trace is not None, "a bug that was found has a violation"
     lines = counterexample_lines(
-        found.record.trace, found.comparison, found.point_of_no_return, width, view
+        search.record.trace, search.comparison, search.point_of_no_return, width, view
     )
     return [*row("found", cost, width, LABEL), Text(), *lines]
 
@@ -139,7 +139,7 @@ def counterexample_lines(
     """Show a trace, where it diverges with the rule in place, and its point of no return."""
     yield from trace_lines(trace, width, replace(view, rule=False))
     yield Text()
-    yield from departure_lines("With the rule in place", trace, comparison, width)
+    yield from divergence_lines("With the rule in place", trace, comparison, width)
     if point_of_no_return:
         yield from hang("", no_return_text(point_of_no_return, len(trace.steps)), width)
 
@@ -156,12 +156,14 @@ def rules_lines(name: str, protocol: type[Protocol[Any, Any]], width: int) -> It
         yield from hang("  ", Text(plain(" ".join(first.split())), DIM), width)
 
 
-def overridden_lines(kind: type, width: int) -> Iterator[Text]:
+def overridden_lines(protocol: type, width: int) -> Iterator[Text]:
     """Show the rules that a protocol overrides, as its base class defines them."""
-    original = kind.__mro__[1]
-    for name in overridden(kind):
+    original = protocol.__mro__[1]
+    for name in overridden(protocol):
         rule = Rule(name, original)
-        yield Text.assemble((f"{kind.__name__}.{name}", HEAD), f"  {Rule(name, kind).place}")
+        yield Text.assemble(
+            (f"{protocol.__name__}.{name}", HEAD), f"  {Rule(name, protocol).place}"
+        )
         yield from hang("  ", f"overrides {original.__name__}.{name}, {rule.place}", width)
         yield from rule_text(rule.text, "  ", width)
 
@@ -169,8 +171,8 @@ def overridden_lines(kind: type, width: int) -> Iterator[Text]:
 def _property(bug: Bug) -> str:
     if bug.violates == RAISED:
         return "No handler raises an exception."
-    named = {each.name: each.description for each in bug.mutant_model().all_properties}
-    return named.get(bug.violates, "")
+    descriptions = {each.name: each.description for each in bug.mutant_model().all_properties}
+    return descriptions.get(bug.violates, "")
 
 
 def _bounds(bug: Bug, bounds: Mapping[str, Any]) -> str:
@@ -178,10 +180,10 @@ def _bounds(bug: Bug, bounds: Mapping[str, Any]) -> str:
     return _flags(options(bug, {**bug.wrong, **bounds})) or "the model's defaults"
 
 
-def _flags(found: Mapping[str, Json]) -> str:
+def _flags(values: Mapping[str, Json]) -> str:
     """Format options as command-line flags."""
     flags = []
-    for name, value in found.items():
+    for name, value in values.items():
         if isinstance(value, bool):
             flags.append(f"--{name}" if value else f"--no-{name}")
         else:

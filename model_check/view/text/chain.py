@@ -21,7 +21,7 @@ from paxiom.model_check.view.text.trace import DEFAULT, View, trace_lines
 
 STYLES = {ChainVerdict.HOLDS: "bold green", ChainVerdict.FAILED: "bold red"}
 UNDECIDED = "bold yellow"
-SENTENCES = {
+SUMMARIES = {
     ChainVerdict.HOLDS: "every link of the chain holds",
     ChainVerdict.FAILED: "a link of the chain failed",
     ChainVerdict.INCOMPLETE: "the chain is incomplete; nothing is claimed about the missing links",
@@ -32,7 +32,7 @@ SENTENCES = {
 def chain_lines(chain: ChainRecord, width: int, view: View = DEFAULT) -> Iterator[Text]:
     """Render the verdict, then each link with its evidence."""
     head = Text.assemble(_styled(chain.verdict), "  ")
-    yield from hang(head, f"{plain(chain.name)}: {SENTENCES[chain.verdict]}", width)
+    yield from hang(head, f"{plain(chain.name)}: {SUMMARIES[chain.verdict]}", width)
     for number, link in enumerate(chain.links, 1):
         yield Text()
         yield Text.assemble((f"{number}  {link.title}", HEAD), "  ", _styled(link.verdict))
@@ -95,9 +95,9 @@ def _proofs(spec: SpecProofs) -> Iterator[Row]:
 
 def _reason(axiom: Axiom) -> Row:
     if theorem := axiom.theorem:
-        both = " by Z3 and cvc5" if theorem.cross_check else " by Z3"
+        solvers = " by Z3 and cvc5" if theorem.cross_check else " by Z3"
         tight = "; tight" if theorem.tight else ""
-        proof = f"{theorem.outcome}{both}{tight}"
+        proof = f"{theorem.outcome}{solvers}{tight}"
         return "because", f"{theorem.name}: {theorem.statement} ({proof})"
     if axiom.unproved:
         return Text("unproved", UNDECIDED), axiom.unproved

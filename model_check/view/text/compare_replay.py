@@ -13,11 +13,11 @@ from paxiom.model_check.view.text.trace import headline
 DIFFERENCES_MAX = 3  # listed per step
 
 
-def departure_lines(
-    where: str, recorded: TraceDocument, comparison: ReplayComparison, width: int
+def divergence_lines(
+    prefix: str, recorded: TraceDocument, comparison: ReplayComparison, width: int
 ) -> Iterator[Text]:
-    """Describe the first difference; ``where`` is a phrase that introduces the replay."""
-    line = Text(f"{where}, ", "bold")
+    """Describe the first difference; ``prefix`` is a phrase that introduces the replay."""
+    line = Text(f"{prefix}, ", "bold")
     if comparison.changed:
         line.append(f"the steps are the same, but {comparison.changed}.")
     elif comparison.diverges_at is None:
@@ -29,37 +29,37 @@ def departure_lines(
     yield from hang("", line, width)
 
 
-def _difference(step: StepRecord, instead: StepRecord | None) -> Text:
-    if instead is None and step.event.get("$") == "Deliver":
+def _difference(step: StepRecord, replayed: StepRecord | None) -> Text:
+    if replayed is None and step.event.get("$") == "Deliver":
         source = "itself" if step.source == step.node else short(step.source)
-        what = f"{plain(step.node)} ignores {short(step.message)} from {source}"
-        return Text(f"{what} at step {step.number}.")
-    if instead is None:
+        text = f"{plain(step.node)} ignores {short(step.message)} from {source}"
+        return Text(f"{text} at step {step.number}.")
+    if replayed is None:
         return Text.assemble(f"step {step.number} is not enabled: ", headline(step), ".")
-    found = _differences(step, instead)
-    more = "; ..." if len(found) > DIFFERENCES_MAX else "."
-    differences = "; ".join(found[:DIFFERENCES_MAX])
+    items = _differences(step, replayed)
+    more = "; ..." if len(items) > DIFFERENCES_MAX else "."
+    differences = "; ".join(items[:DIFFERENCES_MAX])
     return Text.assemble(f"at step {step.number} ", headline(step), f", and {differences}{more}")
 
 
-def _differences(step: StepRecord, instead: StepRecord) -> list[str]:
+def _differences(step: StepRecord, replayed: StepRecord) -> list[str]:
     """List what differs: the effects, then the state and disk of the node."""
-    if instead.error:
-        return [f"its handler raises {plain(instead.error)}"]
-    old, new = step.effects, instead.effects
-    found = _effects([each for each in new if each not in old], "sends", "does")
-    found += _effects([each for each in old if each not in new], "does not send", "does not")
+    if replayed.error:
+        return [f"its handler raises {plain(replayed.error)}"]
+    old, new = step.effects, replayed.effects
+    differences = _effects([each for each in new if each not in old], "sends", "does")
+    differences += _effects([each for each in old if each not in new], "does not send", "does not")
     for name in ("state", "disk"):
-        before, after = (getattr(each.after, name, None) for each in (step, instead))
-        found += map(_change, changes(before, after, name))
+        before, after = (getattr(each.after, name, None) for each in (step, replayed))
+        differences += map(_change, changes(before, after, name))
     orders = [", ".join(plain(str(each.get("$"))) for each in effects) for effects in (new, old)]
-    return found or [f"the order is {orders[0]}, not {orders[1]}"]
+    return differences or [f"the order is {orders[0]}, not {orders[1]}"]
 
 
-def _effects(effects: list[Json], sends: str, does: str) -> list[str]:
+def _effects(effects: list[Json], send_verb: str, other_verb: str) -> list[str]:
     """Describe effects, without writes to disk: the disk itself is compared."""
     receivers: dict[str, list[str]] = {}
-    found = []
+    phrases = []
     for each in effects:
         match each:
             case {"$": "Send", "to": to, "message": message}:
@@ -67,15 +67,15 @@ def _effects(effects: list[Json], sends: str, does: str) -> list[str]:
             case {"$": "Persist"}:
                 pass
             case _:
-                found.append(f"{does} {short(each)}")
-    return [*(f"{sends} {body} to {', '.join(to)}" for body, to in receivers.items()), *found]
+                phrases.append(f"{other_verb} {short(each)}")
+    return [*(f"{send_verb} {body} to {', '.join(to)}" for body, to in receivers.items()), *phrases]
 
 
 def _change(change: Change) -> str:
     path = plain(change["path"])
     if "added" in change:
-        more = [f"has {short(each)}" for each in change["added"]]
-        less = [f"lacks {short(each)}" for each in change["removed"]]
-        return f"{path} {' and '.join([*more, *less])}"
+        added = [f"has {short(each)}" for each in change["added"]]
+        removed = [f"lacks {short(each)}" for each in change["removed"]]
+        return f"{path} {' and '.join([*added, *removed])}"
     old, new = (short(change[key]) if key in change else "nothing" for key in ("before", "after"))
     return f"{path} is {new}, not {old}"

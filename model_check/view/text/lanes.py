@@ -58,11 +58,11 @@ class Lanes:
         self.up = {each.node: each.status is Status.UP for each in document.initial.nodes}
         self.glyphs = glyphs
         self.digits = len(str(len(document.steps)))
-        wanted = max((len(name) for name in self.names), default=0) + 2
+        name_width = max((len(name) for name in self.names), default=0) + 2
         available = int(width * SHARE_MAX) - self.digits - 2
-        fitting = available // max(len(self.names), 1)
-        self.spacing = max(SPACING_MIN, min(wanted + 1, SPACING_MAX, fitting))
-        self.fits = fitting >= SPACING_MIN
+        max_spacing = available // max(len(self.names), 1)
+        self.spacing = max(SPACING_MIN, min(name_width + 1, SPACING_MAX, max_spacing))
+        self.fits = max_spacing >= SPACING_MIN
         self.width = width
 
     @property
@@ -83,24 +83,24 @@ class Lanes:
 
     def step(self, step: StepRecord, text: Iterable[Text]) -> Iterator[Text]:
         """Draw a step beside its text."""
-        drawn = self._drawn(step)
+        step_cells = self._draw(step)
         if step.after:
             self.up[step.node] = step.after.status is Status.UP
-        yield from self._beside(Text(f"{step.number:>{self.digits}}. ", "bold"), drawn, text)
+        yield from self._beside(Text(f"{step.number:>{self.digits}}. ", "bold"), step_cells, text)
 
     def note(self, text: Text) -> Iterator[Text]:
         """Write a note between two steps."""
         cells = [(self.glyphs.skipped, "dim") for _ in self.names]
         yield from self._beside(Text(" " * (self.digits + 2)), self._spread(cells), [text])
 
-    def _beside(self, head: Text, drawn: list[Cell], text: Iterable[Text]) -> Iterator[Text]:
+    def _beside(self, head: Text, step_cells: list[Cell], text: Iterable[Text]) -> Iterator[Text]:
         margin = Text(" " * (self.digits + 2))
         available = self.text_width + len(INDENT)
         for number, line in enumerate(text):
             indent = INDENT if number else ""
             for wrapped in hang(indent, line, available):
-                yield self._row(head, drawn) + wrapped
-                head, drawn = margin, self._idle()
+                yield self._row(head, step_cells) + wrapped
+                head, step_cells = margin, self._idle()
 
     def _row(self, head: Text, cells: list[Cell]) -> Text:
         return Text.assemble(head, *cells)  # head.copy() would apply its style to the whole row
@@ -117,20 +117,20 @@ class Lanes:
         )
         return self._spread([(shape, "dim") for shape in shapes])
 
-    def _drawn(self, step: StepRecord) -> list[Cell]:
+    def _draw(self, step: StepRecord) -> list[Cell]:
         """Draw the arrow of a step and the mark of its node."""
         cells, glyphs = self._idle(), self.glyphs
-        here = self.columns[step.node] * self.spacing
+        column = self.columns[step.node] * self.spacing
         kind = step.event.get("$")
         lost = kind == "Lose"
         if step.source in self.columns and kind in ("Deliver", "Lose"):
-            self._arrow(cells, self.columns[step.source] * self.spacing, here, lost=lost)
+            self._arrow(cells, self.columns[step.source] * self.spacing, column, lost=lost)
         if step.fault is not None or step.error is not None:
-            cells[here] = glyphs.fault, FAULT
+            cells[column] = glyphs.fault, FAULT
         elif kind == "Recover":
-            cells[here] = glyphs.restart, LANE
+            cells[column] = glyphs.restart, LANE
         elif not lost and not discards(step):
-            cells[here] = glyphs.step, LANE
+            cells[column] = glyphs.step, LANE
         return cells
 
     def _arrow(self, cells: list[Cell], source: int, to: int, *, lost: bool) -> None:

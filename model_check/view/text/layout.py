@@ -25,8 +25,8 @@ Row = tuple[Text | str, Text | str]  # a label and its text
 
 def width_of(console: Console) -> int:
     """Return the width to fill; piped output does not depend on the terminal."""
-    wanted = os.environ.get("COLUMNS", "")
-    piped = int(wanted) if wanted.isdecimal() else WIDTH_PIPED
+    columns = os.environ.get("COLUMNS", "")
+    piped = int(columns) if columns.isdecimal() else WIDTH_PIPED
     width = console.width if console.is_terminal else piped
     return min(max(width, WIDTH_MIN), WIDTH_MAX)
 
@@ -66,7 +66,7 @@ def table(
     cells = [heads, *(tuple(map(plain, line)) for line in lines)]
     widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     for number, line in enumerate(cells):
-        padded = (cell.ljust(wide) for cell, wide in zip(line, widths, strict=True))
+        padded = (cell.ljust(width) for cell, width in zip(line, widths, strict=True))
         bad = number and good and not good[number - 1]
         yield Text("  ".join(padded).rstrip(), BAD if bad else "" if number else DIM)
 

@@ -14,44 +14,49 @@ DIM = "dim"
 VERDICTS = {Verdict.HOLDS: "holds", Verdict.INCOMPLETE: "unknown"}
 
 
-def shrink_lines(done: Shrinker, before: int, width: int) -> Iterator[Text]:
+def shrink_lines(shrinker: Shrinker, recorded_length: int, width: int) -> Iterator[Text]:
     """List the smallest bounds found, and the verdicts at smaller values."""
-    name, steps = plain(done.violation.name), len(done.violation.trace)
-    summary = f" is violated after {count(steps, 'step')} (recorded trace: {before})"
+    name, steps = plain(shrinker.violation.name), len(shrinker.violation.trace)
+    summary = f" is violated after {count(steps, 'step')} (recorded trace: {recorded_length})"
     yield from hang("", Text.assemble((name, "bold"), summary), width)
-    rows = list(_rows(done))
+    rows = list(_rows(shrinker))
     column = max((len(name) for name, _, _ in rows), default=0)
     for name, change, below in rows:
         head = Text.assemble(f"  {name:<{column}}  ", (f"{change:<12}", "bold"), "  ")
         yield from hang(head, Text(below, DIM), width)
-    yield from hang("", Text(_verdict(done)), width)
+    yield from hang("", Text(_verdict(shrinker)), width)
 
 
-def _rows(done: Shrinker) -> Iterator[tuple[str, str, str]]:
+def _rows(shrinker: Shrinker) -> Iterator[tuple[str, str, str]]:
     """Yield the name of an axis, its change, and the verdicts at smaller values."""
-    for option in done.values:
-        old, new = _spelled(done.family.values[option]), _spelled(done.values[option])
-        tried = [each for each in done.tried.get(option.name, ()) if each.verdict in VERDICTS]
-        if tried or old != new:
-            below = "; ".join(map(_below, tried)) or "nothing below"
+    for option in shrinker.values:
+        old, new = (
+            _format_value(shrinker.family.values[option]),
+            _format_value(shrinker.values[option]),
+        )
+        attempts = [
+            each for each in shrinker.tried.get(option.name, ()) if each.verdict in VERDICTS
+        ]
+        if attempts or old != new:
+            below = "; ".join(map(_format_attempt, attempts)) or "nothing below"
             yield option.name, new if old == new else f"{old} -> {new}", below
 
 
-def _below(tried: Attempt) -> str:
-    more = f" ({tried.note})" if tried.note else ""
-    verdict = VERDICTS[tried.verdict] if tried.verdict else ""
-    return f"{_spelled(tried.value)}: {verdict}{plain(more)}"
+def _format_attempt(attempt: Attempt) -> str:
+    note = f" ({attempt.note})" if attempt.note else ""
+    verdict = VERDICTS[attempt.verdict] if attempt.verdict else ""
+    return f"{_format_value(attempt.value)}: {verdict}{plain(note)}"
 
 
-def _verdict(done: Shrinker) -> str:
-    if not done.tried:
+def _verdict(shrinker: Shrinker) -> str:
+    if not shrinker.tried:
         return "The model has no bounds to lower: only the trace was shortened."
-    if done.is_minimal:
+    if shrinker.is_minimal:
         return "Lowering any one bound hides the violation: those searches were exhaustive."
     return "Smaller bounds may reproduce it too: some searches were incomplete."
 
 
-def _spelled(value: object) -> str:
+def _format_value(value: object) -> str:
     match value:
         case None:
             return "none"

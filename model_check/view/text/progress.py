@@ -48,11 +48,11 @@ class ProgressLine:
         if last.phase in PHASES:
             return f"{PHASES[last.phase]}  {elapsed}"
         if last.phase == "walking":
-            done = [count(last.walks, "walk"), count(last.steps, "step"), self._rate("steps")]
-            parts = [elapsed, *done, f"longest {last.depth}", size(last.memory)]
+            counts = [count(last.walks, "walk"), count(last.steps, "step"), self._rate("steps")]
+            parts = [elapsed, *counts, f"longest {last.depth}", size(last.memory)]
         else:
-            done = [count(last.states, "state"), self._rate("states"), f"depth {last.depth}"]
-            parts = [elapsed, *done, f"frontier {last.frontier:,}", size(last.memory)]
+            counts = [count(last.states, "state"), self._rate("states"), f"depth {last.depth}"]
+            parts = [elapsed, *counts, f"frontier {last.frontier:,}", size(last.memory)]
         return "  ".join(part for part in parts if part)
 
     def _rate(self, noun: str) -> str:
@@ -74,12 +74,12 @@ def progress(
     else:
         spinner = Spinner("dots")
 
-        def picture() -> Spinner:
+        def render() -> Spinner:
             spinner.text = Text(line.text(), no_wrap=True, overflow="ellipsis")
             return spinner
 
         with Live(
-            get_renderable=picture,
+            get_renderable=render,
             console=console,
             transient=True,
             refresh_per_second=8,
@@ -113,7 +113,7 @@ def counting(*, quiet: bool) -> Iterator[CounterFactory]:
         if quiet or not terminal.is_terminal:
             status.stop()
 
-        def watch(name: str, what: str) -> Callable[[int], None]:
-            return lambda number: status.update(f"{name}: {number} {what}")
+        def watch(name: str, noun: str) -> Callable[[int], None]:
+            return lambda number: status.update(f"{name}: {number} {noun}")
 
         yield watch

@@ -31,8 +31,8 @@ def formula_lines(texts: Mapping[str, Sequence[str]]) -> Iterator[Text]:
     for number, lines in enumerate(texts.values()):
         if number:
             yield Text()
-        for place, line in enumerate(lines):
-            yield Text(plain(line), "" if place else HEAD)
+        for index, line in enumerate(lines):
+            yield Text(plain(line), "" if index else HEAD)
 
 
 # --- specs -------------------------------------------------------------------------------------
@@ -58,7 +58,7 @@ def _cells(spec: SpecProofs) -> tuple[str, ...]:
         f"{spec.proved}",
         duration(spec.seconds),
         in_epr if spec.proofs else "-",
-        _agreed([spec]),
+        _cross_checked([spec]),
         _passed([spec]),
         f"{slowest.name} ({duration(slowest.seconds)})" if slowest else "-",
     )
@@ -71,13 +71,13 @@ def _total(specs: Sequence[SpecProofs]) -> tuple[str, ...]:
         f"{sum(spec.proved for spec in specs)}",
         duration(sum(spec.seconds for spec in specs)),
         "",
-        _agreed(specs),
+        _cross_checked(specs),
         _passed(specs),
         "",
     )
 
 
-def _agreed(specs: Sequence[SpecProofs]) -> str:
+def _cross_checked(specs: Sequence[SpecProofs]) -> str:
     agreed = sum(
         proof.cross_check is ProofVerdict.PROVED for spec in specs for proof in spec.proofs
     )
@@ -192,8 +192,8 @@ def theorem_lines(theorem: Theorem, width: int) -> Iterator[Text]:
     yield from row("source", theorem.source, width)
     for each in theorem.looser:
         if each.outcome is ProofVerdict.REFUTED:
-            found = f"{each.loosened} is not enough: {each.counterexample}"
-            yield from row("tight", found, width)
+            text = f"{each.loosened} is not enough: {each.counterexample}"
+            yield from row("tight", text, width)
         else:
-            found = f"with {each.loosened} for {each.rule} it is {each.outcome}"
-            yield from row("not tight", found, width)
+            text = f"with {each.loosened} for {each.rule} it is {each.outcome}"
+            yield from row("not tight", text, width)

@@ -71,8 +71,8 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             assert result.trace.property is not None
             prop, steps = result.trace.property, len(result.trace.steps)
             where = f", after {count(steps, 'step')}" if steps else ", in the initial state"
-            how = ending(result.trace)
-            reason = f"{prop.name}{f': {how}' if how else where}"
+            ending_text = ending(result.trace)
+            reason = f"{prop.name}{f': {ending_text}' if ending_text else where}"
             descriptions = [prop.description]
         case Verdict.UNREACHED:
             missing = [each for each in result.properties if each.verdict == "never reached"]
@@ -87,8 +87,12 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
         case Verdict.INCOMPLETE:
             stopped = result.stopped or "stopped"
             claim = "nothing is claimed about the states not visited"
-            if later := [each.name for each in result.properties if each.verdict == "incomplete"]:
-                claim = f"all states were visited, but nothing is claimed about {', '.join(later)}"
+            if unchecked := [
+                each.name for each in result.properties if each.verdict == "incomplete"
+            ]:
+                claim = (
+                    f"all states were visited, but nothing is claimed about {', '.join(unchecked)}"
+                )
             reason = f"{stopped}; {claim}"
         case Verdict.PASSED:
             assert result.simulation is not None
@@ -116,7 +120,7 @@ def checked(result: ResultRecord) -> Iterator[Row]:
     """Describe the model that was searched."""
     model = result.model
     yield from (("scope", line) for line in model.scope)
-    if not model.scope or len(model.nodes) > 1:  # otherwise its one node models a whole system
+    if not model.scope or len(model.nodes) > 1:  # otherwise one node models the entire system
         yield from _environment(result)
     yield from model.assumptions.items()
 
@@ -163,8 +167,8 @@ def _network(network: NetworkSummary) -> str:
     drops = network.drops
     lost = "none" if not network.lossy else "any" if drops is None else f"up to {drops}"
     senders = "" if network.senders else "; without senders"
-    cut = "".join(f"; none between {_names(pair)}" for pair in network.partitioned)
-    return f"{delivery}, {lost} lost{senders}{cut}"
+    partitions = "".join(f"; none between {_names(pair)}" for pair in network.partitioned)
+    return f"{delivery}, {lost} lost{senders}{partitions}"
 
 
 def _faults(faults: dict[str, int]) -> str:
@@ -182,10 +186,10 @@ def _faults(faults: dict[str, int]) -> str:
 
 def _properties(result: ResultRecord) -> Iterator[Row]:
     names = [plain(each.name) for each in result.properties]
-    wide = max(map(len, names)) + 2
+    column = max(map(len, names)) + 2
     for name, each in zip(names, result.properties, strict=True):
         style = PROPERTY_STYLES.get(each.verdict, "yellow")
-        yield Text.assemble((name.ljust(wide), DIM), (each.verdict, style)), each.description
+        yield Text.assemble((name.ljust(column), DIM), (each.verdict, style)), each.description
 
 
 def visited(result: ResultRecord) -> str:
@@ -208,10 +212,10 @@ def _search(result: ResultRecord) -> Iterator[Row]:
     if not states:
         yield "states", "unknown: the search stopped without a count"
         return
-    searching = max(result.seconds, 1e-3)
+    seconds = max(result.seconds, 1e-3)
     if result.simulation:
         yield from _walks(result, result.simulation)
-        speed = rate(result.transitions / searching, "steps")
+        speed = rate(result.transitions / seconds, "steps")
         yield "time", f"{duration(result.seconds)}, {speed}"
     else:
         yield "visited", _states(result)
@@ -222,23 +226,26 @@ def _search(result: ResultRecord) -> Iterator[Row]:
             yield "after GST", count(after_gst, "state")
         if reason := result.unreduced_reason:
             yield "not reduced", reason
-        if ends := result.deadlocks:
-            yield "deadlocks", f"{count(ends, 'state')} with no enabled step; --deadlock shows one"
+        if deadlocks := result.deadlocks:
+            yield (
+                "deadlocks",
+                f"{count(deadlocks, 'state')} with no enabled step; --deadlock shows one",
+            )
         elif result.reduced:
             yield "deadlocks", "not counted; --deadlock looks for one"
-        ready = result.compile_seconds
-        loading = f", after {duration(ready)} to load the kernel" if ready else ""
+        load_seconds = result.compile_seconds
+        loading = f", after {duration(load_seconds)} to load the kernel" if load_seconds else ""
         yield "time", f"{duration(result.seconds)}{loading}"
         speeds = (
-            rate(states / searching, "states"),
-            rate(result.transitions / searching, "transitions"),
+            rate(states / seconds, "states"),
+            rate(result.transitions / seconds, "transitions"),
         )
         yield "rate", ", ".join(speeds)
         if memory := result.memory:
             is_large = states >= PER_STATE_THRESHOLD
             share = f", {memory / states:.1f} bytes per state" if is_large else ""
-            elsewhere = f", and {size(result.disk)} on disk" if result.disk else ""
-            yield "memory", f"{size(memory)}{share}{elsewhere}; {size(result.tables)} for tables"
+            on_disk = f", and {size(result.disk)} on disk" if result.disk else ""
+            yield "memory", f"{size(memory)}{share}{on_disk}; {size(result.tables)} for tables"
     if calls := result.handler_calls:
         local = count(result.local_states, "local state")
         evaluations = count(result.evaluations, "property evaluation")

@@ -27,8 +27,8 @@ from paxiom.model_check.view.text.lanes import UNICODE, Glyphs, Lanes
 from paxiom.model_check.view.text.layout import count, hang, packed, rows
 from paxiom.spec.property import Kind
 
-ABBREVIATED = 40  # characters; a longer old value shows only its class name
-WHO = "bold cyan"
+ABBREVIATION_THRESHOLD = 40  # characters; a longer old value shows only its class name
+NODE_STYLE = "bold cyan"
 BAD = "bold red"
 DIM = "dim"
 
@@ -107,7 +107,7 @@ def _title(document: TraceDocument, width: int) -> Iterator[Text]:
 def _initial_state(document: TraceDocument, width: int) -> Iterator[Text]:
     margin = _margin(document)
     for each in document.initial.nodes:
-        head = Text.assemble(margin, (plain(each.node), WHO), " starts as ")
+        head = Text.assemble(margin, (plain(each.node), NODE_STYLE), " starts as ")
         state = short(each.state) if each.status is Status.UP else each.status.value
         yield from hang(head, state, width)
     yield from _flight(document, margin, width)
@@ -128,8 +128,8 @@ def _notes(document: TraceDocument, analysis: Story) -> dict[int, Text]:
     """Return the notes between steps, keyed by the number of the step that follows."""
     notes: dict[int, str] = {}
     if document.verdict == "EXAMPLE":  # only example traces name the goals they reach
-        shown = (each for each in document.steps if each.examples)
-        notes |= {each.number + 1: ", ".join(each.examples) for each in shown}
+        example_steps = (each for each in document.steps if each.examples)
+        notes |= {each.number + 1: ", ".join(each.examples) for each in example_steps}
     if document.gst is not None:
         at = document.gst + 1
         before = f"{notes[at]}; " if at in notes else ""
@@ -170,10 +170,10 @@ def _lane_lines(
     yield from _flight(document, _margin(document), lanes.width)
     yield from lanes.heading()
     pairs, notes = zip(document.steps, analysis.moments, strict=True), _notes(document, analysis)
-    for matters, group in groupby(
+    for is_relevant, group in groupby(
         pairs, key=lambda each: each[1].matters or view.detail is Detail.ALL
     ):
-        if matters:
+        if is_relevant:
             for step, moment in group:
                 if note := notes.get(step.number):
                     yield from lanes.note(note)
@@ -212,8 +212,10 @@ def _step_lines(
 def _undelivered(moment: CausalStep, analysis: Story) -> Iterator[Text]:
     """Describe messages that do not arrive, or arrive more than once."""
     messages = [analysis.messages[number - 1] for number in moment.sent]
-    odd = [each for each in messages if each.sent[0] == moment.number and each.fate != "delivered"]
-    for (body, fate), group in groupby(odd, key=lambda each: (short(each.body), each.fate)):
+    irregular = [
+        each for each in messages if each.sent[0] == moment.number and each.fate != "delivered"
+    ]
+    for (body, fate), group in groupby(irregular, key=lambda each: (short(each.body), each.fate)):
         receivers = ", ".join(short(each.to) for each in group)
         what = {
             "lost": "is lost",
@@ -223,8 +225,8 @@ def _undelivered(moment: CausalStep, analysis: Story) -> Iterator[Text]:
         yield Text.assemble((body, "bold"), (f" to {receivers} {what}", DIM))
 
 
-def _in_flight(flying: InFlightRecord) -> str:
-    return f"{short(flying.message)} from {plain(flying.source)} to {plain(flying.to)}"
+def _in_flight(entry: InFlightRecord) -> str:
+    return f"{short(entry.message)} from {plain(entry.source)} to {plain(entry.to)}"
 
 
 # --- one step ----------------------------------------------------------------------------------
@@ -234,7 +236,7 @@ def headline(step: StepRecord, sent: int | None = None) -> Text:
     """Describe a step on one line; ``sent`` is the step that sent its message."""
     line = event_text(step)
     if step.event.get("$") == "Fail" and step.fault is not None:
-        line = Text.assemble((plain(step.node), WHO), " ", (plain(step.fault), BAD))
+        line = Text.assemble((plain(step.node), NODE_STYLE), " ", (plain(step.fault), BAD))
     if step.untrusted:
         line.append(" (Byzantine)", BAD)
     if sent is not None:
@@ -242,15 +244,15 @@ def headline(step: StepRecord, sent: int | None = None) -> Text:
     if step.error is not None:
         line.append(", and its handler raises", BAD)
     elif step.fault is not None and step.event.get("$") != "Fail":
-        done = len(step.effects)
-        when = f"after {count(done, 'effect')}" if done else "before any effect"
+        completed = len(step.effects)
+        when = f"after {count(completed, 'effect')}" if completed else "before any effect"
         line.append(f", but {plain(step.fault)} {when}", BAD)
     return line
 
 
 def event_text(step: EventRecord) -> Text:
     """Describe the event that a node handles."""
-    node = (plain(step.node), WHO)
+    node = (plain(step.node), NODE_STYLE)
     message = (short(step.message), "bold")
     match step.event:
         case {"$": "ClientRequest", "command": command}:
@@ -262,8 +264,8 @@ def event_text(step: EventRecord) -> Text:
         case {"$": "Lose"}:
             route = f" from {short(step.source)} to {plain(step.node)}"
             return Text.assemble("the network loses ", message, route)
-        case {"$": "Fire", "timer": {"$": _} as own}:  # a record describes what the timer does
-            return Text.assemble(node, ": ", (short(own), "bold"))
+        case {"$": "Fire", "timer": {"$": _} as record}:  # a record describes what the timer does
+            return Text.assemble(node, ": ", (short(record), "bold"))
         case {"$": "Fire", "timer": timer}:
             return Text.assemble("timer ", (short(timer), "bold"), " fires at ", node)
         case {"$": "Recover"}:
@@ -314,12 +316,12 @@ def _persist(disk: Json, record: Json, listed: list[tuple[str, Json]]) -> Text:
     verb = ("persist ", DIM)
     if disk is None:
         return Text.assemble(verb, short(record))
-    news = changes(disk, record)
-    if not news:
+    disk_changes = changes(disk, record)
+    if not disk_changes:
         return Text.assemble(verb, "the same record again")
     parts = [
         plain(each["path"]) if (each["path"], each.get("after")) in listed else _change(each).plain
-        for each in news
+        for each in disk_changes
     ]
     return Text.assemble(verb, ", ".join(parts))
 
@@ -358,7 +360,7 @@ def _change(change: Change) -> Text:
 def _abbreviated(value: Json) -> str:
     text = short(value)
     match value:
-        case {"$": str(name)} if len(text) > ABBREVIATED:
+        case {"$": str(name)} if len(text) > ABBREVIATION_THRESHOLD:
             return f"{plain(name)}(...)"
     return text
 
@@ -397,12 +399,12 @@ def _violation_heading(document: TraceDocument, prop: ViolatedProperty) -> str:
             return f"Violation, {where}"
 
 
-def _constraints(loop: CycleRecord, width: int) -> Iterator[Text]:
+def _constraints(cycle: CycleRecord, width: int) -> Iterator[Text]:
     """Show that a lasso is fair: each constrained action is taken in the cycle, or disabled."""
     yield from hang("", "This behaviour satisfies every fairness constraint", width)
-    if not loop.constraints:
+    if not cycle.constraints:
         yield Text("  No message has to arrive, and no timer can fire.")
-    yield from rows([(why_fair(each), event_text(each)) for each in loop.constraints], width)
+    yield from rows([(why_fair(each), event_text(each)) for each in cycle.constraints], width)
 
 
 def why_fair(constraint: FairnessRecord) -> str:
@@ -418,7 +420,7 @@ def why_fair(constraint: FairnessRecord) -> str:
 
 def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:
     for each in document.evidence:
-        name = (plain(each.of), "" if each.of == "history" else WHO)
+        name = (plain(each.of), "" if each.of == "history" else NODE_STYLE)
         if each.before is UNSET:
             yield from _value_lines(Text.assemble("  ", name, "  "), each.value, width)
         else:

@@ -10,7 +10,7 @@ from paxiom.model_check.analyses.replay import (
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.view.text.compare_replay import departure_lines
+from paxiom.model_check.view.text.compare_replay import divergence_lines
 from paxiom.model_check.view.text.layout import as_text
 from support.traces import read
 from support.zoo_runs import SAMPLE, zoo_run
@@ -25,7 +25,7 @@ SHORT = [
 
 
 def described(recorded: TraceDocument, second: ReplayComparison) -> str:
-    lines = departure_lines("With the rule in place", recorded, second, 80)
+    lines = divergence_lines("With the rule in place", recorded, second, 80)
     return " ".join(as_text(lines).split())
 
 

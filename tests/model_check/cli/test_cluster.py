@@ -66,10 +66,13 @@ nothing = 7
             "there is no built-in service 'locks' (did you mean lock?); there are kv, lock. ",
         ),
         ("no.py:Counter", "cannot read no.py: No such file or directory"),
-        ("counter.py", "name a service in counter.py, as in counter.py:NAME; its services are"),
-        ("counter.py:Count", "name a service in counter.py, as in counter.py:NAME; its services a"),
+        ("counter.py", "specify a service in counter.py, as in counter.py:NAME; its services are"),
+        (
+            "counter.py:Count",
+            "specify a service in counter.py, as in counter.py:NAME; its services a",
+        ),
         ("counter.py:nothing", "counter.py:nothing is a value of type int, not a service: a class"),
-        ("counter.py:Fails", "counter.py:Fails cannot be made: line 27: ValueError: no"),
+        ("counter.py:Fails", "cannot instantiate counter.py:Fails: line 27: ValueError: no"),
         ("counter.py:Mutable --name n1 --listen 127.0.0.1:1", "list cannot be sent or stored; use"),
         (
             "lock --groups 2",

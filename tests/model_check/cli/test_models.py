@@ -53,7 +53,7 @@ def test_options_after_two_dashes_belong_to_the_model(paxiom: Run) -> None:
         (["paxos", "--max-seconds", "-1"], ["--max-seconds"]),
         (["paxos", "--reference", "--workers", "2"], ["reference explorer", "--workers"]),
         (["paxos", "--resume", "nowhere"], ["nowhere"]),
-        (["--nodes", "3", "paxos"], ["name the model first"]),
+        (["--nodes", "3", "paxos"], ["the model must precede"]),
         ([], ["no model given", "paxos"]),
         (["raft3"], ["no built-in model 'raft3'", "paxos", "my_protocol.py:model"]),
     ],

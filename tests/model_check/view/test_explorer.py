@@ -53,7 +53,7 @@ def test_choices_are_all_successors_and_name_the_bound_that_prunes_them() -> Non
 def test_a_path_leads_to_its_trace() -> None:
     session = Session(small())
 
-    told = session.shown([0, 1])
+    told = session.trace_data([0, 1])
 
     (trace,) = told["traces"]
     read(trace["document"])
@@ -89,7 +89,9 @@ def test_an_example_is_found_from_the_start_and_from_anywhere() -> None:
     _, then = find(session, "some commit", first)
     assert then is not None
 
-    found = [step["examples"] for step in session.shown(then)["traces"][0]["document"]["steps"]]
+    found = [
+        step["examples"] for step in session.trace_data(then)["traces"][0]["document"]["steps"]
+    ]
     assert then[: len(first)] == first
     assert found[len(first) - 1] == ["some leader"]
     assert found[-1] == ["some commit"]
@@ -106,7 +108,7 @@ def test_a_violation_is_found_where_the_reference_finds_it() -> None:
         outcome, path = find(session, expected.name, start)
         assert outcome == "found"
         assert path is not None
-        document = session.shown(path)["traces"][0]["document"]
+        document = session.trace_data(path)["traces"][0]["document"]
         assert expected.name in document["steps"][-1]["violates"]
         if not start:
             assert len(path) == len(expected.trace)
@@ -238,7 +240,7 @@ def test_traces_choices_and_searches_are_served(server: Server) -> None:
         assert status == 200
         return json.loads(content)
 
-    assert answer("trace", {"path": [0]}) == json.loads(json.dumps(server.session.shown([0])))
+    assert answer("trace", {"path": [0]}) == json.loads(json.dumps(server.session.trace_data([0])))
     assert answer("choices", {"path": [0]}) == server.session.choices([0])
     found = answer("find", {"goal": "some leader", "path": []})
     assert found["outcome"] == "found"

@@ -165,7 +165,7 @@ def test_a_coverage_gap_is_a_warning() -> None:
 def suite(*, name: str = "s", detail: str = "", place: SourceLocation | None = None) -> Suite:
     case = Case(name=name, outcome=CaseOutcome.FAILED, verdict="violated", detail=detail)
     return Suite(
-        name=name, verdict="V", summary=name, cases=(case,), facts={name: name}, place=place
+        name=name, verdict="V", summary=name, cases=(case,), metadata={name: name}, place=place
     )
 
 

@@ -186,7 +186,7 @@ def test_the_command_writes_either_format(paxiom: Run) -> None:
         ),
         (["paxos", "--format=dot"], "paxos has more than 2,000 states within its bounds"),
         (["paxos", "--format=dot", "--max-states=many"], "--max-states: expected a positive"),
-        (["--format=dot"], "no model given: name one of"),
+        (["--format=dot"], "no model given: specify one of"),
         (["paxos", "--format=dot", "--terms=2"], "paxos has no option --terms"),
     ],
 )

@@ -10,7 +10,7 @@ from paxiom.model_check.cli.app import run
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, USAGE, VIOLATED
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import notify, show, show_result
-from paxiom.model_check.learn import claims as known
+from paxiom.model_check.learn import claims as catalogue
 from paxiom.model_check.learn.claims.text import claim_lines, topics_lines
 
 
@@ -26,12 +26,12 @@ def claims(
         command, such as --html run.html.
     """
     if not args or not args[0].isdecimal():
-        topics = known.find(" ".join(args))
-        show_result({"topics": topics}, lambda w: topics_lines(topics, w), as_json=as_json)
+        topics = catalogue.find(" ".join(args))
+        show_result({"topics": topics}, lambda width: topics_lines(topics, width), as_json=as_json)
         return SUCCESS
     number, *options = args
-    claim = known.claim(int(number))
-    show_result(claim, lambda w: claim_lines(claim, w), as_json=as_json)
+    claim = catalogue.claim(int(number))
+    show_result(claim, lambda width: claim_lines(claim, width), as_json=as_json)
     if as_json:
         return SUCCESS
     show(lambda _: [Text()])

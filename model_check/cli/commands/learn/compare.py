@@ -22,7 +22,7 @@ def compare(
     *,
     faults: Annotated[int, within(0, 2)] = 0,
     rounds: Annotated[int, within(1, MAX_COUNT)] = 1,
-    how: SearchOptions = SearchOptions(),
+    options: SearchOptions = SearchOptions(),
     as_json: AsJson = False,
     quiet: Quiet = False,
 ) -> int:
@@ -36,25 +36,25 @@ def compare(
     """
     protocols, reads = measure_all(), measure_reads()
     with progress(quiet=quiet or not faults) as watch:
-        explored = explore_tolerance(protocols, faults, rounds, how, watch)
+        tolerance = explore_tolerance(protocols, faults, rounds, options, watch)
 
     def lines(width: int) -> Iterator[Text]:
         yield from protocols_lines(protocols, width)
         yield Text()
         yield from reads_lines(reads, width)
-        if explored:
+        if tolerance:
             yield Text()
-            yield from tolerance_lines(explored, width)
+            yield from tolerance_lines(tolerance, width)
 
     show_result(
-        {"protocols": protocols, "reads": reads, "explored": explored}, lines, as_json=as_json
+        {"protocols": protocols, "reads": reads, "explored": tolerance}, lines, as_json=as_json
     )
-    return exit_code_of(each for found in explored.values() for each in found)
+    return exit_code_of(each for records in tolerance.values() for each in records)
 
 
 def exit_code_of(searches: Iterable[ToleranceRecord]) -> int:
     """Return the exit code: a contradiction takes precedence over an incomplete search."""
-    wrong = [each for each in searches if each.verdict is not each.expected]
-    if any(each.verdict is not Verdict.INCOMPLETE for each in wrong):
+    unexpected = [each for each in searches if each.verdict is not each.expected]
+    if any(each.verdict is not Verdict.INCOMPLETE for each in unexpected):
         return VIOLATED
-    return exit_code("incomplete", wrong[-1].stopped) if wrong else SUCCESS
+    return exit_code("incomplete", unexpected[-1].stopped) if unexpected else SUCCESS

@@ -39,14 +39,14 @@ def generals(
     if traitors > number:
         raise UserError(f"--traitors {traitors}: there are only {count(number, 'general')}")
     relays = traitors if rounds is None else rounds
-    found = betrayal(number, traitors, relays, letters=signed)
+    counterexample = betrayal(number, traitors, relays, letters=signed)
     algorithm = f"{'SM' if signed else 'OM'}({relays})"
     title = f"{count(number, 'general')}, {count(traitors, 'traitor')}, {algorithm}"
 
     def lines(width: int) -> Iterator[Text]:
-        yield from generals_lines(title, found, width)
+        yield from generals_lines(title, counterexample, width)
         if (number, traitors, signed) == (3, 1, False):
             yield from indistinguishable_lines(width)
 
-    show_result({"algorithm": algorithm, "betrayal": found}, lines, as_json=as_json)
-    return VIOLATED if found else SUCCESS
+    show_result({"algorithm": algorithm, "betrayal": counterexample}, lines, as_json=as_json)
+    return VIOLATED if counterexample else SUCCESS

@@ -20,4 +20,4 @@ def quorums(
     :param nodes: Largest number of nodes.
     """
     systems = quorum_systems(nodes)
-    show_result({"systems": systems}, lambda w: quorums_lines(systems, w), as_json=as_json)
+    show_result({"systems": systems}, lambda width: quorums_lines(systems, width), as_json=as_json)

@@ -1,6 +1,6 @@
 """The command ``paxiom trace example``."""
 
-from paxiom.model_check.analyses.example_trace import example_trace as tour_of
+from paxiom.model_check.analyses.example_trace import example_trace
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import ModelArgs, TraceOptions, require_model
 from paxiom.model_check.cli.output import notify, save_trace, show, view_of
@@ -20,17 +20,17 @@ def example(*model: ModelArgs, output: TraceOptions = TraceOptions()) -> int:
     Exit codes: 0 all were reached, 1 one is unreachable from the previous one within the bounds,
     2 invalid command or model, 3 a search took too long.
     """
-    with load_model(*require_model(model)) as made:
-        if all(prop.kind is not Kind.REACHABLE for prop in made.all_properties):
+    with load_model(*require_model(model)) as instance:
+        if all(prop.kind is not Kind.REACHABLE for prop in instance.all_properties):
             raise UserError(
-                f"{made.name} has no reachability property: declare one with @reachable"
+                f"{instance.name} has no reachability property: declare one with @reachable"
             )
-        found = tour_of(made)
-        document = behaviour_document(made, found.trace)
+        result = example_trace(instance)
+        document = behaviour_document(instance, result.trace)
     save_trace(output, document, page_of)
     show(lambda width: trace_lines(document, width, view_of(output.detail)))
-    for name, stopped in found.missed.items():
-        notify(f"{name}: not found: {stopped or 'unreachable from there within the bounds'}")
-    if any(found.missed.values()):
+    for name, stop_reason in result.missed.items():
+        notify(f"{name}: not found: {stop_reason or 'unreachable from there within the bounds'}")
+    if any(result.missed.values()):
         return INCOMPLETE
-    return VIOLATED if found.missed else SUCCESS
+    return VIOLATED if result.missed else SUCCESS

@@ -13,7 +13,7 @@ from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.view.page.page import page_of
-from paxiom.model_check.view.text.compare_replay import departure_lines
+from paxiom.model_check.view.text.compare_replay import divergence_lines
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
 from paxiom.model_check.view.text.trace import trace_lines
 
@@ -28,31 +28,31 @@ def replay(file: TraceFile, /, *model: ModelArgs, output: TraceOptions = TraceOp
     or the lasso is no longer a fair cycle, 3 a liveness property is still pending.
     """
     document = read_trace(file)
-    with model_of(document.origin, model) as made:
-        free = unbounded(as_recorded(made, document), len(document.steps))
-        again = replayed(free, document)
-        comparison = compared(free, document, again)
+    with model_of(document.origin, model) as instance:
+        unbounded_model = unbounded(as_recorded(instance, document), len(document.steps))
+        outcome = replayed(unbounded_model, document)
+        comparison = compared(unbounded_model, document, outcome)
 
     def difference(width: int) -> list[Text]:
         if comparison.diverges_at is None:
             return []
-        return [*departure_lines("On the current model", document, comparison, width), Text()]
+        return [*divergence_lines("On the current model", document, comparison, width), Text()]
 
-    if again.mismatch:
+    if outcome.mismatch:
         notify(as_text(difference(WIDTH_PIPED)))
-        raise TraceMismatchError(mismatch_text(free, document, again.mismatch))
-    if again.changed:
+        raise TraceMismatchError(mismatch_text(unbounded_model, document, outcome.mismatch))
+    if outcome.changed:
         notify(as_text(difference(WIDTH_PIPED)))
-        raise TraceMismatchError(again.changed)
-    if again.violation is None:
+        raise TraceMismatchError(outcome.changed)
+    if outcome.violation is None:
         save_trace(output, None, str)
         show(difference)
         name = document.property.name if document.property else "every property"
         steps = count(len(document.steps), "step")
-        verdict = "is still pending" if again.is_pending else "holds"
-        show(lambda _: [Text(plain(f"{name} {verdict}: {steps} of {made.name}"))])
-        return INCOMPLETE if again.is_pending else SUCCESS
-    trace = trace_document(free, again.violation, shortest=False)
+        verdict = "is still pending" if outcome.is_pending else "holds"
+        show(lambda _: [Text(plain(f"{name} {verdict}: {steps} of {instance.name}"))])
+        return INCOMPLETE if outcome.is_pending else SUCCESS
+    trace = trace_document(unbounded_model, outcome.violation, shortest=False)
     save_trace(output, trace, page_of)
     show(lambda width: [*difference(width), *trace_lines(trace, width, view_of(output.detail))])
     return VIOLATED

@@ -7,13 +7,13 @@ from typing import Annotated
 from cyclopts import Parameter
 
 from paxiom.model_check.cli import output
-from paxiom.model_check.cli.options import HowDetailed, OutputFile
+from paxiom.model_check.cli.options import DetailOption, OutputFile
 from paxiom.model_check.cli.output import view_of, write_out
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.traces.files import load
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.export.formats import FORMATS, choose, save
-from paxiom.model_check.view.page.page import Shown, page, page_data
+from paxiom.model_check.view.page.page import TitledTrace, page, page_data
 from paxiom.model_check.view.text.trace import Detail, trace_lines
 
 TraceFile = Annotated[
@@ -31,7 +31,7 @@ def show(
     form: Annotated[str | None, Parameter(name="--format")] = None,
     out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
     diff: Path | None = None,
-    detail: HowDetailed = Detail.LANES,
+    detail: DetailOption = Detail.LANES,
 ) -> None:
     """Print the trace in FILE, or convert it to another format.
 
@@ -51,11 +51,11 @@ def show(
         if name != "html":
             raise UserError(f"--diff is for html, not for {name}")
         title = document.model.name if str(file) == "-" else file.name
-        shown = [
-            Shown(title=title, document=document),
-            Shown(title=diff.name, document=read_trace(diff)),
+        traces = [
+            TitledTrace(title=title, document=document),
+            TitledTrace(title=diff.name, document=read_trace(diff)),
         ]
-        write_out(page(page_data(shown)).encode(), out)
+        write_out(page(page_data(traces)).encode(), out)
     elif out:
         save(document, name, out)
     else:

@@ -20,7 +20,7 @@ from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.text.minimised import shrink_lines
 from paxiom.model_check.view.text.trace import trace_lines
 
-STATES_MAX = 1_000_000  # the default limit of each search
+DEFAULT_MAX_STATES = 1_000_000  # the default limit of each search
 
 
 def shrink(
@@ -28,7 +28,7 @@ def shrink(
     /,
     *model: ModelArgs,
     only: tuple[str, ...] = (),
-    how: SearchOptions = SearchOptions(),
+    options: SearchOptions = SearchOptions(),
     output: TraceOptions = TraceOptions(),
     quiet: Quiet = False,
 ) -> None:
@@ -41,27 +41,31 @@ def shrink(
     :param only: Lower only this option of the model; may be repeated.
     """
     document = read_trace(file)
-    how = replace(how, max_states=how.max_states or STATES_MAX)
+    options = replace(options, max_states=options.max_states or DEFAULT_MAX_STATES)
 
-    def searched(smaller: Model) -> Result:
-        result = search(smaller, how, quiet=quiet)
+    def check_smaller(smaller: Model) -> Result:
+        result = search(smaller, options, quiet=quiet)
         if result.stopped == INTERRUPTED:
             raise KeyboardInterrupt  # also cancels the remaining searches
         return result
 
-    with model_of(document.origin, model) as made:
-        named = family_of(document.origin, model)
-        family = replace(named, make=lambda values: as_recorded(named.make(values), document))
+    with model_of(document.origin, model) as instance:
+        base_family = family_of(document.origin, model)
+        family = replace(
+            base_family, make=lambda values: as_recorded(base_family.make(values), document)
+        )
         require_axes(family, only)
-        free = unbounded(as_recorded(made, document), len(document.steps))
-        violation = replayed(free, document).violation
+        unbounded_model = unbounded(as_recorded(instance, document), len(document.steps))
+        violation = replayed(unbounded_model, document).violation
         if violation is None:
             raise TraceMismatchError(
                 "this trace no longer violates anything: there is nothing to shrink"
             )
-        done = Shrinker(family, searched, shortened(free, violation), only or tuple(AXES))
-        done.run()
-    shorter = trace_document(done.model(), done.violation, shortest=done.is_shortest)
-    save_trace(output, shorter, page_of)
-    show(lambda width: shrink_lines(done, len(document.steps), width))
-    show(lambda width: [Text(), *trace_lines(shorter, width, view_of(output.detail))])
+        shrinker = Shrinker(
+            family, check_smaller, shortened(unbounded_model, violation), only or tuple(AXES)
+        )
+        shrinker.run()
+    trace = trace_document(shrinker.model(), shrinker.violation, shortest=shrinker.is_shortest)
+    save_trace(output, trace, page_of)
+    show(lambda width: shrink_lines(shrinker, len(document.steps), width))
+    show(lambda width: [Text(), *trace_lines(trace, width, view_of(output.detail))])

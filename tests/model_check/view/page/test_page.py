@@ -13,7 +13,7 @@ from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, no_r
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.traces.files import dumps
-from paxiom.model_check.view.page.page import Shown, page, page_data, page_of
+from paxiom.model_check.view.page.page import TitledTrace, page, page_data, page_of
 from support.command import Run, refused
 from support.traces import read
 from support.zoo_runs import zoo_run
@@ -85,7 +85,7 @@ def test_embedded_data_is_read_back_unchanged() -> None:
     document = zoo_run("R01")
     document["origin"]["bug"]["title"] = "</script><!--<script>\u2028\u2029 & {{js}} \\1 \x00"
     data = page_data(
-        [Shown(title="{{css}}", document=read(document))],
+        [TitledTrace(title="{{css}}", document=read(document))],
         point_of_no_return=PointOfNoReturn(3, 3, 9),
     )
     parts = Parts(page(data))

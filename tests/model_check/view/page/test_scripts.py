@@ -22,7 +22,7 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.model_check.view import page
-from paxiom.model_check.view.page.page import Shown
+from paxiom.model_check.view.page.page import TitledTrace
 from support.tools import missing
 from support.traces import read
 from support.zoo_runs import SAMPLE_THEN_ALL, zoo_run
@@ -68,7 +68,7 @@ def walk(model: Model, seed: int, steps: int = 60) -> TraceDocument:
     return behaviour_document(model, Trace(initial, tuple(taken)))
 
 
-def runs(numbers: list[str]) -> list[Shown]:
+def runs(numbers: list[str]) -> list[TitledTrace]:
     faults = Faults(crashes=2, crash_stops=1)
     models = [
         model(nodes=3, network=Network(delivery=delivery, lossy=True), faults=faults)
@@ -77,8 +77,8 @@ def runs(numbers: list[str]) -> list[Shown]:
     ]
     walks = [walk(model, seed) for model in models for seed in range(2)]
     return [
-        *(Shown(title=number, document=read(zoo_run(number))) for number in numbers),
-        *(Shown(title="random", document=document) for document in walks),
+        *(TitledTrace(title=number, document=read(zoo_run(number))) for number in numbers),
+        *(TitledTrace(title="random", document=document) for document in walks),
     ]
 
 
