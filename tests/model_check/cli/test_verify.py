@@ -387,7 +387,7 @@ def test_help_lists_the_options_of_a_model(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert "--ballots INT = 2" in ran.out
-    assert "3 one is incomplete" in " ".join(ran.out.split())
+    assert "3 a link is incomplete" in " ".join(ran.out.split())
 
 
 @pytest.mark.thorough
