@@ -113,7 +113,7 @@ class ValencyMap:
 
     def nondeciding_lasso(self) -> Behaviour | None:
         """Return a shortest fair lasso that never decides, if there is one."""
-        return graphs.leads_to(self.graph, self.undecided, self.decided).run
+        return graphs.leads_to(self.graph, self.undecided, self.decided).behaviour
 
     @cached_property
     def can_decide(self) -> frozenset[int]:

@@ -143,8 +143,8 @@ def test_a_property_never_reached_is_the_verdict() -> None:
     ("environment", "missing"),
     [
         ({"faults": Faults(crashes=1)}, ["crashes", "restarted"]),
-        ({"faults": Faults(crash_stops=1)}, ["crash_stops"]),
-        ({"faults": Faults(disk_losses=1)}, ["disk_losses", "restarted"]),
+        ({"faults": Faults(crash_stops=1)}, ["crash stops"]),
+        ({"faults": Faults(disk_losses=1)}, ["disk losses", "restarted"]),
         ({"network": Network(lossy=True)}, ["lose"]),
     ],
 )
