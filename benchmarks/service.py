@@ -6,7 +6,7 @@
     python benchmarks/service.py --failover   write unavailability after the leader is killed
 
 Three nodes and the clients run on this machine. Each client has one call in flight at a time.
-Compare the CPU time per call, of all nodes and clients members: it depends least on the
+Compare the CPU time per call, of all nodes and clients together: it depends least on the
 machine's other load.
 """
 
