@@ -14,6 +14,7 @@ import paxiom.protocols
 from paxiom.impl import names
 from paxiom.model_check.protocols import MODELS
 from support.checkout import SOURCE
+from support.running import free_addresses
 
 PUBLIC = ("paxiom", "paxiom.testing", "paxiom.logic", "paxiom.protocols")
 EXPORTS = [(module, name) for module in PUBLIC for name in import_module(module).__all__]
@@ -41,7 +42,10 @@ def test_the_example_of_an_exported_name_runs(
     exported = getattr(import_module(module), name)
     documented = names if name == "Round" else exported  # a type alias has no docstring
     scope = {"__name__": __name__, **vars(sys.modules[getattr(exported, "__module__", module)])}
-    test = doctest.DocTestParser().get_doctest(documented.__doc__ or "", scope, name, None, None)
+    docstring = documented.__doc__ or ""
+    for port, address in enumerate(free_addresses(2), start=7001):
+        docstring = docstring.replace(f'"127.0.0.1:{port}"', f'"{address}"')
+    test = doctest.DocTestParser().get_doctest(docstring, scope, name, None, None)
     assert test.examples, f"{module}.{name} has no example"
     monkeypatch.chdir(tmp_path)
     report: list[str] = []

@@ -354,10 +354,17 @@ def connect(
         RefusedError: An address or the certificates are invalid.
 
     Example:
-        >>> from paxiom import connect
-        >>> def increment(service) -> int:
-        ...     with connect(service, "127.0.0.1:7001", "127.0.0.1:7002") as client:
-        ...         return client.call(1)
+        >>> import asyncio
+        >>> from paxiom import connect, serve
+        >>> from paxiom.impl.services.kv import Get, KeyValueStore, Put
+        >>> async def main():
+        ...     peers = {"n1": "127.0.0.1:7001"}
+        ...     async with serve(KeyValueStore, name="n1", peers=peers, data="n1"):
+        ...         async with connect(KeyValueStore, peers["n1"]) as client:
+        ...             await client.call(Put("x", "a"))
+        ...             return await client.call(Get("x"))
+        >>> asyncio.run(main())
+        'a'
 
     """
     made = service() if isinstance(service, type) else service

@@ -39,12 +39,19 @@ class UnknownOutcome(Exception):  # noqa: N818 - nothing need be wrong
     """The call timed out. The operation may have been executed, or may still be.
 
     Example:
-        >>> from paxiom import UnknownOutcome
-        >>> def put(client, operation):
-        ...     try:
-        ...         return client.call(operation)
-        ...     except UnknownOutcome:
-        ...         return "unknown"  # calling again could execute it twice
+        >>> import asyncio
+        >>> from paxiom import UnknownOutcome, connect, serve
+        >>> from paxiom.impl.services.kv import KeyValueStore, Put
+        >>> async def main():
+        ...     peers = {"n1": "127.0.0.1:7001", "n2": "127.0.0.1:7002"}  # n2 is down: no quorum
+        ...     async with serve(KeyValueStore, name="n1", peers=peers, data="n1"):
+        ...         async with connect(KeyValueStore, peers["n1"], timeout=2) as client:
+        ...             try:
+        ...                 await client.call(Put("x", "a"))
+        ...             except UnknownOutcome:
+        ...                 print("a retry could execute it twice")
+        >>> asyncio.run(main())
+        a retry could execute it twice
 
     """
 

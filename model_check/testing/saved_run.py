@@ -45,10 +45,15 @@ def check_saved_run(
             the protocol no longer sends its messages.
 
     Example:
+        >>> import subprocess, sys
         >>> from pathlib import Path
         >>> from paxiom.testing import check_saved_run
-        >>> def test_lost_write() -> None:
-        ...     check_saved_run(Path("traces/lost_write.json"), "my_protocol.py:model")
+        >>> command = "paxiom check paxos --phase1 1 --trace bug.json".split()
+        >>> subprocess.run([sys.executable, "-m", *command], capture_output=True).returncode
+        1
+        >>> check_saved_run(Path("bug.json"))  # doctest: +IGNORE_EXCEPTION_DETAIL
+        Traceback (most recent call last):
+        AssertionError: the counterexample
 
     """
     __tracebackhide__ = True  # for pytest: the trace is more useful than this frame

@@ -73,11 +73,15 @@ async def serve(
             raised by ``wait`` and at the end of the block.
 
     Example:
+        >>> import asyncio
         >>> from paxiom import serve
-        >>> async def main(service) -> None:
+        >>> from paxiom.impl.services.kv import KeyValueStore
+        >>> async def main():
         ...     peers = {"n1": "127.0.0.1:7001"}
-        ...     async with serve(service, name="n1", peers=peers, data="n1") as node:
-        ...         await node.wait()
+        ...     async with serve(KeyValueStore, name="n1", peers=peers, data="n1") as node:
+        ...         return node.status().node
+        >>> asyncio.run(main())
+        n1
 
     """
     made = service() if isinstance(service, type) else service
