@@ -30,9 +30,9 @@ class BreadthFirstSearch:
         self.depth = self.transitions = 0
         self.actions, self.pruned = Counter[str](), Counter[str]()
         # The index of the violated property, the state, and the violating step from it, if any.
-        self.found: list[tuple[int, GlobalState, Transition | None]] = []
+        self.violations: list[tuple[int, GlobalState, Transition | None]] = []
         self.deadlocks: list[GlobalState] = []  # states without a successor
-        self.began, self.stopped = time.monotonic(), ""
+        self.start_time, self.stopped = time.monotonic(), ""
 
     def visit_all(
         self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
@@ -44,7 +44,7 @@ class BreadthFirstSearch:
             nonlocal measured
             if max_states and len(self.parents) >= max_states:
                 return f"reached {max_states:,} states"
-            if max_seconds and time.monotonic() - self.began > max_seconds:
+            if max_seconds and time.monotonic() - self.start_time > max_seconds:
                 return f"reached {max_seconds:g} seconds"
             if max_memory and len(self.parents) >= measured + MEASURE_EVERY:
                 measured = len(self.parents)
@@ -57,8 +57,8 @@ class BreadthFirstSearch:
                 if self.parents and (reason := limit_reached()):
                     self.stopped = reason
                     return
-                self._begin(start)
-            while self.frontier and not self.found and not self.stopped:
+                self._add_initial(start)
+            while self.frontier and not self.violations and not self.stopped:
                 while self.frontier and not self.stopped:
                     self.visit_next()
                     self.stopped = limit_reached()
@@ -68,7 +68,7 @@ class BreadthFirstSearch:
         except KeyboardInterrupt:
             self.stopped = result.INTERRUPTED
 
-    def _begin(self, start: GlobalState) -> None:
+    def _add_initial(self, start: GlobalState) -> None:
         if (start := self.states.begin(start)) not in self.parents:
             self.parents[start] = None
             self.frontier.append(start)
@@ -76,50 +76,50 @@ class BreadthFirstSearch:
 
     def visit_next(self) -> None:
         """Expand the next state of the frontier."""
-        here, leaves = self.frontier.popleft(), False
-        self.states.probe(here)
-        for step in self.states.successors(here):
-            leaves |= step.target != here
+        state, has_successor = self.frontier.popleft(), False
+        self.states.probe(state)
+        for step in self.states.successors(state):
+            has_successor |= step.target != state
             if step.pruned_by:
                 self.pruned[step.pruned_by] += 1
             elif step.target is None:  # the handler raised
-                self.found.append((-1, here, step))
+                self.violations.append((-1, state, step))
             else:
                 self.transitions += 1
                 self.actions[step.outcome.action] += 1
                 self._record_violations(
-                    global_state.violated_by_step(self.model, here, step), here, step
+                    global_state.violated_by_step(self.model, state, step), state, step
                 )
-                there = self.states.renamed(step.target)
-                if there not in self.parents:
-                    self.parents[there] = here, step
-                    self.next_level.append(there)
+                successor = self.states.renamed(step.target)
+                if successor not in self.parents:
+                    self.parents[successor] = state, step
+                    self.next_level.append(successor)
                     self._record_violations(
-                        global_state.violated_by_state(self.model, there), there, None
+                        global_state.violated_by_state(self.model, successor), successor, None
                     )
-        if not leaves:
-            self.deadlocks.append(here)
+        if not has_successor:
+            self.deadlocks.append(state)
 
     def _record_violations(
-        self, violated: list[Property], where: GlobalState, last: Transition | None
+        self, violated: list[Property], state: GlobalState, last: Transition | None
     ) -> None:
-        self.found += [(self.model.properties.index(prop), where, last) for prop in violated]
+        self.violations += [(self.model.properties.index(prop), state, last) for prop in violated]
 
-    def trace_to(self, where: GlobalState, last: Transition | None = None) -> Trace:
+    def trace_to(self, state: GlobalState, last: Transition | None = None) -> Trace:
         """Return a shortest trace to a state, followed by ``last`` if given."""
         steps = [last] if last else []
-        while (origin := self.parents[where]) is not None:
-            where, step = origin
+        while (origin := self.parents[state]) is not None:
+            state, step = origin
             steps.append(step)
-        return self.states.concrete_trace(where, steps[::-1])
+        return self.states.concrete_trace(state, steps[::-1])
 
     def violation(self) -> Violation | None:
         """Return the violation of the first violated property, with a shortest trace."""
-        if not self.found:
+        if not self.violations:
             return None
-        rank, where, last = min(self.found, key=lambda found: found[0])
-        prop = self.model.properties[rank] if rank >= 0 else None
-        return Violation.of(prop, self.trace_to(where, last))
+        index, state, last = min(self.violations, key=lambda each: each[0])
+        prop = self.model.properties[index] if index >= 0 else None
+        return Violation.of(prop, self.trace_to(state, last))
 
     def result(self, *, deadlock: bool) -> Result:
         """Check the temporal properties if the search is complete, and return the result."""
@@ -127,29 +127,29 @@ class BreadthFirstSearch:
         stopped = None if violation else self.stopped or None
         if not (violation or stopped):
             liveness, violation = check_liveness(self.states, self.parents)
-        wanted = [prop for prop in self.model.properties if prop.kind is Kind.REACHABLE]
-        seen = {
+        goals = [prop for prop in self.model.properties if prop.kind is Kind.REACHABLE]
+        examples = {
             prop.name: any(global_state.satisfied(self.model, each, prop) for each in self.parents)
-            for prop in wanted
+            for prop in goals
         }
-        ends = self.deadlocks if not (violation or stopped) else []
+        deadlocks = self.deadlocks if not (violation or stopped) else []
         return Result(
             model=self.model.name,
             explorer="reference",
-            verdict=result.verdict_of(violation, stopped, seen, liveness),
+            verdict=result.verdict_of(violation, stopped, examples, liveness),
             states=len(self.parents),
             transitions=self.transitions,
             depth=self.depth,
             violation=violation,
             stopped=stopped,
-            examples=seen,
+            examples=examples,
             liveness=liveness,
             actions=dict(self.actions),
             pruned=dict(self.pruned),
-            deadlocks=len(ends),
-            deadlock=self.trace_to(ends[0]) if ends and deadlock else None,
+            deadlocks=len(deadlocks),
+            deadlock=self.trace_to(deadlocks[0]) if deadlocks and deadlock else None,
             copies=max(
                 (global_state.max_multiplicity(each.flight) for each in self.parents), default=0
             ),
-            seconds=time.monotonic() - self.began,
+            seconds=time.monotonic() - self.start_time,
         )

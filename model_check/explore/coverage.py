@@ -23,17 +23,25 @@ from paxiom.model_check.semantics.hidden_state import (
     requiring_purity,
 )
 from paxiom.model_check.semantics.purity import Invocation, differ
-from paxiom.model_check.semantics.user_code import is_users
+from paxiom.model_check.semantics.user_code import is_user_defined
 from paxiom.spec.property import Kind
 
 Limits = ParamSpec("Limits")
-IDLE = {
+NO_EFFECT = {
     "receive": "sent, never handled: {}; does receive() recognize it?",
     "fire": "timer {} never changes anything: fire() returns the same state, no effects",
     "request": "request {} never changes anything; does request() return a Step?",
 }
-HANDLERS = (*IDLE, "start", "timers", "tick", "recover", "byzantine_messages", "byzantine_receive")
-LATEST = 1000  # most recent states, examined for unbounded growth
+HANDLERS = (
+    *NO_EFFECT,
+    "start",
+    "timers",
+    "tick",
+    "recover",
+    "byzantine_messages",
+    "byzantine_receive",
+)
+RECENT_STATES = 1000  # most recent states, examined for unbounded growth
 
 
 def covered(
@@ -42,10 +50,10 @@ def covered(
     """Decorate an explorer to reject impure models and to add coverage warnings to its result."""
 
     @wraps(explore)
-    def explored(model: Model, /, *limits: Limits.args, **more: Limits.kwargs) -> Result:
+    def wrapper(model: Model, /, *limits: Limits.args, **keywords: Limits.kwargs) -> Result:
         coverage = _Coverage(model)
         with requiring_purity(model, coverage.record) as log:
-            result = explore(replace(model), *limits, **more)  # a copy has empty caches
+            result = explore(replace(model), *limits, **keywords)  # a copy has empty caches
             if result.stopped:  # an incomplete search claims nothing, so skip the purity check
                 log.calls.clear()
         if result and not coverage.observed:
@@ -59,7 +67,7 @@ def covered(
             warnings += (*coverage.unchecked(result), *coverage.unused(result))
         return replace(result, warnings=tuple(warnings))
 
-    return explored
+    return wrapper
 
 
 def too_many_byzantine(model: Model) -> Iterator[str]:
@@ -81,7 +89,7 @@ class _Coverage:
         self.rules: dict[Override, bool | None] = dict.fromkeys(
             rule for layer in layers(model.protocol) for rule in overrides(type(layer))
         )
-        self.latest = deque[Any](maxlen=LATEST)
+        self.latest = deque[Any](maxlen=RECENT_STATES)
         self.called = set[tuple[int, int]]()  # identities of functions
         defined = (name for name in HANDLERS if hasattr(model.protocol, name))
         self.handlers = {identity(getattr(model.protocol, name)): name for name in defined}
@@ -94,22 +102,22 @@ class _Coverage:
         self.observed |= call.function is self.model.observe and result is not None
         if (name := self.handlers.get(key)) and self.rules:
             self.calls.append((name, call))
-        if name not in IDLE:
+        if name not in NO_EFFECT:
             return
-        state, about = call.arguments[0], call.arguments[1:]
-        event = name, short(to_json(about[0])) if name == "request" else kind_name(about[-1])
+        state, inputs = call.arguments[0], call.arguments[1:]
+        event = name, short(to_json(inputs[0])) if name == "request" else kind_name(inputs[-1])
         if isinstance(result, Step):
             self.latest.append(result.state)
             if not self.events.get(event):
                 changes = result.effects or differ(result.state, state)
-                self.events[event] = bool(changes or self._is_watched(name, about))
+                self.events[event] = bool(changes or self._is_watched(name, inputs))
         else:
             self.events.setdefault(event, False)
 
-    def _is_watched(self, name: str, about: tuple[Any, ...]) -> bool:
+    def _is_watched(self, name: str, inputs: tuple[Any, ...]) -> bool:
         """Whether the monitor reacts to a message, even if the node ignores it."""
         return name == "receive" and any(
-            self.model.monitor.watches(Received(node, *about)) for node in self.model.nodes
+            self.model.monitor.watches(Received(node, *inputs)) for node in self.model.nodes
         )
 
     def _compare_rules(self) -> None:
@@ -121,34 +129,34 @@ class _Coverage:
             call._replace(function=getattr(protocol, name))()
 
     def _with_comparisons(self, part: Any) -> Any:
-        rules = {rule.name: self._compared(rule) for rule in overrides(type(part))}
-        return _with(part, rules) if rules else part
+        rules = {rule.name: self._with_comparison(rule) for rule in overrides(type(part))}
+        return _with_methods(part, rules) if rules else part
 
-    def _compared(self, rule: Override) -> Any:
+    def _with_comparison(self, rule: Override) -> Any:
         """Wrap a rule to record whether it ever differs from the rule that it overrides.
 
         Only paxiom's own rules are known to be safe to call, so an overridden user method never
         runs.
         """
-        mine, other = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
-        part = RAW.get(type(mine), "")
-        own, inherited = (getattr(each, part, each) for each in (mine, other))
+        override, original = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
+        attribute = RAW.get(type(override), "")
+        overriding, inherited = (getattr(each, attribute, each) for each in (override, original))
 
-        @wraps(own)
-        def comparing(*arguments: Any, **named: Any) -> Any:
-            returned = own(*arguments, **named)
-            if is_users(rule.original):
+        @wraps(overriding)
+        def compare(*arguments: Any, **keywords: Any) -> Any:
+            result = overriding(*arguments, **keywords)
+            if is_user_defined(rule.original):
                 self.rules[rule] = True
             elif not self.rules[rule]:
                 try:
-                    self.rules[rule] = bool(inherited(*arguments, **named) != returned)
+                    self.rules[rule] = bool(inherited(*arguments, **keywords) != result)
                 except KeyboardInterrupt:
                     raise
                 except BaseException:  # noqa: BLE001 - raised by a rule that is overridden
                     self.rules[rule] = True
-            return returned
+            return result
 
-        return type(mine)(comparing) if part else comparing
+        return type(override)(compare) if attribute else compare
 
     def unchecked(self, result: Result) -> Iterator[str]:
         """Yield a warning for each property that was never evaluated."""
@@ -158,17 +166,17 @@ class _Coverage:
 
     def unused(self, result: Result) -> Iterator[str]:
         """Yield a warning, with a remedy, for each part of the protocol that had no effect."""
-        for (handler, kind), mattered in sorted(self.events.items()):
-            if not mattered:
-                yield IDLE[handler].format(kind)
+        for (handler, kind), had_effect in sorted(self.events.items()):
+            if not had_effect:
+                yield NO_EFFECT[handler].format(kind)
         called = {handler for handler, _ in self.events}
         if "fire" not in called and self.kind.fire is not Protocol.fire:
-            yield "fire() is never called: timers() names no timer in any state"
+            yield "fire() is never called: timers() returns no timer in any state"
         if "receive" not in called and len(self.model.nodes) > 1:
             yield "receive() is never called: no node sends anything"
-        off = _switched_off(self.model)
+        unused_handlers = _unused_handlers(self.model)
         sent = {kind for handler, kind in self.events if handler == "receive"}
-        for kind in [] if off or self.model.expected_actions else declared(self.kind):
+        for kind in [] if unused_handlers or self.model.expected_actions else declared(self.kind):
             if kind not in sent:
                 yield f"never sent: {kind}, which {self.kind.__name__} declares as a message"
         bounds = f" ({', '.join(result.pruned)})" if result.pruned else ""
@@ -177,11 +185,11 @@ class _Coverage:
             name, other = f"{rule.owner.__name__}.{rule.name}", rule.original.__name__
             if differed is False:
                 yield f"{name} always returned the same as {other}'s: raise the bounds{bounds}"
-            elif differed is None and rule.name not in off:
+            elif differed is None and rule.name not in unused_handlers:
                 yield f"{name} was never called: raise the bounds{bounds}"
 
 
-def _switched_off(model: Model) -> list[str]:
+def _unused_handlers(model: Model) -> list[str]:
     """Return the handlers of a protocol that the model never calls."""
     handlers = {
         "request": model.requests,
@@ -196,13 +204,13 @@ def _switched_off(model: Model) -> list[str]:
     ]
 
 
-def _with(protocol: Any, methods: dict[str, Any]) -> Any:
-    """Copy a protocol, or a part of one, into a class with other methods and the same name."""
+def _with_methods(protocol: Any, methods: dict[str, Any]) -> Any:
+    """Copy a protocol, or a layer of one, into a subclass of the same name with ``methods``."""
     kind: Any = type(protocol)
     clone = copy(protocol)
-    named = {name: getattr(kind, name) for name in ("__module__", "__qualname__", "__doc__")}
-    made = type(kind)(kind.__name__, (kind,), {"__slots__": (), **named, **methods})
-    object.__setattr__(clone, "__class__", made)
+    metadata = {name: getattr(kind, name) for name in ("__module__", "__qualname__", "__doc__")}
+    subclass = type(kind)(kind.__name__, (kind,), {"__slots__": (), **metadata, **methods})
+    object.__setattr__(clone, "__class__", subclass)
     return clone
 
 

@@ -34,7 +34,7 @@ def search_after_gst(
     """
     assert model.after_gst
     search = BreadthFirstSearch(model.after_gst, reached)
-    search.began -= before.seconds
+    search.start_time -= before.seconds
     search.visit_all(max_states, max_seconds, max_memory)
     if not (search.parents or search.stopped):
         raise ModelError(

@@ -27,15 +27,15 @@ def explore(
     """
     search = BreadthFirstSearch(model, [start or initial_state(model)])
     search.visit_all(max_states, max_seconds, max_memory)
-    found = search.result(deadlock=deadlock)
-    if not model.after_gst or found.violation or found.stopped:
-        return found
+    result = search.result(deadlock=deadlock)
+    if not model.after_gst or result.violation or result.stopped:
+        return result
     reached: dict[GlobalState, GlobalState] = {}
     for each in search.parents:
         if not (model.drains_before_gst and each.flight):
             reached.setdefault(state_at_gst(model, each), each)
     return search_after_gst(
-        found,
+        result,
         model,
         reached,
         lambda each: search.trace_to(reached[each]),

@@ -25,16 +25,16 @@ def key(label: Label) -> Key:
     return type(label), str(label)
 
 
-def remembered(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
+def cached_by_identity(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Cache a function's results by the identity of its argument."""
     known = dict[int, tuple[Any, Any]]()  # keyed by id(); the entry keeps the object alive
 
     def call(value: Any) -> Any:
-        if (found := known.get(id(value))) is None:
+        if (entry := known.get(id(value))) is None:
             if len(known) == MAX_CACHED:
                 known.clear()
-            found = known[id(value)] = value, function(value)
-        return found[1]
+            entry = known[id(value)] = value, function(value)
+        return entry[1]
 
     return call
 
@@ -60,12 +60,12 @@ class Renaming:
     def __str__(self) -> str:
         """Describe the permutation: "renaming n1 to n2 and n2 to n1"."""
         moves = [f"{old} to {new}" for (_, old), new in self._moved.items()]
-        *most, last = moves or ["nothing"]
-        return f"renaming {', '.join(most)} and {last}" if most else f"renaming {last}"
+        *rest, last = moves or ["nothing"]
+        return f"renaming {', '.join(rest)} and {last}" if rest else f"renaming {last}"
 
-    def error(self, what: str) -> ModelError:
-        """Return a ModelError that rejects the model because of ``what``."""
-        return ModelError(f"model {self._model_name!r}: {what}")
+    def error(self, message: str) -> ModelError:
+        """Return a ModelError that rejects the model because of ``message``."""
+        return ModelError(f"model {self._model_name!r}: {message}")
 
     def _renamed(self, value: Any) -> Any:
         kind = type(value)
@@ -85,32 +85,32 @@ class Renaming:
             case Shape.TEXT:
                 return self._checked_text
             case Shape.SET:
-                return remembered(self._set_renamed)
+                return cached_by_identity(self._set_renamed)
             case Shape.TUPLE:
-                return remembered(self._tuple_renamed)
+                return cached_by_identity(self._tuple_renamed)
             case Shape.MAPPING:
-                return remembered(self._mapping_renamed)
+                return cached_by_identity(self._mapping_renamed)
             case Shape.RECORD:
                 names = [field.name for field in fields(kind)]
-                return remembered(partial(self._record_renamed, names))
+                return cached_by_identity(partial(self._record_renamed, names))
             case Shape.UNKNOWN:
                 return self._reject
 
     def _reject(self, value: object) -> NoReturn:
-        what = (
+        message = (
             f"symmetry cannot look inside {type(value).__qualname__} values; use frozen "
             f"dataclasses, tuples, frozensets, frozendicts and enums. {REMEDY}\n  {value!r}"
         )
-        raise self.error(what)
+        raise self.error(message)
 
     def _checked_text(self, value: str) -> str:
         """Reject a string that equals a label: it would make distinct states compare equal."""
         if value in self._texts:
-            what = (
+            message = (
                 f"the text {value!r} equals the interchangeable label {value}: keep "
                 f"labels as they are, not as text, and name other things differently. {REMEDY}"
             )
-            raise self.error(what)
+            raise self.error(message)
         return value
 
     def _set_renamed(self, value: frozenset[Any]) -> frozenset[Any]:
@@ -134,13 +134,15 @@ class Renaming:
             return value
         kind = type(value)
         if is_ordered(kind):
-            what = f"{order_matters(kind)}: {self} changes {value!r}. {REMEDY}"
-            raise self.error(what)
+            message = f"{order_matters(kind)}: {self} changes {value!r}. {REMEDY}"
+            raise self.error(message)
         try:
             return rebuilt(kind, dict(zip(names, after, strict=True)))
         except Exception as error:
-            what = f"{self}: {value!r} cannot be renamed: {type(error).__name__}: {error}. {REMEDY}"
-            raise self.error(what) from error
+            message = (
+                f"{self}: {value!r} cannot be renamed: {type(error).__name__}: {error}. {REMEDY}"
+            )
+            raise self.error(message) from error
 
 
 # --- classes of values ---------------------------------------------------------------------------
@@ -191,17 +193,17 @@ def order_matters(kind: type) -> str:
 
 def declared_types(annotations: Iterable[Any]) -> list[Any]:
     """List all types in ``annotations`` and in the fields of their dataclasses, if they resolve."""
-    found: list[Any] = []
-    waiting = [*annotations]
-    while waiting:
-        each = waiting.pop(0)
-        if each in found or each is None:
+    types: list[Any] = []
+    queue = [*annotations]
+    while queue:
+        each = queue.pop(0)
+        if each in types or each is None:
             continue
-        found.append(each)
-        waiting += (get_origin(each), *get_args(each))
+        types.append(each)
+        queue += (get_origin(each), *get_args(each))
         if is_dataclass(each):
-            waiting += _field_types(each)
-    return found
+            queue += _field_types(each)
+    return types
 
 
 def _field_types(kind: Any) -> tuple[Any, ...]:

@@ -99,38 +99,42 @@ def rerun(
     after_gst = model.after_gst and unbounded(model.after_gst, len(schedule))
     steps: list[Transition] = []
     taken: list[int] = []
-    first_skipped = began = None
+    first_skipped = gst_index = None
     violation = violation_at_end(model, initial, Trace(initial, ()), name)
     for number, wanted in enumerate([*schedule, None], start=1):  # GST may follow the last step
         if violation or state is None:
             break
         if model.after_gst and gst == number - 1:
-            synchronous, began = state_at_gst(model, state), len(steps)
+            synchronous, gst_index = state_at_gst(model, state), len(steps)
             if at_gst := violation_at_end(
                 model.after_gst, synchronous, Trace(synchronous, ()), name
             ):
-                violation = replace(at_gst, trace=Trace(initial, tuple(steps), gst=began))
+                violation = replace(at_gst, trace=Trace(initial, tuple(steps), gst=gst_index))
             state = reconnected(model, state)
             model = model.reconnected
         if violation or wanted is None:
             break
         step = _same_step(model, state, wanted, exactly=exactly)
         if step and synchronous and after_gst:
-            also = same_step(after_gst, synchronous, step)
-            step, synchronous = (step, also.target) if also else (None, synchronous)
+            synchronous_step = same_step(after_gst, synchronous, step)
+            step, synchronous = (
+                (step, synchronous_step.target) if synchronous_step else (None, synchronous)
+            )
         if step is None:
             first_skipped = first_skipped or number
             if exactly and not _ignores(model, state, wanted):
-                trace = Trace(initial, tuple(steps), gst=began)
+                trace = Trace(initial, tuple(steps), gst=gst_index)
                 return Rerun(trace, tuple(taken), None, first_skipped, number)
             continue
         steps.append(step)
         taken.append(number)
         checked = model.after_gst if synchronous and model.after_gst else model
-        trace = Trace(initial, tuple(steps), gst=began)
+        trace = Trace(initial, tuple(steps), gst=gst_index)
         violation = violation_at_end(checked, state, trace, name)
         state = step.target
-    return Rerun(Trace(initial, tuple(steps), gst=began), tuple(taken), violation, first_skipped)
+    return Rerun(
+        Trace(initial, tuple(steps), gst=gst_index), tuple(taken), violation, first_skipped
+    )
 
 
 def violation_at_end(
@@ -162,9 +166,9 @@ def shortened(model: Model, violation: Violation) -> Violation:
     while True:
         start, before, steps = 0, best, steps_of(best.trace)
         while start < len(best.trace):
-            fewer = rerun(model, [*steps[:start], *steps[start + chunk :]], best.name).violation
-            if fewer and fewer.name == best.name and len(fewer.trace) < len(best.trace):
-                best, steps = fewer, steps_of(fewer.trace)
+            candidate = rerun(model, [*steps[:start], *steps[start + chunk :]], best.name).violation
+            if candidate and candidate.name == best.name and len(candidate.trace) < len(best.trace):
+                best, steps = candidate, steps_of(candidate.trace)
             else:
                 start += chunk
         if chunk > 1:
@@ -188,7 +192,7 @@ def _same_step(
     """
     if wanted.node not in model.nodes:
         return None
-    found = []
+    candidates = []
     for step in steps_at(model, state, model.nodes.index(NodeId(wanted.node))):
         event, outcome = _json(step.event), step.outcome
         interrupted = outcome.fault is not None and not isinstance(step.event, Fail)
@@ -196,18 +200,18 @@ def _same_step(
         interruption = outcome.fault.phrase if outcome.fault else None, effects
         if step.pruned_by or interruption != (wanted.fault, len(wanted.effects)):
             continue
-        if _kind(event) == _kind(wanted.event):
+        if _match_key(event) == _match_key(wanted.event):
             other_effects = to_json(outcome.done) != list(wanted.effects)
-            found.append((event != wanted.event, other_effects, step))
-    if not found:
+            candidates.append((event != wanted.event, other_effects, step))
+    if not candidates:
         return None
-    other_event, other_effects, step = min(found, key=lambda each: each[:2])
+    other_event, other_effects, step = min(candidates, key=lambda each: each[:2])
     interrupted = wanted.fault is not None and not isinstance(step.event, Fail)
     is_exact = not other_event and not (other_effects and interrupted)
     return step if is_exact or not exactly else None
 
 
-def _kind(event: Json) -> object:
+def _match_key(event: Json) -> object:
     """Return the key by which events match; for messages, their kind, sender and receiver."""
     if "envelope" not in event:
         return event
@@ -219,8 +223,8 @@ def _ignores(model: Model, state: GlobalState, wanted: ScheduledStep) -> bool:
     """Whether the message of a step is in flight, but the node ignores it now."""
     if wanted.node not in model.nodes or wanted.fault is not None:
         return False
-    place = model.nodes.index(NodeId(wanted.node))
-    node, local = model.nodes[place], state.locals[place]
+    position = model.nodes.index(NodeId(wanted.node))
+    node, local = model.nodes[position], state.locals[position]
     return any(
         _json(event) == wanted.event and not list(outcomes(model, node, local, event))
         for event in network_events(model, state.flight, node)

@@ -29,9 +29,9 @@ from paxiom.model_check.semantics.purity import describe_error
 from paxiom.model_check.semantics.rounds import with_rounds
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 
-FAR = 1_009  # periods by which each gap grows
-NEARBY = 64  # periods
-NEARBY_CALLS = 4  # of each kind
+FAR = 1_009  # the large shift, in periods, by which each gap grows
+NEARBY = 64  # the largest of the small shifts, in periods
+NEARBY_CALLS = 4  # the calls of each kind that are repeated with the small shifts
 ARITHMETIC = {
     "floordiv": "//",
     "mod": "%",
@@ -121,7 +121,7 @@ class Probes:
         self.model, self.period = model, rounds.period
         self._opaque = _opaque_type(rounds.period, max(rounds.max_gap, rounds.period))
         self._done, self._calls = set[Hashable](), Counter[str]()
-        self._raised = lru_cache(2**14, typed=True)(self._raise)
+        self._cached_shift = lru_cache(2**14, typed=True)(self._shift)
 
     def check(self, state: GlobalState, steps: Sequence[Transition], lowest: int | None) -> None:
         """Test the handlers, bounds and properties that apply in ``state``.
@@ -154,9 +154,9 @@ class Probes:
                 else [()]
             )
             for nodes in (state.locals + each for each in after):
-                seen = tuple(observation(model, local) for local in nodes)
+                observations = tuple(observation(model, local) for local in nodes)
                 values = partial(self._values, prop, state.history)
-                probe(f"property {prop.name!r}", (seen, state.history), values, *nodes)
+                probe(f"property {prop.name!r}", (observations, state.history), values, *nodes)
 
     def _probe(
         self,
@@ -177,10 +177,10 @@ class Probes:
             return
         nearby = range(1, NEARBY + 1) if self._calls[what] <= NEARBY_CALLS else ()
         for shift in (FAR, *nearby):
-            higher, calls = tuple(self._raised(each, shift, lowest) for each in arguments), []
+            higher, calls = tuple(self._cached_shift(each, shift, lowest) for each in arguments), []
             try:
                 got = function(*higher)
-                expected = self._raise(result, shift, lowest)
+                expected = self._shift(result, shift, lowest)
                 if expected == got or expected == with_rounds(got, lambda same: same):  # tallies
                     continue
                 reason = "it behaves differently in higher rounds"
@@ -197,7 +197,7 @@ class Probes:
                 + "".join(f"\n  {line}" for line in calls)
             )
 
-    def _raise(self, value: Hashable, shift: int, lowest: int | None) -> Any:
+    def _shift(self, value: Hashable, shift: int, lowest: int | None) -> Any:
         """Shift rounds by ``shift`` periods; for ``FAR``, also widen gaps up to ``lowest``."""
 
         def image(old: int) -> int:
@@ -222,15 +222,22 @@ class Probes:
         if prop.subject is Subject.HISTORY:  # histories contain no rounds
             return None
         count = len(self.model.nodes)
-        seen = [self.model.observe(n.state) if n.status is Status.UP else DOWN for n in nodes]
+        observations = [
+            self.model.observe(n.state) if n.status is Status.UP else DOWN for n in nodes
+        ]
         if prop.kind is Kind.STEP:
-            before, after = tuple(map(visible, seen[:count])), tuple(map(visible, seen[count:]))
+            before, after = (
+                tuple(map(visible, observations[:count])),
+                tuple(map(visible, observations[count:])),
+            )
             per_node = prop.subject is Subject.NODE
             return tuple(map(prop, before, after)) if per_node else prop(before, after)
         return tuple(
             (prop(*arguments), prop.after and prop.after(*arguments))
             for group in prop.subject.groups(count)
-            for arguments in prop.subject.arguments(tuple(seen[at] for at in group), history)
+            for arguments in prop.subject.arguments(
+                tuple(observations[at] for at in group), history
+            )
         )
 
 

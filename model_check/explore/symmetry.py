@@ -60,14 +60,14 @@ def walk(
     Yields (generator, member, its result, the result of its image), for each member and generator.
     """
     results[start] = evaluate(start)
-    for here, result in (waiting := [(start, results[start])]):
+    for member, result in (queue := [(start, results[start])]):
         for generator in range(generators):
-            there = image(generator, here)
-            found = results.get(there)
-            if found is None:
-                found = results[there] = evaluate(there)
-                waiting.append((there, found))
-            yield generator, here, result, found
+            neighbour = image(generator, member)
+            neighbour_result = results.get(neighbour)
+            if neighbour_result is None:
+                neighbour_result = results[neighbour] = evaluate(neighbour)
+                queue.append((neighbour, neighbour_result))
+            yield generator, member, result, neighbour_result
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,9 +110,9 @@ class Symmetry:
         self, what: str, rename: Renaming, expected: Iterable[Hashable], got: Iterable[Hashable]
     ) -> None:
         """Raise ModelError unless ``expected`` and ``got`` are equal as multisets."""
-        wanted, found = Counter(expected), Counter(got)
-        if wanted != found:
-            missing, surplus = wanted - found, found - wanted
+        expected_counts, actual_counts = Counter(expected), Counter(got)
+        if expected_counts != actual_counts:
+            missing, surplus = expected_counts - actual_counts, actual_counts - expected_counts
             self.reject(what, rename, expected=[*missing.elements()], got=[*surplus.elements()])
 
     def check_initial_state(self) -> None:
@@ -123,9 +123,9 @@ class Symmetry:
         model, state = self.model, initial_state(self.model)
         commands = model.requests.commands if model.requests else ()
         for rename in self.generators:
-            there = rename_state(model, rename, state)
+            renamed = rename_state(model, rename, state)
             for part in ("locals", "flight", "history", "budgets"):
-                expected, got = getattr(state, part), getattr(there, part)
+                expected, got = getattr(state, part), getattr(renamed, part)
                 if expected != got:
                     self.reject(
                         f"the {part} of the initial state", rename, expected=expected, got=got
@@ -148,8 +148,8 @@ class Symmetry:
         The order of messages to different nodes is ignored, but the order of the events that the
         monitor watches is not.
         """
-        model, found = self.model, [*outcomes(self.model, node, local, event)]
-        for outcome in found:
+        model, originals = self.model, [*outcomes(self.model, node, local, event)]
+        for outcome in originals:
             expected, got = (
                 violated_bound(model, outcome.local),
                 violated_bound(model, rename(outcome.local)),
@@ -160,7 +160,7 @@ class Symmetry:
         self.require(
             f"{_handler(model, event)} at {node} in {local!r}",
             rename,
-            (_effect(model, rename(each)) for each in found),
+            (_effect(model, rename(each)) for each in originals),
             (
                 _effect(model, each)
                 for each in outcomes(model, rename(node), rename(local), rename(event))
@@ -264,6 +264,6 @@ def _declared_orders(model: Model) -> Iterable[str]:
     ]
     for kind in declared_types(declared):
         parts = declared_types([kind]) if is_dataclass(kind) else []
-        named = any(isinstance(part, type) and issubclass(part, NodeId) for part in parts)
-        if named and isinstance(kind, type) and is_ordered(kind):
+        has_node_id = any(isinstance(part, type) and issubclass(part, NodeId) for part in parts)
+        if has_node_id and isinstance(kind, type) and is_ordered(kind):
             yield f"{order_matters(kind)}: it has a field of type NodeId. {REMEDY}"

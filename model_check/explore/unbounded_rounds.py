@@ -41,10 +41,10 @@ class States:
         self.model, self.rounds = model, model.rounds
         self.starts: dict[GlobalState, GlobalState] = {}  # representative -> original
         self._probes = model.rounds and Probes(model, model.rounds)
-        self._low: dict[GlobalState, GlobalState] = {}
+        self._normalized: dict[GlobalState, GlobalState] = {}
         self._compared = set[GlobalState]()  # already compared with their representatives
         self._steps: dict[GlobalState, tuple[Transition, ...]] = {}
-        self._found: dict[Any, frozenset[int]] = {}
+        self._rounds_cache: dict[Any, frozenset[int]] = {}
         self._renamed: dict[tuple[Any, Images], Any] = {}
 
     def begin(self, start: GlobalState) -> GlobalState:
@@ -91,7 +91,7 @@ class States:
             for each in step.outcome.monitor_events:
                 if self._rounds_in(each):
                     raise self._error(f"the monitor records {each!r}, which has", state)
-            if step.target and self._is_beyond(step.target):
+            if step.target and self._exceeds_max_gap(step.target):
                 step = replace(step, target=None, pruned_by=self.rounds.bound)  # noqa: PLW2901
             yield step
 
@@ -100,28 +100,28 @@ class States:
         start = self.starts[start]
         if self.rounds is None:
             return Trace(start, tuple(steps))
-        here, taken = start, []
+        state, taken = start, []
         for step in steps:
             position = self.model.nodes.index(step.node)
             wanted = step.target and self.renamed(step.target)
             taken.append(
                 next(
                     each
-                    for each in steps_at(self.model, here, position)
+                    for each in steps_at(self.model, state, position)
                     if each.outcome.action == step.outcome.action
                     and (each.target and self.renamed(each.target)) == wanted
                 )
             )
-            here = taken[-1].target or here
+            state = taken[-1].target or state
         return Trace(start, tuple(taken))
 
     # Rounds.
 
     def _rounds_in(self, value: Any) -> frozenset[int]:
         """Return the rounds inside a part of a state."""
-        if value not in self._found:
-            self._found[value] = rounds_in(value)
-        return self._found[value]
+        if value not in self._rounds_cache:
+            self._rounds_cache[value] = rounds_in(value)
+        return self._rounds_cache[value]
 
     def _rounds(self, state: GlobalState) -> frozenset[int]:
         return frozenset[int]().union(
@@ -131,12 +131,12 @@ class States:
     def _lowest(self, state: GlobalState) -> int | None:
         """Return the lowest current round of any running node."""
         assert self.rounds
-        last = (
+        current = (
             self.rounds.current(local.state) for local in state.locals if local.state is not None
         )
-        return min((each for each in last if each is not None), default=None)
+        return min((each for each in current if each is not None), default=None)
 
-    def _is_beyond(self, state: GlobalState) -> bool:
+    def _exceeds_max_gap(self, state: GlobalState) -> bool:
         assert self.rounds
         lowest = self._lowest(state)
         return lowest is not None and max(self._rounds(state), default=0) - lowest > (
@@ -149,11 +149,11 @@ class States:
         """Return the representative of ``state``, without checking that they are equivalent."""
         if self.rounds is None:
             return state
-        if state not in self._low:
-            self._low[state] = self._with_low_rounds(state)
-        return self._low[state]
+        if state not in self._normalized:
+            self._normalized[state] = self._normalize(state)
+        return self._normalized[state]
 
-    def _with_low_rounds(self, state: GlobalState) -> GlobalState:
+    def _normalize(self, state: GlobalState) -> GlobalState:
         """Close the gaps below the lowest current round, and shift all higher rounds down."""
         assert self.rounds
         lowest, images = self._lowest(state), []
@@ -189,7 +189,7 @@ class States:
                 continue
             if satisfied(self.model, state, prop) != satisfied(self.model, renamed, prop):
                 raise self._error(f"property {prop.name!r} distinguishes", state)
-        here, there = (
+        original_steps, renamed_steps = (
             Counter(
                 (
                     step.node,
@@ -201,7 +201,7 @@ class States:
             )
             for each in (state, renamed)
         )
-        if different := (here - there) + (there - here):
+        if different := (original_steps - renamed_steps) + (renamed_steps - original_steps):
             node, action, *_ = next(iter(different))
             for step in self.successors(state):
                 if (step.node, step.outcome.action) == (node, action):
@@ -216,8 +216,8 @@ class States:
         if before is not None and after is not None and after < before:
             raise ModelError(
                 f"model {self.model.name!r}: with {step.outcome.action!r} at {step.node}, the "
-                f"lowest Rounds.current of the running nodes fell from {before} to {after}, so "
-                "rounds cannot be renamed: never lower a round and persist it across restarts, or "
+                f"lowest current round of any running node fell from {before} to {after}, so "
+                "rounds cannot be renamed: keep rounds monotonic, even across restarts, or "
                 f"remove rounds= and bound them instead\n  {step.outcome.local.state!r}"
             )
 

@@ -69,12 +69,12 @@ def to_json(value: object) -> Json:
         case tuple() | list():
             return [to_json(each) for each in value]
         case _ if is_dataclass(value) and not isinstance(value, type):
-            return {**_head(value), **_fields(value, [each.name for each in fields(value)])}
+            return {**_class_header(value), **_fields(value, [each.name for each in fields(value)])}
         case _:
             return {"$repr": _repr(value)}
 
 
-def _head(value: object) -> dict[str, Json]:
+def _class_header(value: object) -> dict[str, Json]:
     kind = type(value)
     text = None if kind.__str__ is object.__str__ else text_or_none(str, value)
     return {"$": kind.__name__} if text is None else {"$": kind.__name__, "$text": text}
@@ -158,12 +158,12 @@ def _finite(text: str) -> float:
 
 def _unique(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
     """Reject duplicate keys, which a bad merge can leave: the last one would silently win."""
-    found = dict(pairs)
-    if len(found) < len(pairs):
+    members = dict(pairs)
+    if len(members) < len(pairs):
         names = [name for name, _ in pairs]
-        twice = next(name for name in names if names.count(name) > 1)
-        raise ValueError(f"duplicate key {twice!r}")
-    return found
+        duplicate = next(name for name in names if names.count(name) > 1)
+        raise ValueError(f"duplicate key {duplicate!r}")
+    return members
 
 
 def _members(value: Json) -> Iterable[Json]:
@@ -195,9 +195,9 @@ def short(value: Json) -> str:
         case str():
             return value if BARE.fullmatch(value) and value.isprintable() else repr(value)
         case list():
-            return "(" + _listed(value) + (",)" if len(value) == 1 else ")")
+            return "(" + _comma_separated(value) + (",)" if len(value) == 1 else ")")
         case {"$set": list(members)}:
-            return "{" + _listed(members) + "}"
+            return "{" + _comma_separated(members) + "}"
         case {"$map": list(pairs)}:
             return "{" + ", ".join(_pair(pair) for pair in pairs) + "}"
         case {"$enum": _, "name": str(text)} | {"$": _, "$text": str(text)}:
@@ -217,7 +217,7 @@ def short(value: Json) -> str:
             return str(value)
 
 
-def _listed(values: list[Json]) -> str:
+def _comma_separated(values: list[Json]) -> str:
     return ", ".join(map(short, values))
 
 
@@ -232,9 +232,9 @@ def _pair(pair: Json) -> str:
 def _arguments(parts: dict[str, Json]) -> str:
     """Format fields by position if that is clear, else by name, omitting empty ones."""
     if len(parts) <= POSITIONAL and not any(isinstance(each, bool) for each in parts.values()):
-        return _listed(list(parts.values()))
-    shown = {name: each for name, each in parts.items() if not _is_empty(each)}
-    return ", ".join(f"{plain(name)}={short(each)}" for name, each in shown.items())
+        return _comma_separated(list(parts.values()))
+    nonempty = {name: each for name, each in parts.items() if not _is_empty(each)}
+    return ", ".join(f"{plain(name)}={short(each)}" for name, each in nonempty.items())
 
 
 def _is_empty(value: Json) -> bool:
@@ -249,7 +249,7 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
     if sort_key(before) == sort_key(after):
         return []
     match before, after:
-        case {"$": _}, {"$": _} if _alike(before, after) and not (
+        case {"$": _}, {"$": _} if _same_class(before, after) and not (
             path and _is_atomic(before, after)
         ):
             return [
@@ -268,14 +268,14 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
         case list(), list() if len(before) == len(after):
             return [
                 change
-                for place, (old, new) in enumerate(zip(before, after, strict=True))
-                for change in changes(old, new, f"{path}[{place}]")
+                for index, (old, new) in enumerate(zip(before, after, strict=True))
+                for change in changes(old, new, f"{path}[{index}]")
             ]
         case _:
             return [{"path": path, "before": before, "after": after}]
 
 
-def _alike(before: dict[str, Json], after: dict[str, Json]) -> bool:
+def _same_class(before: dict[str, Json], after: dict[str, Json]) -> bool:
     return bool(before["$"] == after["$"]) and _names(before) == _names(after)
 
 
@@ -285,8 +285,8 @@ def _is_atomic(before: dict[str, Json], after: dict[str, Json]) -> bool:
     if len(names) > POSITIONAL or len(short(after)) > MAX_INLINE:
         return False
     atoms = all(isinstance(after[name], str | int | float) for name in names)
-    entirely = all(sort_key(before[name]) != sort_key(after[name]) for name in names)
-    return "$text" in after or atoms or entirely
+    all_changed = all(sort_key(before[name]) != sort_key(after[name]) for name in names)
+    return "$text" in after or atoms or all_changed
 
 
 def _names(value: dict[str, Json]) -> list[str]:
@@ -294,14 +294,14 @@ def _names(value: dict[str, Json]) -> list[str]:
 
 
 def _map_changes(old: list[Json], new: list[Json], path: str) -> list[Change]:
-    found: list[Change] = []
+    result: list[Change] = []
     before, after = ({short(key): each for key, each in pairs} for pairs in (old, new))
     for key in [*before, *(key for key in after if key not in before)]:
         where = f"{path}[{key}]"
         if key not in after:
-            found.append({"path": where, "before": before[key]})
+            result.append({"path": where, "before": before[key]})
         elif key not in before:
-            found.append({"path": where, "after": after[key]})
+            result.append({"path": where, "after": after[key]})
         else:
-            found += changes(before[key], after[key], where)
-    return found
+            result += changes(before[key], after[key], where)
+    return result

@@ -48,16 +48,16 @@ class ModelError(UserError):
     """
 
 
-def require_counts(owner: str, least: int, most: int = MAX_COUNT, **counts: object) -> None:
+def require_counts(owner: str, minimum: int, maximum: int = MAX_COUNT, **counts: object) -> None:
     """Raise ModelError if a count is out of range. None is always accepted."""
     for name, count in counts.items():
-        if count is not None and not (isinstance(count, int) and least <= count <= most):
-            raise ModelError(f"{owner}: {name} must be {least} to {most:,}, not {count!r}")
+        if count is not None and not (isinstance(count, int) and minimum <= count <= maximum):
+            raise ModelError(f"{owner}: {name} must be {minimum} to {maximum:,}, not {count!r}")
 
 
-def not_a_tuple(given: object) -> str:
+def not_a_tuple(value: object) -> str:
     """Return the error message for a single value given in place of a tuple."""
-    return f"takes a tuple, not a {type(given).__name__}: write (x,) for one item"
+    return f"takes a tuple, not a {type(value).__name__}: write (x,) for one item"
 
 
 class Delivery(Enum):
@@ -135,10 +135,8 @@ class Network:
     @property
     def can_defer_delivery(self) -> bool:
         """Whether leaving a message undelivered can never make ``capacity`` prune a step."""
-        stays = (
-            self.delivery is Delivery.DUPLICATING and not self.lossy
-        )  # delivery frees no capacity
-        return self.capacity is None or self.overwrites or stays
+        never_frees_capacity = self.delivery is Delivery.DUPLICATING and not self.lossy
+        return self.capacity is None or self.overwrites or never_frees_capacity
 
     @property
     def bound(self) -> str:
@@ -253,9 +251,9 @@ class Requests:
     def __post_init__(self) -> None:
         """Validate the workload."""
         require_counts("Requests", 1, per_node=self.per_node)
-        for name, given in (("nodes", self.nodes), ("commands", self.commands)):
-            if type(given) not in (tuple, list):  # a named tuple is one command
-                raise ModelError(f"Requests: {name}= {not_a_tuple(given)}")
+        for name, value in (("nodes", self.nodes), ("commands", self.commands)):
+            if type(value) not in (tuple, list):  # a named tuple is one command
+                raise ModelError(f"Requests: {name}= {not_a_tuple(value)}")
         if not self.commands or not self.nodes:
             raise ModelError(
                 f"{self}: give at least one node and one command, or no requests at all"
@@ -489,8 +487,8 @@ class Model:
         skew: Gives each node a clock, which may run at most this many ticks ahead of the slowest.
             Ticks call :meth:`Protocol.tick`, and have no effect on a node that is down.
         fair_restarts: Assume that every crashed node that can restart eventually does.
-        assumptions: Further assumptions, in words, for results to print.
-        expected_actions: Actions such as ``"receive Vote"``. Results warn of those never taken.
+        assumptions: Descriptions of further assumptions, which results print.
+        expected_actions: Actions such as ``"receive Vote"``. Results warn if one is never taken.
         after_gst: The model that applies from GST on. Set by :func:`after_gst`.
         synchrony: The timing assumptions of that model. Set by :func:`after_gst`.
 
@@ -718,8 +716,8 @@ def after_gst(
         ignored = Ignored.DISCARDED
     if not model.has_monitor:
         model = replace(model, monitor=changes.get("monitor", model.monitor))
-    given: tuple[object, ...] = properties  # Model rejects what is not a property
-    reads_history = any(p.subject.reads_history for p in given if isinstance(p, Property))
+    unchecked: tuple[object, ...] = properties  # Model rejects what is not a property
+    reads_history = any(p.subject.reads_history for p in unchecked if isinstance(p, Property))
     in_order = model.network.delivery is Delivery.FIFO
     defaults: dict[str, Any] = {
         "properties": properties,
@@ -744,15 +742,15 @@ def after_gst(
 
 def extended(model: Model, protocol: Callable[..., Protocol[Any, Any]], **parts: object) -> Model:
     """Return ``model`` with a subclass of its protocol, whose extra fields are ``parts``."""
-    plain: Any = model.protocol
-    same = {part.name: getattr(plain, part.name) for part in fields(plain)}
-    return replace(model, protocol=protocol(**same, **parts))
+    base: Any = model.protocol
+    inherited = {part.name: getattr(base, part.name) for part in fields(base)}
+    return replace(model, protocol=protocol(**inherited, **parts))
 
 
 TUPLE_FIELDS = {  # field -> (the type of its items, the remedy for another type)
     "properties": (Property, "declare one with @always, @step or @reachable"),
     "bounds": (Bound, "write Bound(name, predicate)"),
-    "expected_actions": (str, "name an action, such as 'receive Vote'"),
+    "expected_actions": (str, "specify an action, such as 'receive Vote'"),
     "assumptions": (str, "write a string"),
 }
 
@@ -760,23 +758,23 @@ TUPLE_FIELDS = {  # field -> (the type of its items, the remedy for another type
 def _type_errors(model: Model) -> list[str]:
     """List the arguments of the wrong type, for users without a type checker."""
     protocol: object = model.protocol
-    found = []
+    errors = []
     if isinstance(protocol, type):
         name = protocol.__name__
-        found.append(f"protocol= takes an object, not the class {name}: write {name}()")
+        errors.append(f"protocol= takes an object, not the class {name}: write {name}()")
     elif not isinstance(protocol, Protocol):
-        found.append(f"protocol= takes a Protocol, not {protocol!r}")
+        errors.append(f"protocol= takes a Protocol, not {protocol!r}")
     elif not hasattr(protocol, "nodes"):
-        found.append(f"{type(protocol).__name__} has no nodes: give it a field of that name")
+        errors.append(f"{type(protocol).__name__} has no nodes: give it a field of that name")
     elif not isinstance(protocol.nodes, tuple | list):
-        found.append(f"{type(protocol).__name__}.nodes {not_a_tuple(protocol.nodes)}")
+        errors.append(f"{type(protocol).__name__}.nodes {not_a_tuple(protocol.nodes)}")
     for name, (kind, remedy) in TUPLE_FIELDS.items():
-        given = getattr(model, name)
-        if not isinstance(given, tuple | list):
-            found.append(f"{name}= {not_a_tuple(given)}")
-        elif invalid := [each for each in given if not isinstance(each, kind)]:
-            it = getattr(invalid[0], "__name__", repr(invalid[0]))
-            found.append(f"{it} is not a {kind.__name__.lower()}: {remedy}")
+        value = getattr(model, name)
+        if not isinstance(value, tuple | list):
+            errors.append(f"{name}= {not_a_tuple(value)}")
+        elif invalid := [each for each in value if not isinstance(each, kind)]:
+            label = getattr(invalid[0], "__name__", repr(invalid[0]))
+            errors.append(f"{label} is not a {kind.__name__.lower()}: {remedy}")
     singles = (
         ("network", Network),
         ("faults", Faults),
@@ -784,62 +782,62 @@ def _type_errors(model: Model) -> list[str]:
         ("rounds", UnboundedRounds | None),
     )
     for name, single in singles:
-        if not isinstance(given := getattr(model, name), single):
-            found.append(f"{name}= takes {name.capitalize()}(...), not {given!r}")
-    return found
+        if not isinstance(value := getattr(model, name), single):
+            errors.append(f"{name}= takes {name.capitalize()}(...), not {value!r}")
+    return errors
 
 
 def _errors(model: Model) -> list[str]:
     """List the errors in ``model``, most basic first."""
-    protocol, found = model.protocol, []
+    protocol, errors = model.protocol, []
     kind = type(protocol).__name__
     if not protocol.nodes or len(set(protocol.nodes)) < len(protocol.nodes):
-        found.append(f"{kind}.nodes must name at least one node, each once: {protocol.nodes}")
+        errors.append(f"{kind}.nodes must name at least one node, each once: {protocol.nodes}")
     if not all(isinstance(node, NodeId) for node in protocol.nodes):
-        found.append(f"{kind}.nodes must be NodeId values, such as NodeId('n1'): {protocol.nodes}")
+        errors.append(f"{kind}.nodes must be NodeId values, such as NodeId('n1'): {protocol.nodes}")
     names = [prop.name for prop in model.all_properties]
     if len(set(names)) < len(names):
-        found.append(f"two properties have the same name: {names}")
+        errors.append(f"two properties have the same name: {names}")
     if model.faults.allow_recovery and type(protocol).recover is Protocol.recover:
-        found.append(f"it allows crashes, but {kind} does not define recover(node, record)")
+        errors.append(f"it allows crashes, but {kind} does not define recover(node, record)")
     if model.faults.byzantine:
-        found += _byzantine_errors(model)
+        errors += _byzantine_errors(model)
     fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.after_gst or model)}
     if len(fifo) > 1 and not model.empty_at_gst:
-        found.append("its network is FIFO on one side of GST only: pass empty_at_gst=True")
+        errors.append("its network is FIFO on one side of GST only: pass empty_at_gst=True")
     if model.skew is not None:
-        found += _clock_errors(model)
+        errors += _clock_errors(model)
     if invalid := {each for pair in model.network.partitioned for each in pair} - set(
         protocol.nodes
     ):
-        found.append(f"the partition names unknown nodes: {sorted(invalid)}")
+        errors.append(f"the partition names unknown nodes: {sorted(invalid)}")
     if model.rounds and model.network != Network() and model.synchrony is None:
-        found.append("UnboundedRounds requires the default Network()")
+        errors.append("UnboundedRounds requires the default Network()")
     if model.requests and type(protocol).request is Protocol.request:
-        found.append(f"it has client requests, but {kind} does not define request(state, command)")
+        errors.append(f"it has client requests, but {kind} does not define request(state, command)")
     if model.requests and (invalid := set(model.requests.nodes) - set(protocol.nodes)):
-        found.append(f"requests go to unknown nodes: {sorted(invalid)}")
-    return found + _property_errors(model)
+        errors.append(f"requests go to unknown nodes: {sorted(invalid)}")
+    return errors + _property_errors(model)
 
 
 def _property_errors(model: Model) -> list[str]:
     """List the properties that cannot be evaluated."""
-    found = []
+    errors = []
     if model.synchrony is None:
-        found += [
+        errors += [
             f"property {prop.name!r} compares all nodes before and after a step, which is possible "
             "only after GST: see after_gst()"
             for prop in model.properties
             if prop.kind is Kind.STEP and prop.subject is Subject.NODES
         ]
     if not model.has_monitor:
-        found += [
+        errors += [
             f"property {prop.name!r} reads the history, but there is no monitor"
             for prop in model.properties
             if prop.subject.reads_history
         ]
     if model.nodes and applied_in_order in model.properties and not _records_apply_order(model):
-        found.append(
+        errors.append(
             f"property {applied_in_order.name!r} cannot fail, because "
             f"{type(model.monitor).__name__} does not record the effect OutOfOrder: subclass "
             "LogMonitor, and pass what you do not handle to super().watches and super().record"
@@ -849,17 +847,17 @@ def _property_errors(model: Model) -> list[str]:
             (type(m), m.__getstate__()) for m in (model.monitor, model.after_gst.monitor)
         )
         if before != after:
-            found.append(
+            errors.append(
                 "the history continues at GST, so the monitor cannot change: record everything "
                 "in the model's monitor, and remove monitor= in after_gst()"
             )
     if model.observe is observe_nothing:
-        found += [
+        errors += [
             f"property {prop.name!r} reads observations, but observe= is not given"
             for prop in model.properties
             if prop.subject is not Subject.HISTORY
         ]
-    return found
+    return errors
 
 
 def _records_apply_order(model: Model) -> bool:
@@ -874,38 +872,38 @@ def _records_apply_order(model: Model) -> bool:
 
 def _clock_errors(model: Model) -> list[str]:
     """List the errors in a model with clocks."""
-    kind, found = type(model.protocol), []
+    kind, errors = type(model.protocol), []
     if model.skew is not None and model.skew < 1:
-        found.append(f"skew={model.skew}: no clock could tick; choose 1 or more, or None")
+        errors.append(f"skew={model.skew}: no clock could tick; choose 1 or more, or None")
     if kind.tick is Protocol.tick:
-        found.append(f"it has clocks, but {kind.__name__} does not define tick(state)")
-    return found
+        errors.append(f"it has clocks, but {kind.__name__} does not define tick(state)")
+    return errors
 
 
 def _byzantine_errors(model: Model) -> list[str]:
     """List the errors in a model with Byzantine nodes."""
-    kind, network, found = type(model.protocol), model.network, []
+    kind, network, errors = type(model.protocol), model.network, []
     if model.after_gst or model.synchrony is not None:
-        found.append(
+        errors.append(
             "after_gst() does not cover what Byzantine nodes do after GST: put the temporal "
             "properties in properties=, or check silent nodes only, with Faults(crash_stops=...)"
         )
     if not issubclass(kind, ByzantineProtocol):
-        found.append(f"it has Byzantine nodes, so {kind.__name__} must subclass ByzantineProtocol")
+        errors.append(f"it has Byzantine nodes, so {kind.__name__} must subclass ByzantineProtocol")
     elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
-        found.append(
+        errors.append(
             f"it has Byzantine nodes, but {kind.__name__} does not define "
             "byzantine_messages(node): return every message that such a node can sign on its own"
         )
     if network.delivery is not Delivery.DUPLICATING:
-        found.append(
+        errors.append(
             "Byzantine nodes need Network(delivery=Delivery.DUPLICATING): all their messages are "
             "sent at once, and may arrive at any time, repeatedly or never"
         )
     if network.capacity is not None:
-        found.append(
+        errors.append(
             "Byzantine nodes send all their messages at once: remove Network(capacity=...)"
         )
     if not network.senders:
-        found.append("Byzantine nodes need Network(senders=True): signatures are senders' names")
-    return found
+        errors.append("Byzantine nodes need Network(senders=True): signatures are senders' names")
+    return errors

@@ -41,8 +41,8 @@ class UnknownOptionError(UserError):
     def describe(self, others: Iterable[str]) -> str:
         """Return the message, also suggesting the command's own options, ``others``."""
         hint = suggestion(self.name, [*self.known, *others])
-        has = ", ".join(self.known) or "none of its own"
-        return f"{self.owner} has no option {self.name}{hint}; it has {has}"
+        available = ", ".join(self.known) or "none of its own"
+        return f"{self.owner} has no option {self.name}{hint}; it has {available}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,13 +64,13 @@ class Option:
         """Describe the option: its name, the values that it accepts, its default."""
         if self.kind is bool:
             return f"{self} / --no-{self.name}" if self.default is True else str(self)
-        takes = self.kind.__name__.upper()
+        metavar = self.kind.__name__.upper()
         if issubclass(self.kind, Enum):
-            takes = "|".join(str(member.value) for member in self.kind)
+            metavar = "|".join(str(member.value) for member in self.kind)
         if self.default is REQUIRED:
-            return f"{self} {takes} (required)"
+            return f"{self} {metavar} (required)"
         default = self.default.value if isinstance(self.default, Enum) else self.default
-        return f"{self} {takes}" + ("" if default is None else f" = {default}")
+        return f"{self} {metavar}" + ("" if default is None else f" = {default}")
 
     def convert(self, text: str) -> object:
         """Parse a value of this option."""
@@ -96,33 +96,33 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
         hints = typing.get_type_hints(factory)
     except (NameError, TypeError, AttributeError):  # annotations that cannot be evaluated
         hints = {}
-    found: list[Option] = []
+    options: list[Option] = []
     for parameter in inspect.signature(factory).parameters.values():
         if parameter.kind not in (parameter.KEYWORD_ONLY, parameter.POSITIONAL_OR_KEYWORD):
             continue
         name, default = parameter.name, parameter.default
-        kind, nullable = _kind(hints.get(name), default)
+        kind, nullable = _option_type(hints.get(name), default)
         if kind is not None and is_dataclass(kind) and default is not REQUIRED:
-            found += _of_fields(name, default)
+            options += _field_options(name, default)
         elif kind is not None and not is_dataclass(kind):
-            found.append(Option(spelling(name), name, kind, nullable, default))
+            options.append(Option(spelling(name), name, kind, nullable, default))
         elif default is REQUIRED:
             raise UserError(
                 f"its parameter {name!r} has no default, and no type that an option can have"
             )
-    return tuple(found)
+    return tuple(options)
 
 
-def _of_fields(parameter: str, record: Any) -> list[Option]:
+def _field_options(parameter: str, record: Any) -> list[Option]:
     hints = typing.get_type_hints(type(record))
-    found = []
+    options = []
     for field in fields(record):
         default = getattr(record, field.name)
-        kind, nullable = _kind(hints[field.name], default)
+        kind, nullable = _option_type(hints[field.name], default)
         if kind is not None and not is_dataclass(kind):
             name = spelling(field.name)
-            found.append(Option(name, parameter, kind, nullable, default, field.name, record))
-    return found
+            options.append(Option(name, parameter, kind, nullable, default, field.name, record))
+    return options
 
 
 def spelling(name: str) -> str:
@@ -130,11 +130,11 @@ def spelling(name: str) -> str:
     return SPELLINGS.get(name, name).replace("_", "-")
 
 
-def _kind(hint: object, default: object) -> tuple[type | None, bool]:
+def _option_type(hint: object, default: object) -> tuple[type | None, bool]:
     """Return the type of an option with this annotation, if any, and whether it accepts None."""
     if hint is None:
-        given = default is not REQUIRED and default is not None
-        hint = type(default) if given else str
+        has_default = default is not REQUIRED and default is not None
+        hint = type(default) if has_default else str
     nullable = False
     if get_origin(hint) in (Union, UnionType):
         parts = [part for part in get_args(hint) if part is not NoneType]
@@ -154,30 +154,30 @@ def parse_options(
     owner: str, options: Sequence[Option], args: Sequence[str]
 ) -> dict[Option, object]:
     """Parse the options of a model; ``owner`` is its name in error messages."""
-    given = {}
+    values = {}
     remaining = list(args)
     while remaining:
         arg = remaining.pop(0)
         if not arg.startswith("--"):
             raise UserError(f"unexpected argument {arg!r}: options of {owner} start with --")
         name, equals, text = arg[2:].partition("=")
-        option, implied = _named(owner, options, name)
+        option, implied = _find_option(owner, options, name)
         if equals and implied is not False:
-            given[option] = option.convert(text)
+            values[option] = option.convert(text)
         elif implied is not None and not equals:
-            given[option] = implied
+            values[option] = implied
         elif not equals and remaining and not remaining[0].startswith("--"):
-            given[option] = option.convert(remaining.pop(0))
+            values[option] = option.convert(remaining.pop(0))
         else:
-            wrong = "takes no value" if equals else "needs a value"
-            raise UserError(f"{option} {wrong}: {option.usage()}")
+            problem = "takes no value" if equals else "needs a value"
+            raise UserError(f"{option} {problem}: {option.usage()}")
     for option in options:
-        if option.default is REQUIRED and option not in given:
+        if option.default is REQUIRED and option not in values:
             raise UserError(f"{owner} needs {option.usage()}")
-    return given
+    return values
 
 
-def _named(owner: str, options: Sequence[Option], name: str) -> tuple[Option, bool | None]:
+def _find_option(owner: str, options: Sequence[Option], name: str) -> tuple[Option, bool | None]:
     """Find an option, and the value implied by its bare name if it is a boolean."""
     spelled = name.replace("_", "-")
     for option in options:
@@ -188,23 +188,23 @@ def _named(owner: str, options: Sequence[Option], name: str) -> tuple[Option, bo
     raise UnknownOptionError(owner, name, [option.name for option in options])
 
 
-def arguments(given: Mapping[Option, object]) -> dict[str, object]:
+def arguments(values: Mapping[Option, object]) -> dict[str, object]:
     """Return the keyword arguments for the model's factory function."""
-    found: dict[str, object] = {}
+    keywords: dict[str, object] = {}
     changed: dict[str, tuple[Any, dict[str, object]]] = {}  # parameter -> (default, overrides)
-    for option, value in given.items():
+    for option, value in values.items():
         if option.field is None:
-            found[option.parameter] = value
+            keywords[option.parameter] = value
         else:
             changed.setdefault(option.parameter, (option.record, {}))[1][option.field] = value
-    return found | {name: replace(record, **new) for name, (record, new) in changed.items()}
+    return keywords | {name: replace(record, **new) for name, (record, new) in changed.items()}
 
 
-def option_values(given: Mapping[Option, object]) -> dict[str, Any]:
+def option_values(values: Mapping[Option, object]) -> dict[str, Any]:
     """Return options as JSON, by their names on the command line."""
     return {
         option.name: value.value if isinstance(value, Enum) else value
-        for option, value in given.items()
+        for option, value in values.items()
     }
 
 

@@ -3,7 +3,7 @@
 Every output of a node to clients or to the application must map to a fact of the spec. Otherwise a
 protocol could decide anything, as long as the monitor ignored it.
 """
-# ruff: noqa: D102 - the methods are those of Monitor, explained there
+# ruff: noqa: D102 - the methods are documented in Monitor
 
 from collections.abc import Hashable
 from typing import NamedTuple

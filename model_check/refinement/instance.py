@@ -34,17 +34,17 @@ def instance(system: System, **numbers: int | None) -> Scope:
     Raises:
         ModelError: The instance violates an axiom.
     """
-    wanted = instance_parameters(system)
-    if unknown := [name for name in numbers if name not in wanted]:
-        raise ModelError(f"{system.name} takes {', '.join(wanted)}, not {unknown[0]}")
-    wanted |= numbers
+    parameters = instance_parameters(system)
+    if unknown := [name for name in numbers if name not in parameters]:
+        raise ModelError(f"{system.name} takes {', '.join(parameters)}, not {unknown[0]}")
+    parameters |= numbers
     sets, sizes, rigid = sets_of(system), dict[type[Sort], int](), dict[str, Rows]()
     for sort in system.sorts:
         if sort not in sets:
-            sizes[sort] = _number(system, wanted, _name(sort), default=1)
+            sizes[sort] = _number(system, parameters, _name(sort), default=1)
     for sort, member in sets.items():
         maximum = sizes[member.sorts[0]]
-        count = _number(system, wanted, _name(sort), maximum, default=maximum // 2 + 1)
+        count = _number(system, parameters, _name(sort), maximum, default=maximum // 2 + 1)
         if comb(maximum, count) > MAX_SETS:
             raise ModelError(
                 f"{system.name}: there are more than {MAX_SETS:,} sets of {count} of {maximum}; "
@@ -52,10 +52,12 @@ def instance(system: System, **numbers: int | None) -> Scope:
             )
         chosen = list(combinations(range(maximum), count))
         sizes[sort] = len(chosen)
-        rigid[member.name] = frozenset((at, n) for n, own in enumerate(chosen) for at in own)
-    for name, relation in _flags(system).items():
+        rigid[member.name] = frozenset(
+            (at, n) for n, members in enumerate(chosen) for at in members
+        )
+    for name, relation in _unary_relations(system).items():
         maximum = sizes[relation.sorts[0]]
-        count = _number(system, wanted, name, maximum, default=maximum)
+        count = _number(system, parameters, name, maximum, default=maximum)
         rigid[name] = frozenset((at,) for at in range(count))
     functions = {
         name: {
@@ -69,13 +71,13 @@ def instance(system: System, **numbers: int | None) -> Scope:
 
 def _number(
     system: System,
-    wanted: Mapping[str, int | None],
+    parameters: Mapping[str, int | None],
     name: str,
     maximum: int = MAX_LABELS,
     *,
     default: int,
 ) -> int:
-    number = wanted[name]
+    number = parameters[name]
     number = default if number is None else number
     require_counts(system.name, 1, maximum, **{name: number})
     return number
@@ -100,11 +102,11 @@ def _scope(
 
 
 def instance_parameters(system: System) -> dict[str, int | None]:
-    """Return the parameters of :func:`instance` with their defaults; None is computed."""
-    names = Counter([*map(_name, system.sorts), *_flags(system)])
-    if twice := [name for name, count in names.items() if count > 1]:
+    """Return the parameters of :func:`instance` with their defaults; None means derived."""
+    names = Counter([*map(_name, system.sorts), *_unary_relations(system)])
+    if duplicates := [name for name, count in names.items() if count > 1]:
         raise ModelError(
-            f"{system.name}: two sizes would be called {twice[0]}: rename a sort or a relation"
+            f"{system.name}: two sizes would be called {duplicates[0]}: rename a sort or a relation"
         )
     sets = sets_of(system)
     member_sorts = {member.sorts[0] for member in sets.values()}
@@ -112,7 +114,7 @@ def instance_parameters(system: System) -> dict[str, int | None]:
         _name(sort): None if sort in sets else 3 if sort in member_sorts else 2
         for sort in system.sorts
     }
-    return sizes | dict.fromkeys(_flags(system))
+    return sizes | dict.fromkeys(_unary_relations(system))
 
 
 def sets_of(system: System) -> dict[type[Sort], Rigid[Any]]:
@@ -121,15 +123,17 @@ def sets_of(system: System) -> dict[type[Sort], Rigid[Any]]:
     Such a sort is unordered and occurs in no other rigid symbol.
     """
     others = {sort for each in system.functions.values() for sort in (*each.sorts, each.result)}
-    found: dict[type[Sort], Rigid[Any]] = {}
+    membership: dict[type[Sort], Rigid[Any]] = {}
     for sort in system.sorts:
-        about = [each for each in system.rigid.values() if sort in each.sorts]
-        if sort not in others and len(about) == 1 and about[0].sorts[1:] == (sort,):
-            found[sort] = about[0]
-    return {sort: member for sort, member in found.items() if member.sorts[0] not in found}
+        relations = [each for each in system.rigid.values() if sort in each.sorts]
+        if sort not in others and len(relations) == 1 and relations[0].sorts[1:] == (sort,):
+            membership[sort] = relations[0]
+    return {
+        sort: member for sort, member in membership.items() if member.sorts[0] not in membership
+    }
 
 
-def _flags(system: System) -> dict[str, Rigid[Any]]:
+def _unary_relations(system: System) -> dict[str, Rigid[Any]]:
     return {name: each for name, each in system.rigid.items() if len(each.sorts) == 1}
 
 
@@ -142,39 +146,40 @@ def _name(sort: type[Sort]) -> str:
 
 def elements_of(scope: Scope) -> Elements:
     """Return the names of the elements; a set is named by its members, if that is unique."""
-    found: dict[type[Sort], tuple[Hashable, ...]] = {
+    elements: dict[type[Sort], tuple[Hashable, ...]] = {
         sort: tuple(element(sort, number) for number in range(size))
         for sort, size in scope.sizes.items()
     }
     for sort, member in sets_of(scope.system).items():
-        own, rows = found[member.sorts[0]], scope.rigid[member.name]
+        members, rows = elements[member.sorts[0]], scope.rigid[member.name]
         numbers = range(scope.sizes[sort])
-        sets = [frozenset(own[at] for at, number in rows if number == each) for each in numbers]
+        sets = [frozenset(members[at] for at, number in rows if number == each) for each in numbers]
         if len(set(sets)) == len(sets):
-            found[sort] = tuple(sets)
-    return found
+            elements[sort] = tuple(sets)
+    return elements
 
 
-def described(scope: Scope, elements: Elements) -> Iterator[str]:
+def describe_instance(scope: Scope, elements: Elements) -> Iterator[str]:
     """Describe the rigid part of an instance: its elements, rigid relations and functions."""
 
-    def named(sorts: tuple[type[Sort], ...], row: Row) -> str:
+    def format_row(sorts: tuple[type[Sort], ...], row: Row) -> str:
         names = [elements[sort][at] for sort, at in zip(sorts, row, strict=True)]
         return short(to_json(names[0] if len(names) == 1 else tuple(names)))
 
     for sort, names in elements.items():
-        between = " < " if issubclass(sort, Ordered) else ", "
-        yield f"{sort.__name__}: {between.join(named((sort,), (at,)) for at in range(len(names)))}"
+        separator = " < " if issubclass(sort, Ordered) else ", "
+        listed = separator.join(format_row((sort,), (at,)) for at in range(len(names)))
+        yield f"{sort.__name__}: {listed}"
     for name, rows in scope.rigid.items():
         sorts = scope.system.rigid[name].sorts
         if sorts[-1:] and isinstance(elements[sorts[-1]][0], frozenset):
             continue  # the names of sets list their members
-        yield f"{name}: {', '.join(named(sorts, row) for row in sorted(rows)) or 'nothing'}"
+        yield f"{name}: {', '.join(format_row(sorts, row) for row in sorted(rows)) or 'nothing'}"
     for name, values in scope.functions.items():
         function = scope.system.functions[name]
         results = [
-            (f"{named(function.sorts, row)} -> " if row else "")
-            + named((function.result,), (value,))
+            (f"{format_row(function.sorts, row)} -> " if row else "")
+            + format_row((function.result,), (value,))
             for row, value in sorted(values.items())
         ]
         yield f"{name}: {', '.join(results)}"

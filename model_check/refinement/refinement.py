@@ -127,24 +127,24 @@ class Refinement:
             raise self._no_instance(error) from error
         except LogicError as error:
             raise ModelError(f"the model is not an instance of {error}") from error
-        self._places = {
-            sort: {name: place for place, name in enumerate(names)}
+        self._indexes = {
+            sort: {name: index for index, name in enumerate(names)}
             for sort, names in elements.items()
         }
         self._actions = [
             _ActionMatcher(self.scope, action) for action in self.scope.actions.values()
         ]
-        self._relations = {name: place for place, name in enumerate(system.relations)}
-        self._monotonic = [place for name, place in self._relations.items() if name not in passing]
+        self._relations = {name: index for index, name in enumerate(system.relations)}
+        self._monotonic = [index for name, index in self._relations.items() if name not in passing]
         self._rows: dict[Fact, tuple[int, Row]] = {}  # the relation's index, and the tuple
         self._states: dict[Facts, State] = {}
-        self._known: dict[tuple[State, State], tuple[SpecStep, ...] | None] = {}
+        self._step_cache: dict[tuple[State, State], tuple[SpecStep, ...] | None] = {}
 
     def _no_instance(self, error: FalseAxiomError) -> "NoInstanceError":
         """Explain why an axiom is false."""
         system = error.scope.system
-        why = Reasons(error.scope, ()).of(system.axioms[error.axiom], {})
-        because = ", ".join(each.describe(self._shown) for each in why)
+        causes = Reasons(error.scope, ()).of(system.axioms[error.axiom], {})
+        because = ", ".join(each.describe(self._element_name) for each in causes)
         return NoInstanceError(
             f"the model is not an instance of {error}, because {because}", error.scope
         )
@@ -157,8 +157,8 @@ class Refinement:
             for fact in facts:
                 if fact.relation == UNKNOWN:
                     continue
-                place, row = self._rows.get(fact) or self._row(fact)
-                rows[place].add(row)
+                index, row = self._rows.get(fact) or self._row(fact)
+                rows[index].add(row)
             known = self._states[facts] = tuple(map(frozenset, rows))
         return known
 
@@ -166,16 +166,16 @@ class Refinement:
         sorts = self.scope.system.relations[fact.relation].sorts
         try:
             row = tuple(
-                self._places[sort][term] for sort, term in zip(sorts, fact.terms, strict=True)
+                self._indexes[sort][term] for sort, term in zip(sorts, fact.terms, strict=True)
             )
         except KeyError as error:
             raise ModelError(f"{fact}: the spec's scope has no element {error}") from None
         self._rows[fact] = self._relations[fact.relation], row
         return self._rows[fact]
 
-    def begins(self, facts: Facts) -> bool:
+    def is_initial(self, facts: Facts) -> bool:
         """Whether the facts define an initial state of the spec, or a successor of one."""
-        return self._searched(self.scope.initial, self.state(facts)) is not None
+        return self._find_steps(self.scope.initial, self.state(facts)) is not None
 
     # Properties.
 
@@ -187,14 +187,14 @@ class Refinement:
             f"Every step is an action of the spec {system.name}, or changes nothing in it.",
             Kind.STEP,
             Subject.HISTORY,
-            lambda before, after: self.explained(before, after) is not None,
+            lambda before, after: self.spec_steps(before, after) is not None,
             explain=lambda before, after: Explanation(self.explain_violation(before, after)),
         )
         return (
             refining,
             covered(system.name),
             *(self._always(name, each) for name, each in system.inductive.items()),
-            *(self._reachable(place, name) for place, name in enumerate(system.relations)),
+            *(self._reachable(index, name) for index, name in enumerate(system.relations)),
         )
 
     def _always(self, name: str, formula: Formula) -> Property:
@@ -209,114 +209,114 @@ class Refinement:
         description = f"{text(formula)} (proved of {self.scope.system.name})"
         return Property(name, description, Kind.ALWAYS, Subject.HISTORY, predicate)
 
-    def _reachable(self, place: int, relation: str) -> Property:
+    def _reachable(self, index: int, relation: str) -> Property:
         return Property(
             some(relation),
             f"The relation {relation} of the spec becomes non-empty.",
             Kind.REACHABLE,
             Subject.HISTORY,
-            lambda facts: bool(self.state(facts)[place]),
+            lambda facts: bool(self.state(facts)[index]),
         )
 
     # Steps.
 
-    def explained(self, before: Facts, after: Facts) -> tuple[SpecStep, ...] | None:
+    def spec_steps(self, before: Facts, after: Facts) -> tuple[SpecStep, ...] | None:
         """Return the actions of the spec that make up a step; none for a stuttering step."""
         pair = self.state(before), self.state(after)
-        if pair not in self._known:
-            self._known[pair] = self._searched(*pair)
-        return self._known[pair]
+        if pair not in self._step_cache:
+            self._step_cache[pair] = self._find_steps(*pair)
+        return self._step_cache[pair]
 
-    def _searched(self, before: State, after: State) -> tuple[SpecStep, ...] | None:
-        return () if before == after else self._reached(before, after).get(after)
+    def _find_steps(self, before: State, after: State) -> tuple[SpecStep, ...] | None:
+        return () if before == after else self._search(before, after).get(after)
 
-    def _reached(self, before: State, after: State) -> dict[State, tuple[SpecStep, ...]]:
+    def _search(self, before: State, after: State) -> dict[State, tuple[SpecStep, ...]]:
         """Search breadth-first from ``before`` towards ``after``, to find the fewest actions."""
         reached: dict[State, tuple[SpecStep, ...]] = {before: ()}
         frontier = [before]
         for _ in range(self.steps):
-            here, frontier = frontier, []
-            for state in here:
-                wrong = _differences(state, after)
+            level, frontier = frontier, []
+            for state in level:
+                diff = _differences(state, after)
                 for action in self._actions:
-                    for row in action.rows_enabled(state, after, wrong):
+                    for row in action.rows_enabled(state, after, diff):
                         result = action.ground.apply(state, row)
-                        if self._nearer(state, result, wrong) and result not in reached:
+                        if self._approaches_target(state, result, diff) and result not in reached:
                             reached[result] = (*reached[state], SpecStep(action.name, row))
                             frontier.append(result)
             if after in reached:
                 break
         return reached
 
-    def _nearer(self, before: State, after: State, wrong: tuple[Rows, ...]) -> bool:
+    def _approaches_target(self, before: State, after: State, diff: tuple[Rows, ...]) -> bool:
         """Whether a step changes only tuples that still differ from the target state."""
-        return all(after[place] ^ before[place] <= wrong[place] for place in self._monotonic)
+        return all(after[index] ^ before[index] <= diff[index] for index in self._monotonic)
 
     # Steps that the spec does not allow.
 
     def explain_violation(self, before: Facts, after: Facts) -> str:
         """Explain why the spec does not allow a step, naming the guards that fail."""
-        here, there = self.state(before), self.state(after)
-        reached = self._reached(here, there).items()
+        source, target = self.state(before), self.state(after)
+        reached = self._search(source, target).items()
         for failing in range(1, MAX_FAILING + 1):
-            fits = [
-                fit
+            candidates = [
+                candidate
                 for state, done in reached
-                for fit in self._near_misses(state, there, done, failing)
+                for candidate in self._near_misses(state, target, done, failing)
             ]
-            if fits:
+            if candidates:
                 break
         else:
-            changes = self._changes(_differences(here, there))
+            changes = self._changes(_differences(source, target))
             return f"No action of {self.scope.system.name} changes this: {changes}."
-        best = min(fits, key=_DisabledAction.distance)
-        guards = " and ".join(self._failing(best, place) for place in best.failing)
-        return f"{self._given(best.action.ground, best.row)}: the guard {guards}."
+        best = min(candidates, key=_DisabledAction.distance)
+        guards = " and ".join(self._describe_guard(best, index) for index in best.failing)
+        return f"{self._format_action(best.action.ground, best.row)}: the guard {guards}."
 
     def _near_misses(
         self, state: State, after: State, done: tuple[SpecStep, ...], limit: int
     ) -> "Iterator[_DisabledAction]":
         """Yield the actions that would match the step if up to ``limit`` guards were dropped."""
-        wrong = _differences(state, after)
+        diff = _differences(state, after)
         for action in self._actions:
-            for row in action.rows_without(limit, state, after, wrong):
+            for row in action.rows_without(limit, state, after, diff):
                 result, failing = action.ground.apply(state, row), action.ground.failing(state, row)
-                near = failing and self._nearer(state, result, wrong)
-                if near and self._searched(result, after) is not None:
+                near = failing and self._approaches_target(state, result, diff)
+                if near and self._find_steps(result, after) is not None:
                     yield _DisabledAction(state, action, row, failing, len(done))
 
-    def _given(self, action: GroundAction, row: Row) -> str:
+    def _format_action(self, action: GroundAction, row: Row) -> str:
         pairs = zip(action.action.parameters, row, strict=True)
-        given = ", ".join(f"{v.name}={self._shown(type(v), at)}" for v, at in pairs)
-        return f"{action.action.name}({given})"
+        arguments = ", ".join(f"{v.name}={self._element_name(type(v), at)}" for v, at in pairs)
+        return f"{action.action.name}({arguments})"
 
-    def _failing(self, of: "_DisabledAction", place: int) -> str:
+    def _describe_guard(self, disabled: "_DisabledAction", index: int) -> str:
         """Describe a guard that does not hold, and why."""
-        action = of.action.ground.action
-        guards, meant = action.guards, dict(zip(action.parameters, of.row, strict=True))
-        numbered = f" \N{HORIZONTAL ELLIPSIS} (guard {place + 1} of {len(guards)})"
-        guard = Reason(guards[place], meant).describe(self._shown)
+        action = disabled.action.ground.action
+        guards, bindings = action.guards, dict(zip(action.parameters, disabled.row, strict=True))
+        numbered = f" \N{HORIZONTAL ELLIPSIS} (guard {index + 1} of {len(guards)})"
+        guard = Reason(guards[index], bindings).describe(self._element_name)
         failure = f"{shorten(guard, MAX_GUARD_LENGTH, placeholder=numbered)} does not hold"
-        if is_literal(guards[place]):
+        if is_literal(guards[index]):
             return failure
-        why = Reasons(self.scope, of.state).of(guards[place], meant)
-        reasons = dict.fromkeys(each.describe(self._shown) for each in why)
+        causes = Reasons(self.scope, disabled.state).of(guards[index], bindings)
+        reasons = dict.fromkeys(each.describe(self._element_name) for each in causes)
         return f"{failure}, because {', '.join(reasons)}"
 
-    def _shown(self, sort: type[Sort], at: int) -> str:
-        return shown(self.elements[sort][at])
+    def _element_name(self, sort: type[Sort], at: int) -> str:
+        return element_name(self.elements[sort][at])
 
-    def _changes(self, wrong: tuple[Rows, ...]) -> str:
+    def _changes(self, diff: tuple[Rows, ...]) -> str:
         """List the tuples that differ."""
         relations = self.scope.system.relations.values()
         return ", ".join(
-            f"{relation.name}({', '.join(self._named(relation.sorts, row))})"
-            for relation, rows in zip(relations, wrong, strict=True)
+            f"{relation.name}({', '.join(self._element_names(relation.sorts, row))})"
+            for relation, rows in zip(relations, diff, strict=True)
             for row in sorted(rows)
         )
 
-    def _named(self, sorts: tuple[type[Sort], ...], row: Row) -> Iterator[str]:
-        return (self._shown(sort, at) for sort, at in zip(sorts, row, strict=True))
+    def _element_names(self, sorts: tuple[type[Sort], ...], row: Row) -> Iterator[str]:
+        return (self._element_name(sort, at) for sort, at in zip(sorts, row, strict=True))
 
 
 def required(system: System) -> tuple[str, ...]:
@@ -376,34 +376,35 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         True
 
     """
-    made = replace(
+    refined_model = replace(
         model,
         monitor=StrictMonitor(monitor),
         properties=refinement.properties(),
         _refines=refinement.scope,
         _unrefined=model._unrefined or (model.monitor, model.properties),
     )
-    booted = initial_state(made).history
-    assert isinstance(booted, frozenset)
-    if refinement.begins(booted):
-        return made
+    initial_facts = initial_state(refined_model).history
+    assert isinstance(initial_facts, frozenset)
+    if refinement.is_initial(initial_facts):
+        return refined_model
     raise ModelError(
-        f"model {model.name!r}: its nodes do not start as the spec does: {set(booted)}"
+        f"model {model.name!r}: its initial state is not an initial state of the spec: "
+        f"{set(initial_facts)}"
     )
 
 
-def shown(element: Hashable) -> str:
+def element_name(element: Hashable) -> str:
     """Return the name of an element; a quorum is named by its members."""
     if isinstance(element, frozenset):
         return f"{{{', '.join(sorted(map(str, element)))}}}"
     if isinstance(element, tuple):
-        return f"({', '.join(map(shown, element))})"
+        return f"({', '.join(map(element_name, element))})"
     return str(element)
 
 
-def _differences(one: State, other: State) -> tuple[Rows, ...]:
+def _differences(first: State, second: State) -> tuple[Rows, ...]:
     """Return the tuples of each relation that are in only one of the states."""
-    return tuple(a ^ b for a, b in zip(one, other, strict=True))
+    return tuple(a ^ b for a, b in zip(first, second, strict=True))
 
 
 class _ActionMatcher:
@@ -413,48 +414,48 @@ class _ActionMatcher:
         self.ground, self.name, self._scope = ground, ground.action.name, scope
         self._enabled = _ParameterSearch(scope, ground.action, ground.action.guards)
 
-        self._without: dict[int, list[_ParameterSearch]] = {}
+        self._relaxed_searches: dict[int, list[_ParameterSearch]] = {}
 
-    def rows_enabled(self, state: State, after: State, wrong: tuple[Rows, ...]) -> list[Row]:
+    def rows_enabled(self, state: State, after: State, diff: tuple[Rows, ...]) -> list[Row]:
         """Return the parameters for which the action is enabled and fixes a differing tuple."""
-        return self._enabled.rows(state, after, wrong)
+        return self._enabled.rows(state, after, diff)
 
     def rows_without(
-        self, count: int, state: State, after: State, wrong: tuple[Rows, ...]
+        self, count: int, state: State, after: State, diff: tuple[Rows, ...]
     ) -> list[Row]:
         """Return the parameters that fix a differing tuple if ``count`` guards are dropped."""
-        if count not in self._without:
+        if count not in self._relaxed_searches:
             action = self.ground.action
             rest = combinations(action.guards, max(len(action.guards) - count, 0))
-            self._without[count] = [
+            self._relaxed_searches[count] = [
                 _ParameterSearch(self._scope, action, guards) for guards in rest
             ]
-        found = (each.rows(state, after, wrong) for each in self._without[count])
-        return sorted(set(chain.from_iterable(found)))
+        rows = (each.rows(state, after, diff) for each in self._relaxed_searches[count])
+        return sorted(set(chain.from_iterable(rows)))
 
 
 class _ParameterSearch:
     """Finds the parameters for which an action satisfies ``guards`` and changes a given tuple."""
 
     def __init__(self, scope: Scope, action: Action, guards: tuple[Formula, ...]) -> None:
-        places = {name: place for place, name in enumerate(scope.system.relations)}
+        indexes = {name: index for index, name in enumerate(scope.system.relations)}
 
         def search(update: Update, body: Formula) -> Compiled:
-            ways = body.parts if isinstance(body, Or) else (body,)
-            each = disjunction(*(conjunction(*guards, way) for way in ways))
+            disjuncts = body.parts if isinstance(body, Or) else (body,)
+            each = disjunction(*(conjunction(*guards, disjunct) for disjunct in disjuncts))
             return scope.rows_where(action.parameters, each, update.variables)
 
         self._searches = [
-            (places[name], search(update, update.body), search(update, ~update.body))
+            (indexes[name], search(update, update.body), search(update, ~update.body))
             for name, update in action.updates.items()
         ]
 
-    def rows(self, state: State, after: State, wrong: tuple[Rows, ...]) -> list[Row]:
-        found: set[Row] = set()
-        for place, added, removed in self._searches:
-            for at in wrong[place]:
-                found |= (added if at in after[place] else removed)(state, *at)
-        return sorted(found)
+    def rows(self, state: State, after: State, diff: tuple[Rows, ...]) -> list[Row]:
+        rows: set[Row] = set()
+        for index, added, removed in self._searches:
+            for at in diff[index]:
+                rows |= (added if at in after[index] else removed)(state, *at)
+        return sorted(rows)
 
 
 @dataclass(frozen=True)
@@ -465,8 +466,8 @@ class _DisabledAction:
     action: _ActionMatcher
     row: Row
     failing: list[int]
-    after: int  # number of actions before it
+    depth: int  # the number of actions before it
 
     def distance(self) -> tuple[int, int, int]:
         """Return a sort key: fewest failing guards, fewest prior actions, latest first failure."""
-        return len(self.failing), self.after, -self.failing[0]
+        return len(self.failing), self.depth, -self.failing[0]

@@ -13,7 +13,7 @@ from typing import Any, Never
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.refinement.instance import Elements, described, elements_of
+from paxiom.model_check.refinement.instance import Elements, describe_instance, elements_of
 from paxiom.spec.logic.formulas import Formula, Sort
 from paxiom.spec.logic.structure import Row, Rows, Scope, State
 from paxiom.spec.logic.text import text
@@ -38,7 +38,7 @@ def spec_model(scope: Scope, name: str = "") -> Model:
             ),
         ),
         observe=lambda state: state,
-        assumptions=tuple(described(scope, protocol.elements)),
+        assumptions=tuple(describe_instance(scope, protocol.elements)),
         expected_actions=tuple(f"fire {each}" for each in system.actions),
     )
 
@@ -58,12 +58,12 @@ class SpecProtocol(Protocol[Any, Never]):
         self._parameters = {
             each.name: _Names(self.elements, tuple(map(type, each.parameters))) for each in actions
         }
-        self._shown: dict[State, Any] = {}
+        self._records: dict[State, Any] = {}
         self._states: dict[Any, State] = {}
-        self._taken: dict[Any, tuple[str, Row]] = {}
+        self._actions: dict[Any, tuple[str, Row]] = {}
 
     def start(self, node: NodeId) -> Step[Any]:
-        return Step(self._show(self.scope.initial))
+        return Step(self._to_record(self.scope.initial))
 
     def receive(self, state: Any, source: NodeId, message: Never) -> None:
         """There are no messages."""
@@ -72,12 +72,12 @@ class SpecProtocol(Protocol[Any, Never]):
         for name, action in self.scope.actions.items():
             for row in action.rows_enabled(self._states[state]):
                 step = self._steps[name](*self._parameters[name].of(row))
-                self._taken[step] = name, row
+                self._actions[step] = name, row
                 yield step
 
     def fire(self, state: Any, timer: Any) -> Step[Any]:
-        name, row = self._taken[timer]
-        return Step(self._show(self.scope.actions[name].apply(self._states[state], row)))
+        name, row = self._actions[timer]
+        return Step(self._to_record(self.scope.actions[name].apply(self._states[state], row)))
 
     def property_of(self, name: str, formula: Formula, kind: Kind) -> Property:
         """Return a formula of the spec as a property."""
@@ -86,12 +86,12 @@ class SpecProtocol(Protocol[Any, Never]):
             name, text(formula), kind, Subject.NODE, lambda state: holds(self._states[state])
         )
 
-    def _show(self, state: State) -> Any:
-        if state not in self._shown:
+    def _to_record(self, state: State) -> Any:
+        if state not in self._records:
             pairs = zip(self._relations, state, strict=True)
-            shown = self._state(*(names.of_all(rows) for names, rows in pairs))
-            self._shown[state], self._states[shown] = shown, state
-        return self._shown[state]
+            record = self._state(*(names.of_all(rows) for names, rows in pairs))
+            self._records[state], self._states[record] = record, state
+        return self._records[state]
 
 
 class _Names:
@@ -102,15 +102,15 @@ class _Names:
         self._known: dict[Rows, Hashable] = {}
 
     def of(self, row: Row) -> tuple[Hashable, ...]:
-        return tuple(own[at] for own, at in zip(self._elements, row, strict=True))
+        return tuple(names[at] for names, at in zip(self._elements, row, strict=True))
 
     def of_all(self, rows: Rows) -> Hashable:
         """Return a nullary relation as a truth value, and a unary one as a set of elements."""
         if rows not in self._known:
             named = map(self.of, rows)
-            alone = len(self._elements) == 1
-            holding = frozenset(name for (name,) in named) if alone else frozenset(named)
-            self._known[rows] = holding if self._elements else bool(rows)
+            is_unary = len(self._elements) == 1
+            members = frozenset(name for (name,) in named) if is_unary else frozenset(named)
+            self._known[rows] = members if self._elements else bool(rows)
         return self._known[rows]
 
 

@@ -30,7 +30,7 @@ def _fairness(model: Model) -> Iterator[str]:
             for prop in phase.properties
         ):
             continue
-        weak, unfair = ["each delivery"], list[str]()
+        weak, unfair = ["each message delivery"], list[str]()
         if model.faults.allow_recovery:
             (weak if phase.fair_restarts else unfair).append("restarts")
         if phase.requests:
@@ -43,13 +43,14 @@ def _fairness(model: Model) -> Iterator[str]:
             "messages from Byzantine nodes": phase.faults.byzantine,
         }
         unfair += [name for name, occurs in optional.items() if occurs]
-        yield f"{prefix}weak for {', '.join(weak)}"
-        yield "strong for each timer (if enabled infinitely often, it fires)"
+        yield f"{prefix}weak fairness for {', '.join(weak)}"
+        yield "strong fairness for each timer (if it is enabled infinitely often, it fires)"
         if phase.rounds:
-            yield "timers or messages that differ only in rounds count as one"
-            yield from (f"so do all {each.__name__} timers" for each in phase.rounds.choices)
+            yield "timers or messages that differ only in their round numbers count as one action"
+            for timer in phase.rounds.choices:
+                yield f"all {timer.__name__} timers count as one action"
         if unfair:
-            yield f"none for {', '.join(unfair)}"
+            yield f"no fairness for {', '.join(unfair)}"
 
 
 def _deadlock(model: Model) -> Iterator[str]:
@@ -59,12 +60,12 @@ def _deadlock(model: Model) -> Iterator[str]:
 
 def _reachability(model: Model) -> Iterator[str]:
     if any(prop.kind is Kind.STAYS_REACHABLE for prop in model.all_properties):
-        yield "by fair steps and client requests alone"
+        yield "the goal must be reachable using only fair steps and client requests"
 
 
 def _duplicates(model: Model) -> Iterator[str]:
     if model.tracks_optional:
-        yield "equal messages in flight merge, so only one of them has to arrive"
+        yield "identical messages in flight are merged, so only one copy has to be delivered"
 
 
 def _exempt(model: Model) -> Iterator[str]:
@@ -75,22 +76,22 @@ def _exempt(model: Model) -> Iterator[str]:
         if prop.kind.is_temporal and prop.subject in per_node
     ]
     if names and model.faults.limits:
-        yield f"nodes that stay down or are Byzantine, from {', '.join(names)}"
+        yield f"nodes that stay down or are Byzantine need not satisfy {', '.join(names)}"
 
 
 def _at_gst(model: Model) -> Iterator[str]:
     if not model.after_gst:
         return
     if model.drains_before_gst:
-        yield "only in states without a message in flight"
+        yield "may occur only in states with no message in flight"
         return
-    yield "in any reachable state"
+    yield "may occur in any reachable state"
     if model.empty_at_gst:
-        yield "all messages then in flight are lost"
+        yield "messages in flight at GST are lost"
     elif model.network.delivery is Delivery.DUPLICATING and not model.tracks_optional:
-        yield "all messages then in flight arrive, even those that have arrived before"
+        yield "messages in flight at GST are delivered, even if they were delivered before"
     else:
-        yield "all messages then in flight arrive"
+        yield "messages in flight at GST are delivered"
 
 
 def _after_gst(model: Model) -> Iterator[str]:
@@ -99,44 +100,50 @@ def _after_gst(model: Model) -> Iterator[str]:
     if not after:
         return
     if not (after.faults.limits or after.network.lossy):
-        yield "no faults or losses"
-    if broken := ", ".join(f"{one}-{other}" for one, other in after.network.partitioned):
-        yield f"the only partitioned links are {broken}"
+        yield "no node fails and no message is lost"
+    if partitioned := ", ".join(f"{a}-{b}" for a, b in after.network.partitioned):
+        yield f"the only partitioned links are {partitioned}"
     elif model.network.partitioned:
         yield "all partitions heal"
-    yield "timers, requests and restarts wait until no message can be delivered"
+    yield "timeouts, client requests and restarts occur only when no message can be delivered"
     yield from _delivery_after_gst(after)
     if after.election_timers:
         timers = ", ".join(dict.fromkeys(map(kind_name, after.election_timers)))
-        order = "lowest round first" if after.rounds and after.rounds.backoff else "in turns"
-        yield f"timeouts ({timers}) fire only without heartbeats, and {order}"
+        yield f"election timers ({timers}) fire only at nodes that receive no heartbeats"
+        backoff = after.rounds and after.rounds.backoff
+        yield (
+            "the node in the lowest round times out first" if backoff else "nodes time out in turn"
+        )
     yield from (f"bound: {name}" for name in after.bound_names)
     if names := ", ".join(repr(prop.name) for prop in after.properties if prop.after):
-        yield f"a premise of {names} that held only before GST requires nothing"
+        yield f"for {names}, only premises that hold after GST are checked"
 
 
 def _delivery_after_gst(after: Model) -> Iterator[str]:
     if after.network.delivery is Delivery.ONCE:
-        yield "messages arrive in lockstep, node by node"
+        yield "messages are delivered in synchronous rounds, to one node at a time"
         if after.ignored is Ignored.DISCARDED and not after.keeps_all:
-            yield "ignored messages are discarded"
+            yield "a message that its receiver ignores is discarded"
         elif after.ignored is Ignored.KEPT and after.backlog:
             yield (
-                "a step that leaves its node unchanged does not resend an undeliverable message "
-                f"with {after.backlog} or more copies in flight"
+                f"an undeliverable message with {after.backlog} or more copies in flight is not "
+                "retransmitted, unless the step also changes the sender's state"
             )
     elif (
         after.network.delivery is Delivery.FIFO
         and after.backlog is not None
         and after.fair_restarts
     ):
-        yield f"timers and requests wait for a crashed node whose queue exceeds {after.backlog}"
+        yield (
+            f"a crashed node whose queue exceeds {after.backlog} messages restarts before the next "
+            "timeout or client request"
+        )
 
 
 def _rounds(model: Model) -> Iterator[str]:
     if rounds := model.rounds or (model.after_gst and model.after_gst.rounds):
-        yield "unbounded" if model.rounds else "unbounded after GST"
+        yield f"round numbers are unbounded{'' if model.rounds else ' after GST'}"
         period = f" and on their remainder modulo {rounds.period}" if rounds.period > 1 else ""
-        yield f"assumes that the model depends only on their order{period} (tested, not proved)"
+        yield f"the model is assumed to depend only on their order{period} (tested, not proved)"
         if rounds.is_stale:
-            yield "assumes that a message for which late() is true is ignored forever"
+            yield "a message for which is_stale() is true is assumed to be ignored forever"

@@ -13,14 +13,14 @@ class Loss:
 
 @dataclass(frozen=True, slots=True)
 class TickCost:
-    """The cost of a clock tick at ``node``."""
+    """Advances the clock of ``node``; disabled if that would exceed the bound on clock skew."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class FirstStep:
-    """The cost of a node's first step, after which no more nodes can become Byzantine."""
+    """Marks a node's first step, after which no further node can become Byzantine."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,8 +45,10 @@ class Sender:
     byzantine: bool
 
 
-# A NodeId is the cost of a request to that node.
-Cost = Fault | Loss | NodeId | TickCost | FirstStep | Turn | Corrupt | Sender
+# How a step reads or updates the budgets: it consumes one unit (Fault, Loss, or a NodeId for a
+# request to that node), records something (TickCost, FirstStep, Turn, Corrupt), or is guarded by
+# them (Sender).
+BudgetOp = Fault | Loss | NodeId | TickCost | FirstStep | Turn | Corrupt | Sender
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,13 +72,13 @@ class Clocks:
 
 @dataclass(frozen=True, slots=True)
 class Budgets:
-    """The remaining budget for each cost, and the clocks if the model has any."""
+    """The remaining budgets, the recorded markers, and the clocks if the model has any."""
 
-    left: frozenset[tuple[Cost, int]]  # exhausted budgets are omitted
+    left: frozenset[tuple[BudgetOp, int]]  # exhausted budgets are omitted
     clocks: Clocks | None = None
 
-    def spend(self, costs: tuple[Cost, ...]) -> "Budgets | None":
-        """Return the budgets after paying ``costs``, or None if one of them is exhausted."""
+    def spend(self, costs: tuple[BudgetOp, ...]) -> "Budgets | None":
+        """Return the budgets after applying ``costs``, or None if one of them disables the step."""
         if not costs:
             return self
         left, clocks = dict(self.left), self.clocks
@@ -101,7 +103,7 @@ class Budgets:
 
 def initial_budgets(model: Model) -> Budgets:
     """Return the budgets that a model starts with."""
-    left = dict[Cost, int](model.faults.limits.items())
+    left = dict[BudgetOp, int](model.faults.limits.items())
     if model.network.drops:
         left[Loss()] = model.network.drops
     if model.requests and model.requests.per_node:

@@ -30,7 +30,7 @@ from paxiom.model_check.semantics.user_code import (
     NO_ARGUMENTS,
     Path,
     definition,
-    is_users,
+    is_user_defined,
     module_of,
     reads_of,
 )
@@ -145,7 +145,7 @@ def _variables(owner: Any) -> dict[str, Any]:
         return dict(owner)
     if isinstance(owner, type | FunctionType | ModuleType):
         return dict(vars(owner))
-    found = dict(getattr(owner, "__dict__", {}))
+    variables = dict(getattr(owner, "__dict__", {}))
     slots = [
         name
         for kind in type(owner).__mro__[:-1]
@@ -154,13 +154,13 @@ def _variables(owner: Any) -> dict[str, Any]:
     ]
     for name in ["cell_contents"] if isinstance(owner, CellType) else slots:
         with suppress(AttributeError, ValueError):  # not assigned yet
-            found[name] = getattr(owner, name)
-    return found
+            variables[name] = getattr(owner, name)
+    return variables
 
 
-def _same(one: object, other: object) -> bool:
+def _same(first: object, second: object) -> bool:
     with suppress(ValueError):  # arrays have no truth value
-        return one is other or bool(one == other)
+        return first is second or bool(first == second)
     return False
 
 
@@ -211,8 +211,8 @@ class Dependencies:
         parts = _contents(value) if reader or not isinstance(value, CONTAINERS) else []
         if reader and isinstance(value, CONTAINERS):
             self.variables.append(Container(value, name, reader))
-        if is_users(value) or isinstance(value, SimpleNamespace):
-            self._visit_users(value, name)
+        if is_user_defined(value) or isinstance(value, SimpleNamespace):
+            self._visit_user_object(value, name)
         elif isinstance(value, type | ModuleType):
             if module_of(value) in SOURCE_MODULES:
                 self._unread += ((name, *each) for each in _sources_in(value))
@@ -228,7 +228,7 @@ class Dependencies:
                 self._pending += ((each, name, None) for each in held)
         self._pending += ((each, name, reader) for each in parts)
 
-    def _visit_users(self, value: Any, name: str) -> None:
+    def _visit_user_object(self, value: Any, name: str) -> None:
         if isinstance(value, type):
             self._visit_class(value)
             self._pending += (
@@ -243,35 +243,37 @@ class Dependencies:
         elif not isinstance(value, ModuleType):
             self._visit_class(type(value))
         for attribute, each in bindings.saved.items():
-            self._offer(type(value), name, attribute, each)
+            self._register_attribute(type(value), name, attribute, each)
 
     def _visit_class(self, kind: type) -> None:
         if kind in self._classes:
             return
         self._classes.add(kind)
-        bases = [*filter(is_users, kind.__mro__)]
+        bases = [*filter(is_user_defined, kind.__mro__)]
         overridden = set(field_names(kind))  # an instance does not read the defaults of its class
         delegated = {
-            name for base in bases for it in vars(base).values() for name in _delegated(it)
+            name for base in bases for member in vars(base).values() for name in _delegated(member)
         }
         for base in bases:
             self.variables.append(Bindings(base, f"{base.__name__}.{{}}", self._attributes))
             for attribute, each in vars(base).items():
                 if attribute not in overridden or attribute in delegated:
-                    self._offer(kind, base.__name__, attribute, each)
+                    self._register_attribute(kind, base.__name__, attribute, each)
             overridden.update(vars(base))
 
-    def _offer(self, kind: type, owner: str, attribute: str, value: object) -> None:
-        """Follow an attribute now if paxiom or Python uses it, and again once the user reads it."""
+    def _register_attribute(self, kind: type, owner: str, attribute: str, value: object) -> None:
+        """Follow an attribute now if paxiom or Python uses it, and again if user code reads it."""
         if attribute.startswith("__"):
             # Not methods that the compiler or dataclass generates: they mention every attribute.
-            is_written = isinstance(value, FunctionType) and (
+            has_source = isinstance(value, FunctionType) and (
                 attribute == "__call__"
                 or definition(getattr(unwrap(value), "__code__", value.__code__)) is not None
             )
-            implicit = is_written and attribute not in CONSTRUCTORS
+            implicit = has_source and attribute not in CONSTRUCTORS
         else:
-            implicit = any(attribute in vars(base) for base in kind.__mro__ if not is_users(base))
+            implicit = any(
+                attribute in vars(base) for base in kind.__mro__ if not is_user_defined(base)
+            )
             self._unread.append((owner, re.sub(r"^_[^_]\w*?(?=__)", "", attribute), value))
         if implicit:
             self._pending.append((value, f"{owner}.{attribute}", None))
@@ -319,12 +321,12 @@ class Dependencies:
                 if impurity := _impurity_of(value, NO_ARGUMENTS):
                     self.sources.append(impurity_message(reader, impurity, f"{name}()"))
                 break
-            if isinstance(value, ModuleType) and is_users(value):
+            if isinstance(value, ModuleType) and is_user_defined(value):
                 value = self._read_global(vars(value), attribute, reader)
-            elif isinstance(value, ModuleType | type) and not is_users(value):
+            elif isinstance(value, ModuleType | type) and not is_user_defined(value):
                 value = getattr(value, attribute, None)
             elif isinstance(value, type):
-                for base in filter(is_users, value.__mro__):
+                for base in filter(is_user_defined, value.__mro__):
                     self.variables.append(Bindings(base, f"{name}.{{}}", {attribute: reader}))
                 value = getattr(value, attribute, None)
             else:
@@ -335,16 +337,23 @@ class Dependencies:
 
 def _delegated(method: object) -> set[str]:
     """Return the attributes that a method, perhaps a decorated one, may take from ``super()``."""
-    found, functions = set[str](), [method.fget if isinstance(method, property) else method]
+    attributes_used, functions = (
+        set[str](),
+        [method.fget if isinstance(method, property) else method],
+    )
     for function in functions:
         if isinstance(function, FunctionType):
             reads = reads_of(function.__code__)
             for first, *attributes in reads.paths:
                 if first == "super":
-                    found |= {*attributes} - {ARGUMENTS, NO_ARGUMENTS} or reads.attributes
+                    attributes_used |= {*attributes} - {ARGUMENTS, NO_ARGUMENTS} or reads.attributes
             held = [_variables(cell).get("cell_contents") for cell in function.__closure__ or ()]
-            functions += [it for it in held if isinstance(it, FunctionType) and it not in functions]
-    return found
+            functions += [
+                value
+                for value in held
+                if isinstance(value, FunctionType) and value not in functions
+            ]
+    return attributes_used
 
 
 def _contents(value: object) -> list[Any]:
@@ -391,11 +400,12 @@ def identity(function: object) -> tuple[int, int]:
 def runs_user_code(function: Callable[..., Any]) -> bool:
     """Whether ``function`` is user code or may call user code, such as an overridden rule."""
     key = identity(function)
-    if (known := _runs_user_code.get(key)) is None:
+    if (cached := _runs_user_code.get(key)) is None:
         if len(_runs_user_code) >= MAX_CACHED:
             _runs_user_code.clear()
-        found = (
-            is_users(getattr(function, "__func__", function)) or Dependencies([function]).functions
+        is_user_code = (
+            is_user_defined(getattr(function, "__func__", function))
+            or Dependencies([function]).functions
         )
-        known = _runs_user_code[key] = function, bool(found)
-    return known[1]
+        cached = _runs_user_code[key] = function, bool(is_user_code)
+    return cached[1]

@@ -30,7 +30,14 @@ from paxiom.model_check.model.model import (
     Requested,
     Status,
 )
-from paxiom.model_check.semantics.budgets import Corrupt, Cost, FirstStep, Loss, Sender, TickCost
+from paxiom.model_check.semantics.budgets import (
+    BudgetOp,
+    Corrupt,
+    FirstStep,
+    Loss,
+    Sender,
+    TickCost,
+)
 from paxiom.model_check.semantics.dependencies import runs_user_code
 from paxiom.model_check.semantics.purity import (
     Invocation,
@@ -166,7 +173,7 @@ class Outcome:
     local: LocalState
     sent: tuple[Envelope, ...] = ()
     monitor_events: MonitorEvents = ()  # the events that the monitor watches, in order
-    costs: tuple[Cost, ...] = ()
+    costs: tuple[BudgetOp, ...] = ()
     done: tuple[Effect, ...] = ()  # the effects that were executed
     fault: Fault | None = None  # the fault that occurred after those effects
     error: str | None = None  # the exception that the handler raised; there is no next state
@@ -191,11 +198,11 @@ def memoized(
     """Decorate a generator function to cache its results per model and arguments."""
 
     def find(model: Model, *arguments: *Arguments) -> tuple[Value, ...]:
-        known = model._cache[search.__qualname__]
-        if arguments not in known:
-            known[arguments] = tuple(search(model, *arguments))
-        found: tuple[Value, ...] = known[arguments]
-        return found
+        cached = model._cache[search.__qualname__]
+        if arguments not in cached:
+            cached[arguments] = tuple(search(model, *arguments))
+        results: tuple[Value, ...] = cached[arguments]
+        return results
 
     update_wrapper(find, search)
     return find
@@ -246,8 +253,8 @@ def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
     def key(value: Value) -> tuple[Any, ...]:
         if value not in known:
             known[value] = sort_key(to_json(value))
-        found: tuple[Any, ...] = known[value]
-        return found
+        result: tuple[Any, ...] = known[value]
+        return result
 
     return sorted(values, key=key)
 
@@ -267,7 +274,7 @@ class HandlerCall:
     handler: Callable[..., Step[Any] | None]
     arguments: tuple[Any, ...]
     cause: MonitorEvent | None = None
-    costs: tuple[Cost, ...] = ()
+    costs: tuple[BudgetOp, ...] = ()
     may_ignore: bool = False  # by returning None
 
 
@@ -335,7 +342,7 @@ def canonical(model: Model, value: Value) -> Value:
 
     Explorers compare global states constantly, and identical objects compare in constant time.
     """
-    first: Value = model._cache["same"].setdefault(value, value)
+    first: Value = model._cache["canonical"].setdefault(value, value)
     return first
 
 
@@ -369,13 +376,13 @@ def responds_with(
 ) -> bool:
     """Whether a running node handles a message with exactly ``step``; calls the handler once."""
     try:
-        found = model.protocol.receive(local.state, envelope.source, envelope.message)
-        if found is None or step is None:
-            return found is step
-        if difference(step.state, found.state):
+        actual = model.protocol.receive(local.state, envelope.source, envelope.message)
+        if actual is None or step is None:
+            return actual is step
+        if difference(step.state, actual.state):
             return False
-        return not difference(step.effects, found.effects) or not difference(
-            step.effects, sort_concurrent(model.nodes, found.effects)
+        return not difference(step.effects, actual.effects) or not difference(
+            step.effects, sort_concurrent(model.nodes, actual.effects)
         )
     except KeyboardInterrupt:
         raise
@@ -450,28 +457,28 @@ def _run(
     sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
     ordered = ordered and any(is_watched(model, each) for each in sends)
     effects = step.effects if ordered else sort_concurrent(model.nodes, step.effects)
-    full = _execute(model, node, local, effects, call.cause, ordered=ordered)
+    disk, sent, watched = _execute(model, node, local, effects, call.cause, ordered=ordered)
     applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
-    up = LocalState(Status.UP, step.state, full[0], next(applied, local.applied))
-    yield Outcome(call.action, up, full[1], full[2], call.costs, effects)
+    up = LocalState(Status.UP, step.state, disk, next(applied, local.applied))
+    yield Outcome(call.action, up, sent, watched, call.costs, effects)
     if call.action == "start":
         return
     for fault in model.faults.limits:
         if fault == BYZANTINE:
             continue
-        seen = set()
-        for done in partial_effects(effects):
-            part = _execute(model, node, local, done, call.cause, ordered=ordered)
-            if part not in seen:
-                seen.add(part)
-                disk, sent, watched = part
+        distinct = set()
+        for executed in partial_effects(effects):
+            partial_result = _execute(model, node, local, executed, call.cause, ordered=ordered)
+            if partial_result not in distinct:
+                distinct.add(partial_result)
+                disk, sent, watched = partial_result
                 yield Outcome(
                     f"{call.action}, {fault.label}",
                     _failed(fault, disk),
                     sent,
                     watched,
                     (*call.costs, fault),
-                    done,
+                    executed,
                     fault,
                 )
 
@@ -516,11 +523,14 @@ def partial_effects(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, ...]]
     before: tuple[Effect, ...] = ()
     for batch in _batches(effects):
         receivers = [each.to if isinstance(each, Send) else None for each in batch]
-        channels = [[at for at, to in enumerate(receivers) if to == it] for it in _channels(batch)]
+        channels = [
+            [index for index, to in enumerate(receivers) if to == receiver]
+            for receiver in _channels(batch)
+        ]
         prefixes = ([each[:length] for length in range(len(each) + 1)] for each in channels)
         selections = sorted(sorted(chain(*each)) for each in product(*prefixes))
-        for places in sorted(selections, key=len)[:-1]:
-            yield (*before, *(batch[at] for at in places))
+        for indexes in sorted(selections, key=len)[:-1]:
+            yield (*before, *(batch[index] for index in indexes))
         before += batch
 
 
@@ -561,14 +571,16 @@ def _execute(
         disk = effect.record if isinstance(effect, Persist) else disk
     if model.monitor.checks_apply_order:
         effects = (*effects, *out_of_order(local.applied, effects))
-    seen: list[MonitorEvent | Concurrent] = [cause] if cause and is_watched(model, cause) else []
+    events: list[MonitorEvent | Concurrent] = [cause] if cause and is_watched(model, cause) else []
     for batch in _batches(effects):
         watched = [each for each in batch if is_watched(model, Emitted(node, each))]
         if ordered or len(channels := _channels(watched).values()) <= 1:
-            seen += (Emitted(node, each) for each in watched)
+            events += (Emitted(node, each) for each in watched)
         else:
-            seen.append(frozenset(tuple(Emitted(node, each) for each in it) for it in channels))
-    return disk, sent, tuple(seen)
+            events.append(
+                frozenset(tuple(Emitted(node, each) for each in channel) for channel in channels)
+            )
+    return disk, sent, tuple(events)
 
 
 def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder]:
@@ -644,10 +656,10 @@ def _collect(
 ) -> Iterator[Outcome]:
     """Replay a message, also to its signer, and send the certificates that it completes."""
     source, message = envelope.source, envelope.message
-    all_have_it = (
+    was_broadcast = (
         isinstance(message, model.adversary.broadcast_types) and not model.network.partitioned
     )
-    receivers = (to for to in model.protocol.others(node) if to == source or not all_have_it)
+    receivers = (to for to in model.protocol.others(node) if to == source or not was_broadcast)
     copies = tuple(Forward(source, to, message) for to in receivers)
 
     def with_copies(step: Step[Hashable] | None) -> Step[Hashable]:

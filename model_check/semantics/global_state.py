@@ -189,27 +189,27 @@ def _state_after(
     )
     if model.rounds and (model.rounds.is_stale or model.synchrony is None):
         after = replace(after, flight=_without_ignored(model, after))
-    return _with_arrivals(model, after) if in_lockstep else after
+    return _release_deferred(model, after) if in_lockstep else after
 
 
 def _sent_after_gst(
     model: Model, state: GlobalState, position: int, outcome: Outcome
 ) -> Iterator[Envelope]:
     """Drop messages to crash-stopped nodes, and retransmissions beyond ``model.backlog``."""
-    repeats = model.ignored is Ignored.KEPT and outcome.local == state.locals[position]
+    is_retransmission = model.ignored is Ignored.KEPT and outcome.local == state.locals[position]
     for each in outcome.sent:
         receiver = state.locals[model.nodes.index(each.to)]
-        piles_up = (
-            repeats
+        exceeds_backlog = (
+            is_retransmission
             and model.backlog
             and dict(state.flight).get(each, 0) >= model.backlog
             and not known_outcomes(model, each.to, receiver, Deliver(each))
         )
-        if receiver.status is not Status.STOPPED and not piles_up:
+        if receiver.status is not Status.STOPPED and not exceeds_backlog:
             yield each
 
 
-def _with_arrivals(model: Model, state: GlobalState) -> GlobalState:
+def _release_deferred(model: Model, state: GlobalState) -> GlobalState:
     """After GST, release the deferred messages once no other message can be delivered."""
     if _next_receiver(model, state) is not None:
         return state
@@ -320,15 +320,15 @@ def exceeds_capacity(model: Model, flight: Flight) -> bool:
 
 def longest_inbox(flight: Flight) -> int:
     """Return the largest number of messages in flight to one node."""
-    waiting = Counter[NodeId]()
-    for what, held in flight:
-        if isinstance(what, Envelope):
-            waiting[what.to] += held
-        elif isinstance(what, DeferredEnvelope):
-            waiting[what.envelope.to] += held
+    sizes = Counter[NodeId]()
+    for key, content in flight:
+        if isinstance(key, Envelope):
+            sizes[key.to] += content
+        elif isinstance(key, DeferredEnvelope):
+            sizes[key.envelope.to] += content
         else:
-            waiting[what[1]] += len(held)
-    return max(waiting.values(), default=0)
+            sizes[key[1]] += len(content)
+    return max(sizes.values(), default=0)
 
 
 def consume(model: Model, flight: Flight, event: Event, outcome: Outcome) -> Flight:
@@ -344,7 +344,9 @@ def consume(model: Model, flight: Flight, event: Event, outcome: Outcome) -> Fli
 
 def max_multiplicity(flight: Flight) -> int:
     """Return the highest multiplicity of a message in flight; for FIFO, the longest queue."""
-    return max((held if isinstance(held, int) else len(held) for _, held in flight), default=0)
+    return max(
+        (content if isinstance(content, int) else len(content) for _, content in flight), default=0
+    )
 
 
 def remove_message(model: Model, flight: Flight, envelope: Envelope) -> Flight:
@@ -427,7 +429,7 @@ def observation(model: Model, local: LocalState) -> Hashable:
     if local.status is not Status.UP:
         return DOWN
     # Keyed by id(); the entry keeps the state alive so that the id stays valid.
-    known: dict[int, tuple[Any, Hashable]] = model._cache["shown"]
+    known: dict[int, tuple[Any, Hashable]] = model._cache["observed"]
     if id(local.state) not in known:
         # Symmetry may have renamed the state.
         intern(model._cache["state"], lambda: "the state", local.state)
@@ -435,9 +437,9 @@ def observation(model: Model, local: LocalState) -> Hashable:
         def where() -> str:
             return f"observe({local.state!r})"
 
-        seen = call_user_code(where, call_pure, where, model.observe, local.state)
-        seen = intern(model._cache["observation"], lambda: "the result of observe=", seen)
-        known[id(local.state)] = local.state, seen
+        observed = call_user_code(where, call_pure, where, model.observe, local.state)
+        observed = intern(model._cache["observation"], lambda: "the result of observe=", observed)
+        known[id(local.state)] = local.state, observed
     return known[id(local.state)][1]
 
 

@@ -34,7 +34,7 @@ def require_no_observations_needed(model: Model) -> None:
         )
 
 
-def _parts(model: Model) -> Iterator[object]:
+def _roots(model: Model) -> Iterator[object]:
     yield from (
         model.protocol,
         model.monitor,
@@ -46,7 +46,7 @@ def _parts(model: Model) -> Iterator[object]:
     for prop in model.properties:
         yield from (prop.predicate, prop.after)
     if model.after_gst:
-        yield from _parts(model.after_gst)
+        yield from _roots(model.after_gst)
 
 
 @contextmanager
@@ -56,7 +56,7 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
     ``listener`` is notified of each call that the search makes to the model's code. At the end of
     the block, the calls in the yielded log are repeated and their results compared.
     """
-    before, log = Dependencies(_parts(model)), CallLog(listener)
+    before, log = Dependencies(_roots(model)), CallLog(listener)
     if before.sources:
         raise ModelError(before.sources[0])
     if never_returns(model.observe):
@@ -75,16 +75,18 @@ def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None
     """Repeat the calls of a search. Any variable that it changed must behave like a cache."""
     calls = [*log.calls.values()]
     changed = {each: change for each in before.variables if (change := each.change())}
-    full = Dependencies(_parts(model)).variables if changed else []
+    after_search = Dependencies(_roots(model)).variables if changed else []
     try:
         generator, differing = random.getstate(), _first_differing(calls[::-1])
         for call, _ in calls if random.getstate() != generator else ():
-            if _draws(call) and _draws(call):  # a single change could come from another thread
+            if _uses_random(call) and _uses_random(
+                call
+            ):  # a single change could come from another thread
                 raise ModelError(impurity_message(call.function, RANDOM, "the random module"))
-        for variable in full:
+        for variable in after_search:
             if change := variable.change():  # a warm cache does not change
                 raise ModelError(change)
-        if changed and (differing or not _are_memos([*changed], calls)):
+        if changed and (differing or not _behave_as_caches([*changed], calls)):
             raise ModelError("\n".join(dict.fromkeys(changed.values())))
         if differing:
             raise ModelError(impurity_message(differing.function, STATE, "a repeated call differs"))
@@ -92,7 +94,7 @@ def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None
         _restore(changed)  # otherwise the next search would treat their contents as constants
 
 
-def _are_memos(variables: list[Container | Bindings], calls: Calls) -> bool:
+def _behave_as_caches(variables: list[Container | Bindings], calls: Calls) -> bool:
     """Whether results are unchanged with the variables reset, and after any one call's writes."""
     writers, readers = Calls(), Calls()
     for call in calls:
@@ -116,7 +118,7 @@ def _first_differing(calls: Calls) -> Invocation | None:
     return next((call for call, result in calls if differ(result, call())), None)
 
 
-def _draws(call: Invocation) -> bool:
+def _uses_random(call: Invocation) -> bool:
     before = random.getstate()
     call()
     return random.getstate() != before

@@ -23,7 +23,12 @@ from types import BuiltinFunctionType, CellType, CodeType, FunctionType, MethodT
 from typing import Any
 
 from paxiom.impl.protocol import Protocol
-from paxiom.model_check.semantics.user_code import definition, is_users, module_of, nested_code
+from paxiom.model_check.semantics.user_code import (
+    definition,
+    is_user_defined,
+    module_of,
+    nested_code,
+)
 from paxiom.model_check.semantics.values import field_names
 
 MAX_ROTATIONS = 16
@@ -32,7 +37,7 @@ _orderless: dict[int, Any] = {}  # by id: values without a set or mapping of two
 
 # Callables that iterate over an argument, and whose result may reveal the order.
 ITERATING_MODULES = {"itertools", "heapq", "statistics"}
-MAPPING_MODULES = {"frozendict"}  # their constructors do, but not methods such as set()
+MAPPING_MODULES = {"frozendict"}  # their constructors iterate, but methods such as set() do not
 ITERATING_CLASSES = {
     tuple,
     list,
@@ -46,7 +51,7 @@ ITERATING_CLASSES = {
     filter,
     enumerate,
 }
-# Built-in functions and methods that do so with their first argument.
+# Built-in functions and methods that iterate over their first argument.
 ITERATING_FUNCTIONS = {"iter", "repr", "sum", "join", "extend", "update"}
 ITERATING_FUNCTIONS |= {"fromkeys", "from_iterable"}
 SORTING_FUNCTIONS = {"min", "max", "sorted"}  # they break ties by the order
@@ -60,14 +65,14 @@ class Rotation(threading.local):
     mask = 0  # if not 0, rotate only those collections in the arguments whose index has this bit
     collections = 0  # in the arguments
     orders = 0  # rotations needed for each member to come first
-    unseeded = False  # whether a random generator was made with the seed None
+    unseeded = False  # whether a random generator was created without a seed
 
 
 rotation = Rotation()
 
 
 def orders() -> Iterator[tuple[int, int]]:
-    """Yield ``offset`` and ``mask`` for each repetition of a call; earlier ones decide how many.
+    """Yield the offset and mask for each repetition of a call; their number adapts to the call.
 
     First, each member of a collection comes first once. Then, for any two collections, one is
     rotated without the other.
@@ -180,7 +185,9 @@ def rotating(function: Any) -> Any:
 def _stand_in(function: Any) -> Any:
     """Return the stand-in for a class or a Python function."""
     if function is type:
-        return lambda *given: frozenset if type(given[0]) is RotatedSet else type(*given)
+        return lambda *arguments: (
+            frozenset if type(arguments[0]) is RotatedSet else type(*arguments)
+        )
     if function is random.Random:
         return _generator
     package = module_of(function).partition(".")[0]
@@ -195,8 +202,8 @@ def _stand_in(function: Any) -> Any:
     return _copy(function)
 
 
-def _dispatch(generic: Any, owner: tuple[object, ...], /, *arguments: Any, **named: Any) -> Any:
-    return rotating(generic.dispatch(type(arguments[0])))(*owner, *arguments, **named)
+def _dispatch(generic: Any, owner: tuple[object, ...], /, *arguments: Any, **keywords: Any) -> Any:
+    return rotating(generic.dispatch(type(arguments[0])))(*owner, *arguments, **keywords)
 
 
 def _generator(x: Any = None) -> random.Random:
@@ -204,25 +211,25 @@ def _generator(x: Any = None) -> random.Random:
     return random.Random(x)  # noqa: S311 - the user's choice
 
 
-def _iterate(function: Any, /, *arguments: Any, **named: Any) -> Any:
+def _iterate(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
     if function is itertools.repeat:
-        return function(*arguments, **named)
+        return function(*arguments, **keywords)
     if function is reduce:  # its initial value may be a set, too
-        return reduce(rotating(arguments[0]), _iterable(arguments[1]), *arguments[2:], **named)
+        return reduce(rotating(arguments[0]), _iterable(arguments[1]), *arguments[2:], **keywords)
     if function == itertools.chain.from_iterable:
         return function(map(_iterable, _iterable(*arguments)))
     if function in (str, repr) and len(arguments) == 1:
         text = _printable(*arguments)
-        return function(text, **named) if text is arguments[0] else text
+        return function(text, **keywords) if text is arguments[0] else text
     if function in (map, filter):
-        return function(rotating(arguments[0]), *map(_iterable, arguments[1:]), **named)
+        return function(rotating(arguments[0]), *map(_iterable, arguments[1:]), **keywords)
     if isinstance(function, type | FunctionType):
-        return function(*map(_iterable, arguments), **named)
+        return function(*map(_iterable, arguments), **keywords)
     if function.__name__ in SORTING_FUNCTIONS:
-        named["key"] = rotating(named.get("key"))
+        keywords["key"] = rotating(keywords.get("key"))
     if not arguments or (function.__name__ in SORTING_FUNCTIONS and len(arguments) > 1):
-        return function(*arguments, **named)
-    return function(_iterable(arguments[0]), *arguments[1:], **named)
+        return function(*arguments, **keywords)
+    return function(_iterable(arguments[0]), *arguments[1:], **keywords)
 
 
 def _printable(value: Any) -> Any:
@@ -240,7 +247,7 @@ def _pop(members: set[Any]) -> Any:
 
 
 def _hash(value: object) -> int:
-    """Return the hash of a value, as another hash seed might make it."""
+    """Return the hash of a value, as it might be under another hash seed."""
     if isinstance(value, int | float) or not rotation.offset:
         return hash(value)
     kind: type = type(value)
@@ -253,22 +260,22 @@ def _hash(value: object) -> int:
 
 def _attribute(owner: object, name: str) -> Any:
     kind: type = type(owner)
-    if (found := _descriptor(kind, name)) is None:
+    if (descriptor := _descriptor(kind, name)) is None:
         return getattr(owner, name)
-    if isinstance(found, property):
-        return rotating(found.fget)(owner)
-    if isinstance(found, cached_property):
-        return rotating(found.func)(owner)
-    return partial(_dispatch, found.dispatcher, (owner,))
+    if isinstance(descriptor, property):
+        return rotating(descriptor.fget)(owner)
+    if isinstance(descriptor, cached_property):
+        return rotating(descriptor.func)(owner)
+    return partial(_dispatch, descriptor.dispatcher, (owner,))
 
 
 @lru_cache(4096)
 def _descriptor(kind: type, name: str) -> Any:
     """Return an attribute of a class if it hides a call, except a protocol's cached constants."""
-    found = getattr_static(kind, name, None)
-    if isinstance(found, cached_property) and not issubclass(kind, Protocol):
-        return found
-    return found if isinstance(found, property | singledispatchmethod) else None
+    descriptor = getattr_static(kind, name, None)
+    if isinstance(descriptor, cached_property) and not issubclass(kind, Protocol):
+        return descriptor
+    return descriptor if isinstance(descriptor, property | singledispatchmethod) else None
 
 
 HOOKS = {
@@ -288,11 +295,11 @@ def _memoized_copy(function: Any, _offset: int) -> Callable[..., Any]:
     size: int | None = function.cache_parameters()["maxsize"]
 
     @lru_cache(size, typed=True)
-    def compute(*arguments: Any, **named: Any) -> tuple[Any, int]:
-        return rotating(function.__wrapped__)(*arguments, **named), rotation.orders
+    def compute(*arguments: Any, **keywords: Any) -> tuple[Any, int]:
+        return rotating(function.__wrapped__)(*arguments, **keywords), rotation.orders
 
-    def look_up(*arguments: Any, **named: Any) -> Any:
-        result, orders = compute(*arguments, **named)
+    def look_up(*arguments: Any, **keywords: Any) -> Any:
+        result, orders = compute(*arguments, **keywords)
         rotation.orders = max(rotation.orders, orders)
         return result
 
@@ -301,7 +308,7 @@ def _memoized_copy(function: Any, _offset: int) -> Callable[..., Any]:
 
 def _copy(function: FunctionType) -> FunctionType:
     """Return a copy with hooks, unless the function is a library's or has no source."""
-    if not (is_users(function) or module_of(function).startswith("paxiom.impl.")):
+    if not (is_user_defined(function) or module_of(function).startswith("paxiom.impl.")):
         return function
     code = _code_with_hooks(function.__code__)
     cells = HOOKS | dict(
@@ -310,9 +317,9 @@ def _copy(function: FunctionType) -> FunctionType:
     if code is None or not cells.keys() >= {*code.co_freevars}:
         return function
     closure = tuple(cells[name] for name in code.co_freevars)
-    made = FunctionType(code, function.__globals__, None, function.__defaults__, closure)
-    made.__kwdefaults__ = function.__kwdefaults__
-    return made
+    clone = FunctionType(code, function.__globals__, None, function.__defaults__, closure)
+    clone.__kwdefaults__ = function.__kwdefaults__
+    return clone
 
 
 @lru_cache(4096)

@@ -59,10 +59,10 @@ def after_turn(model: Model, budgets: Budgets, node: NodeId) -> Budgets:
     """Record an election timeout at ``node``; without backoff, nodes time out in turn."""
     if model.rounds and model.rounds.backoff:
         return budgets
-    mine, left = (Turn(node), 1), budgets.left
-    if mine in left:
+    turn, left = (Turn(node), 1), budgets.left
+    if turn in left:
         left = frozenset(each for each in left if not isinstance(each[0], Turn))
-    return replace(budgets, left=left | {mine})
+    return replace(budgets, left=left | {turn})
 
 
 def is_election_timeout(model: Model, event: Event) -> bool:

@@ -133,13 +133,13 @@ def call_pure(
         ModelError: The results differ, or the function modified its arguments.
     """
     call, log, digest = Invocation(function, arguments, convert), _log.get(), hash(arguments)
-    result, is_users = call(), runs_user_code(function)
+    result, is_user_defined = call(), runs_user_code(function)
     if log and log.listener:
         log.listener(call, result)
-    if log and is_users and len(log.calls) < MAX_LOGGED:
+    if log and is_user_defined and len(log.calls) < MAX_LOGGED:
         first, _ = log.calls.setdefault((identity(function), digest), (call, result))
         once |= first is not call and unordered is _as_is and first.arguments == arguments
-    if (is_users or not once) and hash(arguments) != digest:
+    if (is_user_defined or not once) and hash(arguments) != digest:
         raise ModelError(f"{where()} modified its arguments: use frozen dataclasses")
     if not once:
         _require_same_result(where, call, result, unordered)
@@ -156,9 +156,9 @@ def _require_same_result(
             return differ(first, second)
         return differ(first, second) and differ(unordered(first), unordered(second))
 
-    def repeat(offset: int, mask: int = 0, *, copied: bool) -> Any:
+    def repeat(offset: int, mask: int = 0, *, instrumented: bool) -> Any:
         rotation.offset, rotation.mask, rotation.collections = offset, mask, 0
-        function = rotating(call.function) if copied else call.function
+        function = rotating(call.function) if instrumented else call.function
         arguments = tuple(map(rotated, call.arguments)) if offset else call.arguments
         return Invocation(function, arguments, call.convert)()
 
@@ -168,23 +168,23 @@ def _require_same_result(
             f"  first:  {first!r}\n  second: {second!r}"
         )
 
-    copied, rotation.unseeded = runs_user_code(call.function), False
-    for order in orders() if copied else [(1, 0)]:
-        second = repeat(*order, copied=copied)
+    instrumented, rotation.unseeded = runs_user_code(call.function), False
+    for order in orders() if instrumented else [(1, 0)]:
+        second = repeat(*order, instrumented=instrumented)
         if rotation.unseeded:
             raise ModelError(
                 impurity_message(call.function, RANDOM, "a generator with the seed None")
             )
         if not differs(second):
             continue
-        if differs(again := call()):
+        if differs(repeated := call()):
             reject(
-                again,
+                repeated,
                 "must be a pure function of its arguments, and states must compare by value "
                 "(frozen dataclasses, without nan)",
             )
-        if copied and differs(repeat(0, copied=True)):  # the source file is out of date
-            second = repeat(*order, copied=False)
+        if instrumented and differs(repeat(0, instrumented=True)):  # the source file is out of date
+            second = repeat(*order, instrumented=False)
         if differs(second):
             reject(
                 second,
@@ -193,10 +193,10 @@ def _require_same_result(
             )
 
 
-def differ(one: object, other: object) -> bool:
+def differ(left: object, right: object) -> bool:
     """Compare two values by ``==``, which is user code and may raise."""
     return not call_user_code(
-        lambda: f"comparing {one!r} and {other!r}", lambda: bool(one == other)
+        lambda: f"comparing {left!r} and {right!r}", lambda: bool(left == right)
     )
 
 
@@ -245,10 +245,10 @@ def intern(known: dict[Any, Any], what: Callable[[], str], value: Value) -> Valu
             f"  {value!r}"
         ) from error
     if first is not value and (parts := call_user_code(what, difference, first, value)):
-        one, other = (f"{part!r} of class {type(part).__qualname__}" for part in parts)
+        left, right = (f"{part!r} of class {type(part).__qualname__}" for part in parts)
         raise ModelError(
-            f"{what()} equals a different value: == does not distinguish {one} from "
-            f"{other}. Use frozen dataclasses and plain Enums, which compare their classes, "
+            f"{what()} equals a different value: == does not distinguish {left} from "
+            f"{right}. Use frozen dataclasses and plain Enums, which compare their classes, "
             f"compare all fields, and keep to one type in each.\n  {first!r}\n  {value!r}"
         )
     return first

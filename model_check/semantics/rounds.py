@@ -13,14 +13,14 @@ from paxiom.model_check.semantics.values import rebuilt
 
 def rounds_in(value: Any) -> frozenset[int]:
     """Return the rounds inside ``value``."""
-    found = set[int]()
+    rounds = set[int]()
 
-    def note(number: int) -> int:
-        found.add(number)
+    def collect(number: int) -> int:
+        rounds.add(number)
         return number
 
-    with_rounds(value, note)
-    return frozenset(found)
+    with_rounds(value, collect)
+    return frozenset(rounds)
 
 
 @lru_cache(2**16, typed=True)
@@ -33,7 +33,13 @@ def with_rounds(value: Any, image: Callable[[int], int], hint: Any = None) -> An
     """Apply ``image`` to each round in ``value``, whose type is ``hint``; reset each tally."""
     kind: Any = type(value)
     if kind is int:
-        return 0 if _is(TALLY, hint) else image(value) if _is(ROUND, hint) else value
+        return (
+            0
+            if _is_annotated(TALLY, hint)
+            else image(value)
+            if _is_annotated(ROUND, hint)
+            else value
+        )
     if declared := _hints_of_fields(kind):
         before = [getattr(value, name) for name in declared]
         after = {
@@ -60,8 +66,10 @@ def with_rounds(value: Any, image: Callable[[int], int], hint: Any = None) -> An
 
 
 @cache
-def _is(mark: str, hint: Any) -> bool:
-    return mark in getattr(hint, "__metadata__", ()) or any(_is(mark, e) for e in get_args(hint))
+def _is_annotated(marker: str, hint: Any) -> bool:
+    return marker in getattr(hint, "__metadata__", ()) or any(
+        _is_annotated(marker, e) for e in get_args(hint)
+    )
 
 
 @cache
@@ -70,13 +78,13 @@ def _hints_of_fields(kind: Any) -> dict[str, Any]:
     names = (
         [each.name for each in fields(kind)] if is_dataclass(kind) else getattr(kind, "_fields", ())
     )
-    own = {
+    namespace = {
         each.__name__: each
         for each in (*vars(kind).values(), *kind.__mro__)
         if isinstance(each, type)
     }
     try:
-        hints = get_type_hints(kind, localns=own, include_extras=True) if names else {}
+        hints = get_type_hints(kind, localns=namespace, include_extras=True) if names else {}
     except NameError as error:
         raise ModelError(
             f"rounds= needs the type hints of {kind.__name__}, but {error}: define or import it "

@@ -85,25 +85,25 @@ def replay_steps(
     model: Model, start: GlobalState, steps: Sequence[Transition]
 ) -> tuple[Transition, ...]:
     """Replay ``steps`` from ``start`` in ``model``, ignoring its bounds."""
-    free, here, taken = unbounded(model, len(steps)), start, list[Transition]()
+    relaxed, state, taken = unbounded(model, len(steps)), start, list[Transition]()
     for step in steps:
-        same = same_step(free, here, step)
-        if same is None:
+        match = same_step(relaxed, state, step)
+        if match is None:
             raise ReplayError(f"{model.name}: {step.outcome.action} at {step.node} is not enabled")
-        taken.append(same)
-        here = same.target or here
+        taken.append(match)
+        state = match.target or state
     return tuple(taken)
 
 
-def same_step(model: Model, here: GlobalState, wanted: Transition) -> Transition | None:
-    """Return the step enabled ``here`` that has the event and outcome of ``wanted``, if any."""
+def same_step(model: Model, state: GlobalState, wanted: Transition) -> Transition | None:
+    """Return the step enabled in ``state`` that has the event and outcome of ``wanted``, if any."""
 
     def identity(step: Transition) -> tuple[object, ...]:
         if isinstance(step.event, Deliver):  # a duplicate may stand in for the original
             return step.event.envelope.source, step.event.envelope.message, step.outcome.local
         return step.event, step.outcome.local
 
-    enabled = steps_at(model, here, model.nodes.index(wanted.node))
+    enabled = steps_at(model, state, model.nodes.index(wanted.node))
     return next((each for each in enabled if identity(each) == identity(wanted)), None)
 
 
@@ -112,31 +112,31 @@ def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tupl
 
     The earlier steps are invisible steps of the same node, or losses that free network capacity.
     """
-    everywhere = range(len(model.nodes))
-    for position in everywhere:
-        places = everywhere if model.network.overwrites else (position,)
+    all_nodes = range(len(model.nodes))
+    for position in all_nodes:
+        candidates = all_nodes if model.network.overwrites else (position,)
         reached: dict[GlobalState, tuple[Transition, ...]] = {state: ()}
         for _ in range(length - 1):
             reached = {
-                step.target: (*before, step)
-                for here, before in reached.items()
-                for place in places
-                for step in steps_at(model, here, place)
-                if step.target and _is_invisible(model, here, step)
+                step.target: (*prefix, step)
+                for source, prefix in reached.items()
+                for index in candidates
+                for step in steps_at(model, source, index)
+                if step.target and _is_invisible(model, source, step)
             }
-        for here, before in reached.items():
-            for step in steps_at(model, here, position):
-                if not step.pruned_by and goal(here, step):
-                    return (*before, step)
+        for source, prefix in reached.items():
+            for step in steps_at(model, source, position):
+                if not step.pruned_by and goal(source, step):
+                    return (*prefix, step)
     return ()
 
 
-def _is_invisible(model: Model, here: GlobalState, step: Transition) -> bool:
+def _is_invisible(model: Model, state: GlobalState, step: Transition) -> bool:
     """Whether a step frees capacity, or leaves history, budgets and other inboxes unchanged."""
     if model.network.overwrites:
         return isinstance(step.event, Lose)
     return (
         step.target is not None
-        and (step.target.history, step.target.budgets) == (here.history, here.budgets)
+        and (step.target.history, step.target.budgets) == (state.history, state.budgets)
         and all(each.to == step.node for each in step.outcome.sent)
     )

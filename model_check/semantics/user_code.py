@@ -14,7 +14,7 @@ Definition = ast.FunctionDef | ast.Lambda
 Path = tuple[str, ...]  # a variable and the attributes taken from it: ("time", "monotonic")
 
 NO_ARGUMENTS = "()"  # ends a path that is called without arguments
-ARGUMENTS = "(...)"  # or with some
+ARGUMENTS = "(...)"  # ends a path that is called with arguments
 LOGGING = {"print", "pprint", "write", "log", "debug", "info", "warn", "warning", "error"}
 LOGGING |= {"critical", "exception"}
 APPENDING = {"append", "add", "extend", "update"}
@@ -30,19 +30,21 @@ def module_of(value: object) -> str:
     return str((value if isinstance(value, type) else type(value)).__module__)
 
 
-def is_users(value: object) -> bool:
+def is_user_defined(value: object) -> bool:
     """Whether ``value`` is defined by the user, rather than by paxiom or a library."""
-    return _is_users_package(module_of(value).partition(".")[0])
+    return _is_user_package(module_of(value).partition(".")[0])
 
 
 @cache
-def _is_users_package(name: str) -> bool:
+def _is_user_package(name: str) -> bool:
     """An installed package is a library unless it imports from paxiom."""
     if name == "paxiom" or name in sys.builtin_module_names:
         return False
     package = sys.modules.get(name)
-    place = getattr(package, "__file__", None) or next(iter(getattr(package, "__path__", ())), "")
-    return not place.startswith(INSTALLED) or any(
+    location = getattr(package, "__file__", None) or next(
+        iter(getattr(package, "__path__", ())), ""
+    )
+    return not location.startswith(INSTALLED) or any(
         type(value) is not str and module_of(value).partition(".")[0] == "paxiom"
         for each, module in [*sys.modules.items()]
         if each.partition(".")[0] == name and name not in sys.stdlib_module_names
@@ -114,7 +116,7 @@ def reads_of(code: CodeType) -> Reads:
 
 
 def _statements(function: ast.FunctionDef) -> list[ast.stmt]:
-    """Return the body of a function without its docstring, unless that is all."""
+    """Return the body of a function without its docstring, unless it has nothing else."""
     has_more = len(function.body) > 1 and ast.get_docstring(function)
     return function.body[1:] if has_more else function.body
 
@@ -136,13 +138,15 @@ class _Reader(ast.NodeVisitor):
             n for each in nested_code(code) for n in each.co_varnames + each.co_cellvars
         }
         # A user-defined function counts as a logger by its body, not by its name.
-        own = [
+        functions = [
             each for each in definitions_in(code.co_filename) if isinstance(each, ast.FunctionDef)
         ]
-        logs = {each: all(_only_logs(line, LOGGING) for line in _statements(each)) for each in own}
-        self.loggers = LOGGING | {each.name for each in own}
-        self.loggers -= {each.name for each in own if not logs[each]}
-        self.assigned: dict[str, list[ast.expr]] = {}  # read only if the local variable is
+        logs = {
+            each: all(_only_logs(line, LOGGING) for line in _statements(each)) for each in functions
+        }
+        self.loggers = LOGGING | {each.name for each in functions}
+        self.loggers -= {each.name for each in functions if not logs[each]}
+        self.assigned: dict[str, list[ast.expr]] = {}  # visited only if the variable is read
 
     def visit(self, node: ast.AST) -> None:
         if isinstance(node, ast.stmt):

@@ -29,41 +29,41 @@ class HashedOnce:
             return self._hash
 
 
-def difference(one: Any, other: Any) -> Pair | None:
+def difference(first: Any, second: Any) -> Pair | None:
     """Return the first pair of parts that distinguishes two equal values, or None.
 
     ``==`` ignores the classes of numbers, strings and named tuples, and fields with
     ``compare=False``; this function does not.
     """
-    if one is other:
+    if first is second:
         return None
-    if type(one) is not type(other):
-        return one, other
-    kind: type = type(one)
+    if type(first) is not type(second):
+        return first, second
+    kind: type = type(first)
     if names := field_names(kind):
         for name in names:
-            part, counterpart = getattr(one, name), getattr(other, name)
-            if part is not counterpart and (found := difference(part, counterpart)):
-                return found
+            part, counterpart = getattr(first, name), getattr(second, name)
+            if part is not counterpart and (mismatch := difference(part, counterpart)):
+                return mismatch
         return None
-    if isinstance(one, float):
-        return None if repr(one) == repr(other) else (one, other)  # 0.0 and -0.0
-    if isinstance(one, (str, int, bytes)):
-        return None if one == other else (one, other)
-    for part, counterpart in _parts(one, other):
-        if part is not counterpart and (found := difference(part, counterpart)):
-            return found
+    if isinstance(first, float):
+        return None if repr(first) == repr(second) else (first, second)  # 0.0 and -0.0
+    if isinstance(first, (str, int, bytes)):
+        return None if first == second else (first, second)
+    for part, counterpart in _paired_parts(first, second):
+        if part is not counterpart and (mismatch := difference(part, counterpart)):
+            return mismatch
     return None
 
 
-def _parts(one: Any, other: Any) -> Iterable[Pair]:
+def _paired_parts(first: Any, second: Any) -> Iterable[Pair]:
     """Pair the parts of two collections of one class."""
-    if isinstance(one, (tuple, list)):
-        return zip_longest(one, other)
-    if isinstance(one, (AbstractSet, Mapping)):
-        here, there = _by_key(one), _by_key(other)
-        return [(len(here), len(there)), *((here[key], there.get(key)) for key in here)]
-    return [(one.__reduce_ex__(2), other.__reduce_ex__(2))]  # the state that copy and pickle use
+    if isinstance(first, (tuple, list)):
+        return zip_longest(first, second)
+    if isinstance(first, (AbstractSet, Mapping)):
+        left, right = _by_key(first), _by_key(second)
+        return [(len(left), len(right)), *((left[key], right.get(key)) for key in left)]
+    return [(first.__reduce_ex__(2), second.__reduce_ex__(2))]  # the state that copy and pickle use
 
 
 @cache

@@ -102,22 +102,22 @@ class ModelCheck:
     @property
     def name(self) -> str:
         """The name of this search in the baseline."""
-        again = f" ({self.searches})" if self.searches > 1 else ""
-        return f"{self.item.nodeid}{again}"
+        suffix = f" ({self.searches})" if self.searches > 1 else ""
+        return f"{self.item.nodeid}{suffix}"
 
     def _search(self, model: Model, options: Mapping[str, Any]) -> Result:
         if not isinstance(model, Model):
             raise ReportError(f"model_check takes a Model, not {describe_value(model)}")
         known = [each.name for each in fields(SearchOptions)]
         if unknown := [name for name in options if name not in known]:
-            has = ", ".join([*known, "allow_incomplete", "strict"])
-            raise ReportError(f"model_check has no option {unknown[0]}; it has {has}")
+            available = ", ".join([*known, "allow_incomplete", "strict"])
+            raise ReportError(f"model_check has no option {unknown[0]}; it has {available}")
         if self.baseline:
             baseline.require_usable(self.baseline, self.name, update=self.update)
         workers = None if options.get("reference") else _share_of_cores()
         limits = {name: _parsed(name, options[name]) for name in PARSED if name in options}
-        how = SearchOptions(**{"workers": workers, **options, **limits})
-        result = search(model, how, target=Target(self.name, model, self.item.path))
+        search_options = SearchOptions(**{"workers": workers, **options, **limits})
+        result = search(model, search_options, target=Target(self.name, model, self.item.path))
         if result.stopped == INTERRUPTED:
             raise KeyboardInterrupt
         return result
@@ -125,9 +125,9 @@ class ModelCheck:
     def _report(self, record: ResultRecord) -> None:
         """Add the result to the report of the test, and so to pytest's JUnit file."""
         suite = suite_of(self.name, record)
-        again = f"{self.searches}." if self.searches > 1 else ""
+        prefix = f"{self.searches}." if self.searches > 1 else ""
         for name, value in suite.metadata.items():
-            self.item.user_properties.append((f"paxiom.{again}{name}", plain(value)))
+            self.item.user_properties.append((f"paxiom.{prefix}{name}", plain(value)))
 
     def _failure(self, record: ResultRecord, *, allow_incomplete: bool, strict: bool) -> str:
         """Return the failure message, if any. Save a counterexample, or delete a stale one."""
@@ -135,8 +135,8 @@ class ModelCheck:
         file = f"{readable}-{sha256(self.name.encode()).hexdigest()[:8]}"
         trace, page = (self.artifacts / f"{file}{suffix}" for suffix in (".json", ".html"))
         if record.trace:
-            shown = as_text(trace_lines(record.trace, WIDTH_PIPED))
-            return f"{shown}\n\n{_save(record.trace, trace, page)}"
+            text = as_text(trace_lines(record.trace, WIDTH_PIPED))
+            return f"{text}\n\n{_save(record.trace, trace, page)}"
         trace.unlink(missing_ok=True)
         page.unlink(missing_ok=True)
         if record.stopped:
@@ -158,12 +158,12 @@ def _incomplete(record: ResultRecord) -> str:
     )
 
 
-def _save(run: TraceDocument, trace: Path, page: Path) -> str:
+def _save(document: TraceDocument, trace: Path, page: Path) -> str:
     """Save a counterexample; return where it is, or why it could not be saved."""
     try:
         trace.parent.mkdir(parents=True, exist_ok=True)
-        trace_file.save(run, trace)
-        page.write_text(page_of(run), encoding="utf-8")
+        trace_file.save(document, trace)
+        page.write_text(page_of(document), encoding="utf-8")
     except OSError as error:
         return f"Not saved: cannot write {error.filename}: {error.strerror}"
     return f"Saved: paxiom trace show {_relative(trace)}\nIn the browser: {_relative(page)}"

@@ -34,7 +34,7 @@ def check_saved_run(
 
     Args:
         trace: The JSON file of the trace.
-        target: The model, named as for ``paxiom check``; by default, the one that the trace names.
+        target: The model, named as for ``paxiom check``; by default, the one recorded in the trace.
             A model file is looked up in the directories above the trace.
         options: The model's command-line options.
         diverges_at: The step at which the replay is known to diverge, to silence the warning.
@@ -58,8 +58,8 @@ def check_saved_run(
     """
     __tracebackhide__ = True  # for pytest: the trace is more useful than this frame
     document = parse(trace.name, trace.read_bytes())
-    found = [folder / target for folder in trace.absolute().parents] if target else []
-    target = next((str(each) for each in found if _file(each).is_file()), target)
+    candidates = [directory / target for directory in trace.absolute().parents] if target else []
+    target = next((str(each) for each in candidates if _file(each).is_file()), target)
     with model_of(document.origin, [target, *options] if target else options) as model:
         require_holds(model, document, diverges_at=diverges_at)
 
@@ -68,23 +68,23 @@ def require_holds(model: Model, document: TraceDocument, *, diverges_at: int | N
     """Fail if a saved trace still violates its property in ``model``, ignoring its bounds."""
     __tracebackhide__ = True
     steps = len(document.steps)
-    free = unbounded(as_recorded(model, document), steps)
-    again = replayed(free, document, exactly=False)
-    if again.violation:
-        shown = trace_document(free, again.violation, shortest=False)
-        raise AssertionError(as_text(trace_lines(shown, WIDTH_PIPED)))
-    if steps and not again.taken:
+    relaxed = unbounded(as_recorded(model, document), steps)
+    replay = replayed(relaxed, document, exactly=False)
+    if replay.violation:
+        counterexample = trace_document(relaxed, replay.violation, shortest=False)
+        raise AssertionError(as_text(trace_lines(counterexample, WIDTH_PIPED)))
+    if steps and not replay.taken:
         raise TraceMismatchError(
             f"none of {count(steps, 'step')} is enabled in {model.name}: record the trace again"
         )
-    if kinds := _never_sent(free, again.trace, document):
+    if kinds := _never_sent(relaxed, replay.trace, document):
         raise TraceMismatchError(
             f"{model.name} no longer sends {', '.join(kinds)}: record the trace again"
         )
-    if again.first_skipped not in (None, diverges_at):
+    if replay.first_skipped not in (None, diverges_at):
         warn(
-            f"step {again.first_skipped} of {steps} is no longer enabled. If that is the fix, add "
-            f"diverges_at={again.first_skipped}; if not, record the trace again",
+            f"step {replay.first_skipped} of {steps} is no longer enabled. If that is the fix, add "
+            f"diverges_at={replay.first_skipped}; if not, record the trace again",
             ModelCheckWarning,
             stacklevel=3,
         )
@@ -97,9 +97,9 @@ def _never_sent(model: Model, trace: Trace, document: TraceDocument) -> list[str
     it.
     """
     missing = _kinds(step.event for step in document.steps) - {*declared(type(model.protocol))}
-    waiting = [trace.initial, *(step.target for step in trace.steps if step.target)]
-    known = set(waiting)
-    for state in islice(waiting, NEARBY_STATES):  # the list grows during the loop
+    queue = [trace.initial, *(step.target for step in trace.steps if step.target)]
+    visited = set(queue)
+    for state in islice(queue, NEARBY_STATES):  # the list grows during the loop
         events = (
             each for node in model.nodes for each in network_events(model, state.flight, node)
         )
@@ -107,9 +107,9 @@ def _never_sent(model: Model, trace: Trace, document: TraceDocument) -> list[str
         if not missing:
             break
         for step in successors(model, state):
-            if step.target and step.target not in known:
-                known.add(step.target)
-                waiting.append(step.target)
+            if step.target and step.target not in visited:
+                visited.add(step.target)
+                queue.append(step.target)
     return sorted(missing)
 
 

@@ -112,14 +112,14 @@ class Schedule:
         if len(self.cache) >= CACHE_SIZE:
             self.cache.clear()
         known = self.cache.setdefault((index, local), {})
-        found = defaultdict[str, list[Choice]](list)
+        choices = defaultdict[str, list[Choice]](list)
         for event in (*local_events(self.model, local), *self._arrivals(node)):
             if event not in known:
                 known[event] = tuple(outcomes(self.model, node, local, event))
             for outcome in known[event]:
                 move = outcome.fault.label if outcome.fault else self._move(event)
-                found[move].append((event, outcome))
-        return found
+                choices[move].append((event, outcome))
+        return choices
 
     def _move(self, event: Event) -> Move:
         if isinstance(event, Deliver):
@@ -128,12 +128,12 @@ class Schedule:
 
     def _arrivals(self, node: NodeId) -> list[Event]:
         """Return the deliveries and losses of messages to ``node``, newest message first."""
-        found = [
+        arrivals = [
             (self.flight[event.envelope].number, event)
             for event in network_events(self.model, self.global_state.flight, node)
             if isinstance(event, Deliver | Lose) and not self._hidden(event.envelope)
         ]
-        return [event for _, event in sorted(found, key=lambda each: -each[0])]
+        return [event for _, event in sorted(arrivals, key=lambda each: -each[0])]
 
     def _hidden(self, envelope: Envelope) -> bool:
         crosses = (envelope.source in self.isolated) != (envelope.to in self.isolated)
@@ -163,8 +163,8 @@ class Schedule:
             return self._hide(move, self.model.nodes[index], pick)
         nodes = len(self.model.nodes)
         for at in (each % nodes for each in range(index, index + nodes)):
-            if found := self.choices(move, at):
-                self._take(at, *found[pick % len(found)])
+            if choices := self.choices(move, at):
+                self._take(at, *choices[pick % len(choices)])
                 return True
         return False
 
@@ -177,8 +177,8 @@ class Schedule:
                 cut = pick % (2 ** len(others) - 1) + 1  # enumerates the bipartitions
                 self.isolated = frozenset(each for bit, each in enumerate(others) if cut >> bit & 1)
             case Move.DELAY:
-                coming = [self.flight[each] for each in self._envelopes() if each.to == node]
-                delayed = [each for each in coming if not each.delayed]
+                incoming = [self.flight[each] for each in self._envelopes() if each.to == node]
+                delayed = [each for each in incoming if not each.delayed]
                 for message in delayed:
                     message.delayed = True
             case Move.HEAL:

@@ -162,7 +162,7 @@ def test_retransmissions_to_a_node_that_is_down(
         (Network(capacity=2), "with 2 or more copies"),
         (Network(delivery=Delivery.FIFO, capacity=2), "queue exceeds 2"),
         (Network(partitioned=((N1, N2),)), "partitions heal"),
-        (Network(), "only before GST requires nothing"),
+        (Network(), "only premises that hold after GST are checked"),
     ],
 )
 def test_assumptions_after_gst_are_printed(network: Network, phrase: str) -> None:

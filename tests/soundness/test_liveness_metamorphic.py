@@ -154,7 +154,7 @@ def test_unbounded_rounds_cover_bounded_ones(model: Model) -> None:
     model = replace(model, rounds=replace(model.rounds, max_gap=1))
     unbounded = _order_types(model)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(States, "lowered", lambda _, state: state)
+        patch.setattr(States, "normalized", lambda _, state: state)
         patch.setattr(States, "probe", lambda *_: None)
         bounded = _order_types(replace(model, bounds=(Bound("3 rounds", lambda n: n.round <= 3),)))
 

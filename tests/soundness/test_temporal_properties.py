@@ -123,7 +123,10 @@ def test_pairs_are_ordered(states: str, expected: str) -> None:
 
 @pytest.mark.parametrize(
     ("restarts", "phrase"),
-    [(True, "weak for each delivery, restarts"), (False, "none for restarts")],
+    [
+        (True, "weak fairness for each message delivery, restarts"),
+        (False, "no fairness for restarts"),
+    ],
 )
 def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -> None:
     prop = temporal(Kind.EVENTUALLY)
@@ -135,7 +138,7 @@ def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -
 
     assert "fair behaviour" in headline
     assert phrase in record.model.assumptions["fairness"]
-    assert any(phrase in line and "strong for each timer" in line for line in lines)
+    assert any(phrase in line and "strong fairness for each timer" in line for line in lines)
 
 
 @pytest.mark.parametrize("bounds", [(), (Bound("not done", lambda state: state != "done"),)])

@@ -36,7 +36,7 @@ from paxiom.model_check.model.model import Model, ModelError, UserError
 CONNECT_TIMEOUT = 20.0  # seconds
 POLL_SECONDS = 0.3
 MAX_INLINE_BYTES = 100_000  # larger items go through the object store
-MAX_FAILURES = 10  # more suggest a problem with the search, not with a machine
+MAX_FAILURES = 10  # beyond this, the search itself is probably what crashes the machines
 
 
 class Exchange:
@@ -154,7 +154,9 @@ class _Partitions:
                 if on_progress and pending:
                     on_progress(ray.get(self.actors[0].progress.remote()))
         warnings = [set(each.warnings) for each in results]
-        common = (each for each in results[0].warnings if all(each in own for own in warnings))
+        common = (
+            each for each in results[0].warnings if all(each in reported for reported in warnings)
+        )
         return replace(results[0], warnings=tuple(common))
 
     def stop(self) -> None:
@@ -182,11 +184,15 @@ def explore(
         temporal = model.temporal_properties
         what = repr(temporal[0].name) if temporal else "the check after GST"
         raise UserError(f"{what} needs all states on one machine: leave out --ray")
-    began, seconds, saved = time.monotonic(), options.pop("max_seconds", None), resume or checkpoint
+    start_time, seconds, saved = (
+        time.monotonic(),
+        options.pop("max_seconds", None),
+        resume or checkpoint,
+    )
     with _connected(address):
         content, count = _pickled(model), len(_machines())
         for attempt in range(1, MAX_FAILURES + 1):
-            options["max_seconds"] = seconds and max(seconds - (time.monotonic() - began), 0.1)
+            options["max_seconds"] = seconds and max(seconds - (time.monotonic() - start_time), 0.1)
             is_saved = saved and (saved / MANIFEST).exists()
             resumed = resume if attempt == 1 else saved if is_saved else None
             per_rank = [
@@ -263,6 +269,6 @@ def _not_installed() -> Iterator[ModuleType]:
     installed = tuple(map(os.path.realpath, sysconfig.get_paths().values()))
     for name, module in [*sys.modules.items()]:
         file = os.path.realpath(getattr(module, "__file__", None) or installed[0])
-        own = name.split(".")[0] in ("paxiom", "__main__", "__mp_main__")
-        if not (own or file.startswith(installed)):
+        is_ours = name.split(".")[0] in ("paxiom", "__main__", "__mp_main__")
+        if not (is_ours or file.startswith(installed)):
             yield module

@@ -83,18 +83,18 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
     fair: dict[Action, Fairness] = {}
     round_increases = set[tuple[int, Action]]()
     beyond, passive = set[int](), set[Action]()
-    for number, here in enumerate(global_states):  # grows during the loop
+    for number, state in enumerate(global_states):  # grows during the loop
         steps.append([])
-        for step, after in steps_from(states, here) if number not in beyond else ():
-            there = states.normalized(after) if step.pruned_by else states.renamed(after)
-            if there not in numbers:
-                numbers[there] = len(numbers)
-                global_states.append(there)
+        for step, after in steps_from(states, state) if number not in beyond else ():
+            successor = states.normalized(after) if step.pruned_by else states.renamed(after)
+            if successor not in numbers:
+                numbers[successor] = len(numbers)
+                global_states.append(successor)
                 if step.pruned_by:
-                    beyond.add(numbers[there])
+                    beyond.add(numbers[successor])
             action = fairness_action(states.model, step)
-            steps[-1].append((numbers[there], action))
-            if there == here != after:
+            steps[-1].append((numbers[successor], action))
+            if successor == state != after:
                 round_increases.add((number, action))
             if strength := fairness(states.model, step.event, step.outcome):
                 fair[action] = strength

@@ -103,12 +103,12 @@ def paths(
     before: dict[int, tuple[int, Action] | None] = {
         state: None for state in sources if within is None or state in within
     }
-    waiting = deque(before)
-    while waiting and not until(state := waiting.popleft()):
+    queue = deque(before)
+    while queue and not until(state := queue.popleft()):
         for to, action in graph.changes(state):
             if to not in before and follows(action) and (within is None or to in within):
                 before[to] = state, action
-                waiting.append(to)
+                queue.append(to)
     return before
 
 
@@ -142,9 +142,9 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
     fair. If a strongly fair action is enabled somewhere in it but never taken, the states that
     enable the action are removed and the remainder is decomposed again.
     """
-    waiting = [set(region) - graph.beyond]
-    while waiting:
-        for scc in sccs(graph, waiting.pop()):
+    regions = [set(region) - graph.beyond]
+    while regions:
+        for scc in sccs(graph, regions.pop()):
             enabled = {state: graph.enabled(state) for state in scc}
             taken = {action for s in scc for to, action in graph.changes(s) if to in scc}
             if set.intersection(*enabled.values()) - taken:
@@ -155,7 +155,7 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
                 if graph.fairness[action] is Fairness.STRONG
             }
             if starved:
-                waiting.append({s for s in scc if not enabled[s] & starved})
+                regions.append({s for s in scc if not enabled[s] & starved})
             else:
                 yield scc
 
@@ -201,33 +201,33 @@ def stays_reachable(
 
 def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Action] = ()) -> set[int]:
     """Return the reachable states that can reach ``goal`` without the actions in ``without``."""
-    before: dict[int, list[int]] = {state: [] for state in graph.reached}
+    predecessors: dict[int, list[int]] = {state: [] for state in graph.reached}
     for state in graph.reached:
         for to, action in graph.changes(state):
             if action not in without:
-                before[to].append(state)
-    found, waiting = set(goal), list(goal)
-    while waiting:
-        for state in before[waiting.pop()]:
-            if state not in found:
-                found.add(state)
-                waiting.append(state)
-    return found
+                predecessors[to].append(state)
+    reaching, stack = set(goal), list(goal)
+    while stack:
+        for state in predecessors[stack.pop()]:
+            if state not in reaching:
+                reaching.add(state)
+                stack.append(state)
+    return reaching
 
 
 def at_terminal_states(graph: Graph, goal: AbstractSet[int]) -> GraphResult:
     """Check that every state whose only steps are passive is in ``goal``."""
-    ends = [
+    terminal = [
         s
         for s in graph.reached
         if s not in graph.beyond and all(action in graph.passive for _, action in graph.changes(s))
     ]
-    for state in ends:
+    for state in terminal:
         if state not in goal:
             return GraphResult(
-                Verdict.VIOLATED, len(ends), Behaviour(path(graph.reached, state), (), state)
+                Verdict.VIOLATED, len(terminal), Behaviour(path(graph.reached, state), (), state)
             )
-    return GraphResult(Verdict.HOLDS, len(ends))
+    return GraphResult(Verdict.HOLDS, len(terminal))
 
 
 def _verdict(

@@ -54,8 +54,8 @@ def closes(model: Model, trace: Trace) -> bool:
         here = next(
             (
                 after
-                for again, after in steps_from(states, here)
-                if fairness_action(model, again) == fairness_action(model, step)
+                for candidate, after in steps_from(states, here)
+                if fairness_action(model, candidate) == fairness_action(model, step)
                 and states.renamed(after) == end
             ),
             None,
@@ -93,11 +93,11 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
             number, step = taken[action]  # noqa: PLW2901 - as it was taken
             yield FairnessConstraint(step, strength, taken=number)
             continue
-        without = [at for at, each in enumerate(enabled) if action not in each]
+        disabled_at = [at for at, each in enumerate(enabled) if action not in each]
         needed = len(enabled) if strength is Fairness.STRONG else 1
         after = (
-            first + (without[0] or len(global_states) - 1 - first)
-            if len(without) >= needed
+            first + (disabled_at[0] or len(global_states) - 1 - first)
+            if len(disabled_at) >= needed
             else None
         )
         yield FairnessConstraint(step, strength, disabled=after)

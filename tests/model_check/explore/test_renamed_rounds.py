@@ -106,8 +106,8 @@ class LooksAtTheHighest(Trusting):
 class ForgetsWhatIsInFlight(Trusting):
     """Leaves messages out, as if they had arrived."""
 
-    def _with_low_rounds(self, state: GlobalState) -> GlobalState:
-        return super()._with_low_rounds(replace(state, flight=frozenset()))
+    def _normalize(self, state: GlobalState) -> GlobalState:
+        return super()._normalize(replace(state, flight=frozenset()))
 
 
 @pytest.mark.parametrize("mistake", [ClosesEveryGap, LooksAtTheHighest, ForgetsWhatIsInFlight])

@@ -94,7 +94,7 @@ def test_stays_reachable_and_terminal_states() -> None:
 
 
 @pytest.mark.parametrize(
-    ("raising", "right"),
+    ("round_increases", "right"),
     [(frozenset({(0, "a")}), Verdict.VIOLATED), (frozenset(), Verdict.HOLDS)],
 )
 def test_a_step_that_only_starts_a_round_is_not_stuttering(
