@@ -84,13 +84,13 @@ class BugSearchRecord(Document, frozen=True, kw_only=True):
 
 def bug_record(bug: Bug) -> BugRecord:
     """Return the record of a bug."""
-    facts: dict[str, Any] = {"protocol": name_of(bug)}
+    values: dict[str, Any] = {"protocol": name_of(bug)}
     for name in BugRecord.__struct_fields__:
         if name in {"wrong", "found_at", "missed_at"}:
-            facts[name] = options(bug, getattr(bug, name))
-        elif name not in facts:
-            facts[name] = getattr(bug, name)
-    return BugRecord(**facts)
+            values[name] = options(bug, getattr(bug, name))
+        elif name not in values:
+            values[name] = getattr(bug, name)
+    return BugRecord(**values)
 
 
 def zoo_record() -> ZooRecord:
@@ -104,18 +104,18 @@ def zoo_record() -> ZooRecord:
 
 def options(bug: Bug, arguments: Mapping[str, Any]) -> Options:
     """Convert arguments of the bug's model to options, omitting fields that have their default."""
-    found: Options = {}
-    known = options_of(bug.model)
-    for option in known:
+    converted: Options = {}
+    declared = options_of(bug.model)
+    for option in declared:
         if option.parameter not in arguments:
             continue
         value = arguments[option.parameter]
         if option.field is not None:
             value = getattr(value, option.field)
         if option.field is None or value != option.default:
-            found[option.name] = value.value if isinstance(value, Enum) else to_json(value)
-    others = set(arguments) - {option.parameter for option in known}
-    return found | {name: to_json(arguments[name]) for name in sorted(others)}
+            converted[option.name] = value.value if isinstance(value, Enum) else to_json(value)
+    undeclared = set(arguments) - {option.parameter for option in declared}
+    return converted | {name: to_json(arguments[name]) for name in sorted(undeclared)}
 
 
 @dataclass(frozen=True)
@@ -132,7 +132,7 @@ class BugSearch:
 
     @cached_property
     def comparison(self) -> ReplayComparison:
-        """The same schedule with the rule in place."""
+        """The counterexample's schedule, replayed on the correct protocol."""
         assert self.record.trace is not None
         return replay_on_correct_protocol(self.bug, self.record.trace)
 

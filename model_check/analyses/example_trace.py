@@ -28,23 +28,23 @@ class ExampleTrace:
 
 def example_trace(model: Model) -> ExampleTrace:
     """Extend a trace to the nearest example of each property; those after GST come last."""
-    first = _extend_to_examples(replace(model, after_gst=None), Trace(initial_state(model), ()))
+    prefix = _extend_to_examples(replace(model, after_gst=None), Trace(initial_state(model), ()))
     if not model.after_gst:
-        return first
-    end = first.trace.end
-    then = _extend_to_examples(model.after_gst, Trace(state_at_gst(model, end), ()))
-    steps = replay_steps(model.reconnected, reconnected(model, end), then.trace.steps)
-    trace = replace(first.trace, steps=(*first.trace.steps, *steps), gst=len(first.trace))
-    return ExampleTrace(trace, first.missed | then.missed)
+        return prefix
+    end = prefix.trace.end
+    suffix = _extend_to_examples(model.after_gst, Trace(state_at_gst(model, end), ()))
+    steps = replay_steps(model.reconnected, reconnected(model, end), suffix.trace.steps)
+    trace = replace(prefix.trace, steps=(*prefix.trace.steps, *steps), gst=len(prefix.trace))
+    return ExampleTrace(trace, prefix.missed | suffix.missed)
 
 
 def _extend_to_examples(model: Model, trace: Trace) -> ExampleTrace:
     missed = dict[str, str | None]()
     for prop in model.properties:
         if prop.kind is Kind.REACHABLE and not satisfied(model, trace.end, prop):
-            found = nearest(model, prop, trace.end)
-            if found.violation and found.violation.name == prop.name:
-                trace = replace(trace, steps=(*trace.steps, *found.violation.trace.steps))
+            result = nearest(model, prop, trace.end)
+            if result.violation and result.violation.name == prop.name:
+                trace = replace(trace, steps=(*trace.steps, *result.violation.trace.steps))
             else:
-                missed[prop.name] = found.stopped
+                missed[prop.name] = result.stopped
     return ExampleTrace(trace, missed)

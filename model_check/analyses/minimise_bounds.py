@@ -23,7 +23,7 @@ AXES = (
     *("proposers", "learners", *(fault.plural.replace("_", "-") for fault in FAULTS)),
     *("lossy", "drops", "capacity"),
 )
-VALUES_MAX = 20  # tried on an axis
+MAX_VALUES = 20  # per axis
 
 Values = dict[Option, object]
 
@@ -58,7 +58,7 @@ class Shrinker:
     search: Callable[[Model], Result]
     violation: Violation
     axes: tuple[str, ...] = AXES
-    tried: dict[str, list[Attempt]] = field(default_factory=dict)
+    attempts: dict[str, list[Attempt]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.values = dict(self.family.values)
@@ -70,31 +70,31 @@ class Shrinker:
         Raises:
             ShrinkError: The property is not violated within the initial bounds.
         """
-        first = self._try(self.values, None, searching=True)
-        if first.verdict is not Verdict.VIOLATED:
-            result = "holds" if first.verdict is Verdict.HOLDS else "not known"
+        initial = self._try(self.values, None, searching=True)
+        if initial.verdict is not Verdict.VIOLATED:
+            outcome = "holds" if initial.verdict is Verdict.HOLDS else "not known"
             raise ShrinkError(
-                f"{self.violation.name} within the bounds of this model: {result} ({first.note}); "
-                "begin with larger ones"
+                f"{self.violation.name} within the bounds of this model: {outcome} "
+                f"({initial.note}); start from larger bounds"
             )
         for searching in (False, True):
-            while self._round(searching=searching):
+            while self._lower_all(searching=searching):
                 pass
-        found = self.search(self._model(self.values))
-        if found.violation and found.violation.name == self.violation.name:
-            self.violation, self.is_shortest = found.violation, True
+        result = self.search(self._model(self.values))
+        if result.violation and result.violation.name == self.violation.name:
+            self.violation, self.is_shortest = result.violation, True
 
     @property
     def is_minimal(self) -> bool:
         """Whether the result is minimal: lowering any single axis removes the violation."""
-        tried = (each for values in self.tried.values() for each in values)
-        return all(each.verdict in (Verdict.HOLDS, None) for each in tried)
+        attempts = (each for values in self.attempts.values() for each in values)
+        return all(each.verdict in (Verdict.HOLDS, None) for each in attempts)
 
     def model(self) -> Model:
         """Return the model with the smallest bounds found, and all its properties."""
         return self.family.make(self.values)
 
-    def _round(self, *, searching: bool) -> bool:
+    def _lower_all(self, *, searching: bool) -> bool:
         """Try every axis once; return whether any was lowered."""
         lowered = [self._lower(axis, searching=searching) for axis in self._options()]
         return any(lowered)
@@ -109,15 +109,15 @@ class Shrinker:
 
     def _lower(self, axis: Option, *, searching: bool) -> bool:
         """Lower an axis to the smallest value that reproduces the violation, if there is one."""
-        tried: list[Attempt] = []
+        attempts: list[Attempt] = []
         for value in smaller(axis, self.values[axis], self.violation.trace):
-            found = self._try({**self.values, axis: value}, value, searching=searching)
-            tried.append(found)
-            if found.verdict is Verdict.VIOLATED:
+            attempt = self._try({**self.values, axis: value}, value, searching=searching)
+            attempts.append(attempt)
+            if attempt.verdict is Verdict.VIOLATED:
                 self.values = {**self.values, axis: value}
-                self.tried[axis.name] = tried[:-1]
+                self.attempts[axis.name] = attempts[:-1]
                 return True
-        self.tried[axis.name] = tried
+        self.attempts[axis.name] = attempts
         return False
 
     def _try(self, values: Values, value: object, *, searching: bool) -> Attempt:
@@ -126,9 +126,9 @@ class Shrinker:
             model = self._model(values)
         except (UserError, ValueError) as error:
             return Attempt(value, None, str(error))
-        again = rerun(model, steps_of(self.violation.trace), self.violation.name).violation
-        if again and again.name == self.violation.name:
-            self.violation = again
+        violation = rerun(model, steps_of(self.violation.trace), self.violation.name).violation
+        if violation and violation.name == self.violation.name:
+            self.violation = violation
             return Attempt(value, Verdict.VIOLATED)
         if not searching:
             return Attempt(value, Verdict.INCOMPLETE)
@@ -141,12 +141,12 @@ class Shrinker:
         if result.violation and result.violation.name == self.violation.name:
             self.violation = result.violation
             return Attempt(value, Verdict.VIOLATED)
-        why = (
+        reason = (
             "a trace leaves the bounds"
             if result.verdict is Verdict.INCONCLUSIVE
             else "a handler raises"
         )
-        return Attempt(value, Verdict.INCOMPLETE, result.stopped or why)
+        return Attempt(value, Verdict.INCOMPLETE, result.stopped or reason)
 
     def _model(self, values: Values) -> Model:
         """Return the model with only the violated property."""
@@ -160,8 +160,8 @@ def require_axes(family: Family, names: Sequence[str]) -> None:
     known = [option.name for option in family.values if option.parameter not in family.fixed]
     for name in names:
         if name not in known:
-            has = ", ".join(known) or "no options"
-            raise ShrinkError(f"there is no axis {name!r}; the model has {has}")
+            available = ", ".join(known) or "no options"
+            raise ShrinkError(f"there is no axis {name!r}; the model has {available}")
 
 
 def smaller(axis: Option, value: object, trace: Trace) -> Iterator[object]:
@@ -173,7 +173,7 @@ def smaller(axis: Option, value: object, trace: Trace) -> Iterator[object]:
         case bool():
             yield from [False] if value else []
         case int():
-            yield from range(min(value, VALUES_MAX))
+            yield from range(min(value, MAX_VALUES))
         case None if axis.name == "capacity":
             yield from range(1, _max_inbox(trace) + 1)
         case None if axis.name == "drops":

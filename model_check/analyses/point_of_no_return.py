@@ -64,7 +64,7 @@ class _Graph:
         import networkx as nx  # noqa: PLC0415 - takes half a second
 
         self.model, self.name, self.limit = model, name, limit
-        self.numbers: dict[GlobalState, int] = {}
+        self.ids: dict[GlobalState, int] = {}
         self.edges: Any = nx.DiGraph()
         self.ancestors = nx.ancestors
         self.visited = 0
@@ -75,36 +75,36 @@ class _Graph:
         States are visited depth-first. The graph is checked for an escape whenever it has grown by
         a fifth, so that an escape is found without visiting every state.
         """
-        waiting, next_check = self._found(start), self.visited + 1
-        while waiting:
+        stack, next_check = self._add(start), self.visited + 1
+        while stack:
             if self.visited == self.limit:
                 return None
-            waiting += self._visit(waiting.pop())
-            if self.visited >= next_check or not waiting:
-                if len(self.ancestors(self.edges, VIOLATION)) < len(self.numbers):
+            stack += self._visit(stack.pop())
+            if self.visited >= next_check or not stack:
+                if len(self.ancestors(self.edges, VIOLATION)) < len(self.ids):
                     return False
                 next_check = self.visited + self.visited // 5 + 1
         return True
 
-    def _found(self, state: GlobalState) -> list[GlobalState]:
+    def _add(self, state: GlobalState) -> list[GlobalState]:
         """Add a state; return it if it is new."""
-        if state in self.numbers:
+        if state in self.ids:
             return []
-        self.numbers[state] = len(self.numbers)
-        self.edges.add_edge(self.numbers[state], VIOLATION)
+        self.ids[state] = len(self.ids)
+        self.edges.add_edge(self.ids[state], VIOLATION)
         return [state]
 
     def _visit(self, state: GlobalState) -> list[GlobalState]:
         """Add the steps from a state; return the new states."""
         self.visited += 1
-        here, new = self.numbers[state], list[GlobalState]()
-        self.edges.remove_edge(here, VIOLATION)
+        source, new = self.ids[state], list[GlobalState]()
+        self.edges.remove_edge(source, VIOLATION)
         for step in successors(self.model, state):
             if step.pruned_by:
                 continue
             if violation_at_end(self.model, state, Trace(state, (step,)), self.name):
-                self.edges.add_edge(here, VIOLATION)
+                self.edges.add_edge(source, VIOLATION)
             elif step.target:
-                new += self._found(step.target)
-                self.edges.add_edge(here, self.numbers[step.target])
+                new += self._add(step.target)
+                self.edges.add_edge(source, self.ids[step.target])
         return new

@@ -122,15 +122,15 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     violated = result.violation.name if result.violation else None
     complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE)
     # Temporal properties are checked once every state is visited, but GST starts another search.
-    last = model.after_gst or model
+    final_model = model.after_gst or model
     complete |= any(
         result.liveness and each.name in result.liveness.properties
-        for each in last.temporal_properties
+        for each in final_model.temporal_properties
     )
     temporal = result.liveness.properties if result.liveness else {}
     properties = [(each.name, each.description, each.kind) for each in model.all_properties]
     properties.append((RAISED, "No handler raises an exception.", Kind.STEP))
-    found = []
+    records = []
     for name, description, kind in properties:
         verdict = "holds" if complete else "holds so far"
         if isinstance(result, RandomWalkResult):
@@ -145,8 +145,8 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
                 verdict = checked.verdict.value.lower()
                 pending = None if checked.verdict is Verdict.INCOMPLETE else checked.pending
         verdict = "violated" if name == violated else verdict
-        found.append(PropertyRecord(name, description, kind.value, verdict, pending))
-    return found
+        records.append(PropertyRecord(name, description, kind.value, verdict, pending))
+    return records
 
 
 def _vacuity_warnings(result: Result) -> Iterator[str]:
@@ -169,30 +169,30 @@ def warnings(model: Model, result: Result) -> list[str]:
         return []
     if result.verdict is Verdict.INCOMPLETE:
         return list(result.warnings)
-    found = [] if __debug__ else ["Python ignores every assert of the model: run it without -O"]
+    messages = [] if __debug__ else ["Python ignores every assert of the model: run it without -O"]
     if all(prop.kind is Kind.REACHABLE for prop in model.all_properties):
-        found.append("there is no property to check: only exceptions in handlers were checked")
+        messages.append("there is no property to check: only exceptions in handlers were checked")
     kinds = {part for action in result.actions for part in action.split(", ")}
-    found += [
+    messages += [
         f"{fault.plural.replace('_', ' ')} are allowed, but none ever happened"
         for fault in model.faults.limits
         if fault.label not in kinds
     ]
     if model.faults.allow_recovery and "recover" not in kinds:
-        found.append("no node ever restarted after a crash")
+        messages.append("no node ever restarted after a crash")
     if model.network.lossy and not any(kind.startswith("lose ") for kind in kinds):
-        found.append("the network may lose messages, but none was ever lost")
-    found += [
+        messages.append("the network may lose messages, but none was ever lost")
+    messages += [
         f"no step was ever taken: {name}" for name in model.expected_actions if name not in kinds
     ]
-    found += [
+    messages += [
         f"{action.split(', ')[0]} was always interrupted by a fault"
         for action in sorted(result.actions)
         if ", " in action and action.split(", ")[0] not in result.actions
     ]
-    found += _vacuity_warnings(result)
-    found += result.warnings
-    if not (result.transitions or found):
-        why = f": all were pruned ({', '.join(result.pruned)})" if result.pruned else ""
-        found.append(f"no step was ever taken, so only the initial state was checked{why}")
-    return found
+    messages += _vacuity_warnings(result)
+    messages += result.warnings
+    if not (result.transitions or messages):
+        reason = f": all were pruned ({', '.join(result.pruned)})" if result.pruned else ""
+        messages.append(f"no step was ever taken, so only the initial state was checked{reason}")
+    return messages

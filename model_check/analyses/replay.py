@@ -27,14 +27,14 @@ class ReplayComparison:
         taken: The numbers of its steps in the recorded trace.
         diverges_at: The first recorded step whose outcome differs; 0 if the initial states differ,
             and None if nothing does.
-        instead: The step taken in its place; None if it is disabled or the node ignores it.
+        replacement: The step taken in its place; None if it is disabled or the node ignores it.
         changed: If all steps agree, why they no longer form a fair lasso.
     """
 
     document: TraceDocument
     taken: tuple[int, ...]
     diverges_at: int | None
-    instead: StepRecord | None = None
+    replacement: StepRecord | None = None
     changed: str | None = None
 
 
@@ -48,12 +48,12 @@ def replay(model: Model, recorded: TraceDocument) -> Violation | None:
     Raises:
         TraceMismatchError: A recorded step is not enabled.
     """
-    again = replayed(model, recorded)
-    if again.mismatch:
-        raise TraceMismatchError(mismatch_text(model, recorded, again.mismatch))
-    if again.changed:
-        raise TraceMismatchError(again.changed)
-    return again.violation
+    result = replayed(model, recorded)
+    if result.mismatch:
+        raise TraceMismatchError(mismatch_text(model, recorded, result.mismatch))
+    if result.changed:
+        raise TraceMismatchError(result.changed)
+    return result.violation
 
 
 def replayed(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> Rerun:
@@ -64,14 +64,14 @@ def replayed(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> 
     steps = [
         ScheduledStep(each.node, each.event, each.fault, each.effects) for each in recorded.steps
     ]
-    again = rerun(model, steps, name, exactly=exactly, gst=recorded.gst)
+    result = rerun(model, steps, name, exactly=exactly, gst=recorded.gst)
     prop = next((prop for prop in model.all_properties if prop.name == name), None)
-    if prop is None or not prop.kind.is_temporal or again.violation or again.mismatch:
-        return again
-    return _check_lasso(model, recorded, again, prop)
+    if prop is None or not prop.kind.is_temporal or result.violation or result.mismatch:
+        return result
+    return _check_lasso(model, recorded, result, prop)
 
 
-def _check_lasso(model: Model, recorded: TraceDocument, again: Rerun, prop: Property) -> Rerun:
+def _check_lasso(model: Model, recorded: TraceDocument, result: Rerun, prop: Property) -> Rerun:
     """Check that the replayed trace is still a fair lasso, and evaluate a temporal property."""
     if prop.kind is Kind.STAYS_REACHABLE:
         raise TraceMismatchError(
@@ -79,21 +79,23 @@ def _check_lasso(model: Model, recorded: TraceDocument, again: Rerun, prop: Prop
             "use paxiom check"
         )
     cycle = recorded.cycle
-    first = None if cycle is None else sum(number < cycle.first for number in again.taken)
-    trace = replace(again.trace, cycle_start=first)
-    part = gst_suffix(model, trace)
+    first = None if cycle is None else sum(number < cycle.first for number in result.taken)
+    trace = replace(result.trace, cycle_start=first)
+    suffix = gst_suffix(model, trace)
     if cycle is None:
-        return replace(again, is_pending=verdict_on(*part, prop) is Verdict.INCONCLUSIVE)
-    if not closes(*part):
+        return replace(result, is_pending=verdict_on(*suffix, prop) is Verdict.INCONCLUSIVE)
+    if not closes(*suffix):
         last = len(recorded.steps)
         steps = f"steps {cycle.first} to {last} do" if cycle.first < last else f"step {last} does"
-        how = f"{steps} not lead back to the start of the cycle"
-        return replace(again, changed=f"{how}: the trace is no longer a lasso")
-    if starved := next((each for each in fairness_constraints(*part) if each.is_pending), None):
-        how = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
-        return replace(again, changed=f"the cycle is not fair: {how}, but never taken")
-    is_violated = verdict_on(*part, prop) is Verdict.VIOLATED
-    return replace(again, trace=trace, violation=Violation.of(prop, trace) if is_violated else None)
+        reason = f"{steps} not lead back to the start of the cycle"
+        return replace(result, changed=f"{reason}: the trace is no longer a lasso")
+    if starved := next((each for each in fairness_constraints(*suffix) if each.is_pending), None):
+        reason = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
+        return replace(result, changed=f"the cycle is not fair: {reason}, but never taken")
+    is_violated = verdict_on(*suffix, prop) is Verdict.VIOLATED
+    return replace(
+        result, trace=trace, violation=Violation.of(prop, trace) if is_violated else None
+    )
 
 
 def mismatch_text(model: Model, recorded: TraceDocument, number: int) -> str:
@@ -106,18 +108,18 @@ def mismatch_text(model: Model, recorded: TraceDocument, number: int) -> str:
     )
 
 
-def compared(model: Model, recorded: TraceDocument, again: Rerun) -> ReplayComparison:
+def compared(model: Model, recorded: TraceDocument, result: Rerun) -> ReplayComparison:
     """Find the first difference between a replayed trace and the recorded one."""
-    document = behaviour_document(model, again.trace)
+    document = behaviour_document(model, result.trace)
     states = [[(n.status, n.state, n.disk) for n in d.initial.nodes] for d in (recorded, document)]
     if states[0] != states[1] or recorded.initial.flight != document.initial.flight:
-        return ReplayComparison(document, again.taken, 0)
-    steps = dict(zip(again.taken, document.steps, strict=True))
-    for old in recorded.steps[: max([*again.taken, again.first_skipped or 0])]:
+        return ReplayComparison(document, result.taken, 0)
+    steps = dict(zip(result.taken, document.steps, strict=True))
+    for old in recorded.steps[: max([*result.taken, result.first_skipped or 0])]:
         new = steps.get(old.number)
         if new is None or outcome_of(old) != outcome_of(new):
-            return ReplayComparison(document, again.taken, old.number, new)
-    return ReplayComparison(document, again.taken, None, changed=again.changed)
+            return ReplayComparison(document, result.taken, old.number, new)
+    return ReplayComparison(document, result.taken, None, changed=result.changed)
 
 
 def outcome_of(step: StepRecord) -> tuple[object, ...]:
@@ -133,8 +135,8 @@ def outcome_of(step: StepRecord) -> tuple[object, ...]:
 
 def compare_replay(model: Model, recorded: TraceDocument) -> ReplayComparison:
     """Replay the recorded steps that are enabled in ``model``, ignoring its bounds."""
-    free = unbounded(model, len(recorded.steps))
-    return compared(free, recorded, replayed(free, recorded, exactly=False))
+    unbounded_model = unbounded(model, len(recorded.steps))
+    return compared(unbounded_model, recorded, replayed(unbounded_model, recorded, exactly=False))
 
 
 def replay_on_correct_protocol(bug: Bug, recorded: TraceDocument) -> ReplayComparison:

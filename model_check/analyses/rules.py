@@ -34,7 +34,7 @@ HANDLERS = {*dir(LogProtocol), *dir(ByzantineProtocol), *dir(Service)}
 
 @dataclass(frozen=True)
 class Rule:
-    """A method of a protocol, or a field that a bug sets wrongly."""
+    """A method of a protocol, or a field that a mutant misconfigures."""
 
     name: str
     protocol: AnyProtocol
@@ -42,8 +42,8 @@ class Rule:
     @property
     def method(self) -> Any:
         """The method, or None for a field."""
-        found = getattr(self.protocol, self.name, None)
-        return found if inspect.isfunction(found) else None
+        attribute = getattr(self.protocol, self.name, None)
+        return attribute if inspect.isfunction(attribute) else None
 
     @property
     def text(self) -> str:
@@ -51,18 +51,18 @@ class Rule:
         return rule_description(self.protocol, self.name)
 
     @property
-    def place(self) -> str:
+    def location(self) -> str:
         """File and line, relative to the current directory if the file is below it."""
-        found = location_of(self.method or self.protocol, Path.cwd())
-        return f"{found.file}:{found.line}" if found else "(source not available)"
+        location = location_of(self.method or self.protocol, Path.cwd())
+        return f"{location.file}:{location.line}" if location else "(source not available)"
 
     @property
     def bugs(self) -> tuple[Bug, ...]:
         """The mutants of this rule, shortest counterexample first."""
-        return tuple(sorted(self._among(zoo.BUGS), key=_cost))
+        return tuple(sorted(self._mutants_in(zoo.BUGS), key=_cost))
 
     @property
-    def parts(self) -> tuple["Rule", ...]:
+    def callees(self) -> tuple["Rule", ...]:
         """The rules that this one calls directly."""
         called = self.method.__code__.co_names if self.method else ()
         return tuple(
@@ -74,15 +74,15 @@ class Rule:
         """The mutants of this rule or, if it has none, of the rules that it calls."""
         if self.bugs:
             return self.bugs
-        found = {bug.number: bug for part in self.parts for bug in part.bugs}
-        return tuple(sorted(found.values(), key=_cost))
+        by_number = {bug.number: bug for callee in self.callees for bug in callee.bugs}
+        return tuple(sorted(by_number.values(), key=_cost))
 
     @property
     def survivors(self) -> tuple[Bug, ...]:
         """The surviving mutants of this rule."""
-        return self._among(zoo.SURVIVORS)
+        return self._mutants_in(zoo.SURVIVORS)
 
-    def _among(self, bugs: Iterable[Bug]) -> tuple[Bug, ...]:
+    def _mutants_in(self, bugs: Iterable[Bug]) -> tuple[Bug, ...]:
         return tuple(b for b in bugs if b.original is self.protocol and b.rule == self.name)
 
 
@@ -92,13 +92,13 @@ def _cost(bug: Bug) -> tuple[bool, int]:
 
 def protocols() -> dict[str, AnyProtocol]:
     """Return the protocols of the built-in models, each under the name of its first model."""
-    found: dict[str, AnyProtocol] = {}
+    by_name: dict[str, AnyProtocol] = {}
     for name, factory in load.built_in().items():
         parameter = inspect.signature(factory).parameters.get("protocol")
         protocol = parameter and parameter.default
-        if isinstance(protocol, type) and protocol not in found.values():
-            found[name] = protocol
-    return found
+        if isinstance(protocol, type) and protocol not in by_name.values():
+            by_name[name] = protocol
+    return by_name
 
 
 def name_of(bug: Bug) -> str:
@@ -113,34 +113,34 @@ def rule_of(bug: Bug) -> Rule:
 
 
 def rules(protocol: AnyProtocol) -> tuple[Rule, ...]:
-    """Return the rules of a protocol in source order, then the fields that bugs set wrongly."""
+    """Return the rules of a protocol in source order, then the fields that mutants misconfigure."""
     changed = {bug.rule for bug in zoo.BUGS if bug.original is protocol}
-    first = list(_before_the_handlers(protocol))
-    methods = [name for name in _methods(protocol) if name in first or name in changed]
+    declared = list(_before_the_handlers(protocol))
+    methods = [name for name in _methods(protocol) if name in declared or name in changed]
     fields = sorted(changed - set(methods))
     return tuple(Rule(name, protocol) for name in [*methods, *fields])
 
 
 def _methods(protocol: AnyProtocol) -> list[str]:
-    return list(dict.fromkeys(name for kind in _parts(protocol) for name in _own_methods(kind)))
+    return list(dict.fromkeys(name for cls in _classes(protocol) for name in _own_methods(cls)))
 
 
 def _before_the_handlers(protocol: AnyProtocol) -> Iterator[str]:
-    for kind in _parts(protocol):
-        yield from takewhile(lambda name: name not in HANDLERS, _own_methods(kind))
+    for cls in _classes(protocol):
+        yield from takewhile(lambda name: name not in HANDLERS, _own_methods(cls))
 
 
-def _parts(protocol: AnyProtocol) -> list[type]:
+def _classes(protocol: AnyProtocol) -> list[type]:
     """Return the classes of a protocol, base classes first."""
     return [
-        kind for kind in reversed(protocol.__mro__) if kind not in {*INTERFACES, *Protocol.__mro__}
+        cls for cls in reversed(protocol.__mro__) if cls not in {*INTERFACES, *Protocol.__mro__}
     ]
 
 
-def _own_methods(kind: type) -> Iterator[str]:
-    given = getattr(kind, "__dataclass_fields__", ())  # a default may be a function
-    for name, value in vars(kind).items():
-        if inspect.isfunction(value) and not name.startswith("_") and name not in given:
+def _own_methods(cls: type) -> Iterator[str]:
+    fields = getattr(cls, "__dataclass_fields__", ())  # a default may be a function
+    for name, value in vars(cls).items():
+        if inspect.isfunction(value) and not name.startswith("_") and name not in fields:
             yield name
 
 
@@ -159,29 +159,34 @@ def _hint(name: str, known: dict[str, AnyProtocol]) -> str:
     """Suggest rules with similar names."""
     owner, dot, rule = name.lower().rpartition(".")
     owner, rule = owner.replace("_", "-"), rule.replace("-", "_")
-    spelled = f"{owner}{dot}{rule}"
-    full = [f"{each}.{rule.name}" for each, protocol in known.items() for rule in rules(protocol)]
-    near = [each for each in full if not owner and each.endswith(f".{rule}")]
-    own = [each for each in full if each.startswith(f"{owner}.")]
-    for among in (own, full):
-        near = near or get_close_matches(spelled, among, n=3, cutoff=0.75)
+    normalized = f"{owner}{dot}{rule}"
+    qualified = [
+        f"{each}.{rule.name}" for each, protocol in known.items() for rule in rules(protocol)
+    ]
+    matches = [each for each in qualified if not owner and each.endswith(f".{rule}")]
+    same_protocol = [each for each in qualified if each.startswith(f"{owner}.")]
+    for candidates in (same_protocol, qualified):
+        matches = matches or get_close_matches(normalized, candidates, n=3, cutoff=0.75)
     if not owner:
-        near += get_close_matches(spelled, known, n=1)
-        bare = {each.partition(".")[2]: each for each in full}
-        near += [bare[each] for each in get_close_matches(spelled, bare, n=3, cutoff=0.75)]
-    if near:
-        return f"did you mean {', '.join(dict.fromkeys(near))}?"
+        matches += get_close_matches(normalized, known, n=1)
+        unqualified = {each.partition(".")[2]: each for each in qualified}
+        matches += [
+            unqualified[each]
+            for each in get_close_matches(normalized, unqualified, n=3, cutoff=0.75)
+        ]
+    if matches:
+        return f"did you mean {', '.join(dict.fromkeys(matches))}?"
     if owner in known:
         return f"paxiom why {owner} lists the rules"
-    return f"paxiom why PROTOCOL lists those of one: {', '.join(known)}"
+    return f"paxiom why PROTOCOL lists the rules of a protocol: {', '.join(known)}"
 
 
 def without_overrides(model: Model) -> Model:
     """Return ``model`` with its protocol replaced by the base class, undoing the overrides."""
-    kind = type(overriding_layer(model.protocol))
-    original = kind.__mro__[1]
-    if not overridden(kind) or inspect.isabstract(original) or not is_dataclass(original):
+    cls = type(overriding_layer(model.protocol))
+    original = cls.__mro__[1]
+    if not overridden(cls) or inspect.isabstract(original) or not is_dataclass(original):
         raise UnknownNameError(
-            f"{kind.__name__} overrides no rule of another protocol, so there is none to explain"
+            f"{cls.__name__} overrides no rule of another protocol, so there is none to explain"
         )
     return replace(model, protocol=with_rules(model.protocol, original))

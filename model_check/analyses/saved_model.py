@@ -36,13 +36,13 @@ def _target_of(origin: Origin | None) -> str:
     target = origin.target if origin else None
     if target is None:
         raise UserError(
-            "the trace does not identify its model: name one after the trace, your own or "
-            f"one of {', '.join(load.built_in())}"
+            "the trace does not identify its model: specify one after the trace file, "
+            f"either your own or one of {', '.join(load.built_in())}"
         )
     if not _is_built_in(target):
         raise UserError(
             f"the trace names {target!r}, but paxiom never runs a file just "
-            "because a trace names it: name it yourself, after the trace"
+            "because a trace names it: to run it, pass it after the trace file"
         )
     return target
 
@@ -59,7 +59,7 @@ def model_of(origin: Origin | None, args: Sequence[str] = ()) -> Iterator[Model]
 
     If both name the same model, the recorded options apply as well.
     """
-    if bug := _bug_to_repeat(origin, args):
+    if bug := _recorded_bug(origin, args):
         yield bug.mutant_model()
     else:
         with search.load_model(*_target_and_options(origin, args)) as model:
@@ -72,20 +72,22 @@ def as_recorded(model: Model, trace: TraceDocument) -> Model:
     ``paxiom verify`` saves traces of both variants. Property names alone are ambiguous, since both
     may have an "agreement".
     """
-    own, prop = model.unrefined(), trace.property
-    known = {(each.name, each.description) for each in own.properties}
-    return own if prop and (prop.name, prop.description) in known else model
+    unrefined, prop = model.unrefined(), trace.property
+    known = {(each.name, each.description) for each in unrefined.properties}
+    return unrefined if prop and (prop.name, prop.description) in known else model
 
 
 def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
     """Return the models that differ from that of :func:`model_of` in the values of options."""
-    bug = _bug_to_repeat(origin, args)
+    bug = _recorded_bug(origin, args)
     if bug is None:
         target, args = _target_and_options(origin, args)
-        found = search.find(target)
-        given = parse_options(found.name, found.options(), args)
-        values = {option: given.get(option, option.default) for option in found.options()}
-        return Family(values, lambda values: search.make(found, option_args(option_values(values))))
+        factory = search.find(target)
+        parsed = parse_options(factory.name, factory.options(), args)
+        values = {option: parsed.get(option, option.default) for option in factory.options()}
+        return Family(
+            values, lambda values: search.make(factory, option_args(option_values(values)))
+        )
     values = dict(_values(bug))
 
     def make(values: Values) -> Model:
@@ -96,9 +98,9 @@ def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
 
 def _values(bug: Bug) -> Iterator[tuple[Option, object]]:
     """Yield the option values at which a search finds ``bug``."""
-    given = {**bug.found_at, **bug.wrong}
+    overrides = {**bug.found_at, **bug.wrong}
     for option in options_of(bug.model):
-        value = given.get(option.parameter, option.record if option.field else option.default)
+        value = overrides.get(option.parameter, option.record if option.field else option.default)
         yield option, getattr(value, option.field) if option.field else value
 
 
@@ -106,19 +108,19 @@ def _names_model(args: Sequence[str]) -> bool:
     return bool(args) and not args[0].startswith("-")
 
 
-def _bug_to_repeat(origin: Origin | None, args: Sequence[str]) -> Bug | None:
+def _recorded_bug(origin: Origin | None, args: Sequence[str]) -> Bug | None:
     """Return the mutant of a trace, unless ``args`` name another model."""
     has_target = origin is not None and origin.target is not None
     bug = None if _names_model(args) or has_target else bug_of(origin)
     if bug and args:
-        raise UserError(f"bug {bug.number} has no options; name a model after the trace")
+        raise UserError(f"bug {bug.number} has no options; specify a model after the trace file")
     return bug
 
 
 def _target_and_options(origin: Origin | None, args: Sequence[str]) -> tuple[str, list[str]]:
     """Return the target of a trace and its options; those in ``args`` take precedence."""
-    named = _names_model(args)
-    target = args[0] if named else _target_of(origin)
+    has_model = _names_model(args)
+    target = args[0] if has_model else _target_of(origin)
     if origin and origin.target == load.recorded_name(target):
-        return target, [*option_args(origin.options), *args[named:]]
-    return target, list(args[named:])
+        return target, [*option_args(origin.options), *args[has_model:]]
+    return target, list(args[has_model:])

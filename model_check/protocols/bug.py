@@ -32,7 +32,7 @@ class Bug:
         note: An outline of the counterexample.
         slow: Whether the search at ``found_at`` takes more than ten seconds on one core.
         examples: The number of Hypothesis examples within which random testing with seed 1 finds
-            the bug. It is at least three times the most needed with any of three seeds, with or
+            the bug. It is at least three times the maximum over three seeds, with or
             without the constants that Hypothesis collects from local source code.
         random_miss: If random testing misses the bug, how many examples were tried, and why they
             failed if that is known.
@@ -48,7 +48,7 @@ class Bug:
     source: str = "no known report"
     wrong: Mapping[str, Any] = field(default_factory=dict)
     note: str = ""
-    slow: bool = False  # more than ten seconds at ``found_at`` on one core
+    slow: bool = False
     examples: int | None = None
     random_miss: str = ""
 
@@ -83,13 +83,13 @@ class Bug:
     def summary(self) -> dict[str, str]:
         """Describe the mutant and its rule for a trace file."""
         rule = getattr(self.original, self.rule, None)
-        place = location_of(rule if callable(rule) else self.original, ROOT)
+        location = location_of(rule if callable(rule) else self.original, ROOT)
         return {
             "number": self.number,
             "title": self.title,
             "rule": self.rule,
             "rule_doc": rule_description(self.original, self.rule),
-            "place": f"{place.file}:{place.line}" if place else "",
+            "place": f"{location.file}:{location.line}" if location else "",
             "source": self.source,
         }
 
@@ -128,12 +128,12 @@ class Bugs:
         if "random_miss" in fields:
             fields["examples"] = None
 
-        def listed(protocol: Mutant) -> Mutant:
+        def register(protocol: Mutant) -> Mutant:
             bug = Bug(number=number, protocol=protocol, model=self.model, **fields)
             (self.listed if bug.violates else self.survivors).append(bug)
             return protocol
 
-        return listed
+        return register
 
     def survivor(self, number: str, **fields: Any) -> Callable[[Mutant], Mutant]:
         """Register a surviving mutant: one that violates no property at ``found_at``."""

@@ -20,31 +20,35 @@ def phases(
     ``phase1`` and ``phase2`` override them with thresholds, even if the quorums then do not
     intersect.
     """
-    usual = majorities(names)
+    default = majorities(names)
     if grid_rows is not None:
         if grid_rows < 1 or len(names) % grid_rows:
             raise ModelError(f"{len(names)} nodes cannot form a grid of {grid_rows} rows")
-        wide = len(names) // grid_rows
-        usual = row_and_column(tuple(names[at : at + wide] for at in range(0, len(names), wide)))
+        width = len(names) // grid_rows
+        default = row_and_column(
+            tuple(names[start : start + width] for start in range(0, len(names), width))
+        )
     return QuorumPair(
-        usual.first if phase1 is None else Threshold(names, phase1),
-        usual.second if phase2 is None else Threshold(names, phase2),
-        usual.shared,
+        default.first if phase1 is None else Threshold(names, phase1),
+        default.second if phase2 is None else Threshold(names, phase2),
+        default.shared,
     )
 
 
 def quorums(nodes: tuple[NodeId, ...], system: QuorumSystem) -> Quorums:
     """Return all quorums of a system, not only the minimal ones."""
     require_counts("refinement, which enumerates sets of nodes", 1, MAX_NODES, nodes=len(nodes))
-    sets = (frozenset(some) for size in range(len(nodes) + 1) for some in combinations(nodes, size))
+    sets = (
+        frozenset(subset) for size in range(len(nodes) + 1) for subset in combinations(nodes, size)
+    )
     return tuple(each for each in sets if system.is_quorum(each))
 
 
-def members(nodes: tuple[NodeId, ...], found: Quorums) -> Rows:
+def members(nodes: tuple[NodeId, ...], all_quorums: Quorums) -> Rows:
     """Return the membership relation, as pairs of a node index and a quorum index."""
     return frozenset(
-        (at, place)
-        for place, quorum in enumerate(found)
-        for at, node in enumerate(nodes)
+        (node_index, quorum_index)
+        for quorum_index, quorum in enumerate(all_quorums)
+        for node_index, node in enumerate(nodes)
         if node in quorum
     )

@@ -41,25 +41,27 @@ class RoundMapping(Monitor):
 
     def promised(self, node: NodeId, ballot: Ballot) -> Facts:
         """Return the facts of a promise."""
-        at = self.number(ballot)
-        left = {Fact("left", (node, lower)) for lower in range(at)}
-        return frozenset({Fact("promised", (node, at)), *left})
+        round_number = self.number(ballot)
+        left = {Fact("left", (node, lower)) for lower in range(round_number)}
+        return frozenset({Fact("promised", (node, round_number)), *left})
 
-    def chosen_in(self, facts: Facts, value: Hashable, *place: Hashable) -> int:
+    def chosen_in(self, facts: Facts, value: Hashable, *index: Hashable) -> int:
         """Return the lowest round in which a quorum voted for ``value``.
 
-        Without such a round, return the highest with any vote for it. ``place`` is the log index,
+        Without such a round, return the highest with any vote for it. ``index`` is the log index,
         if the protocol has a log.
         """
         voters: dict[int, set[NodeId]] = {}
         for fact in facts:
             match fact:
-                case Fact("vote", (NodeId() as node, *where, int(at), voted)):
-                    if (*where, voted) == (*place, value):
-                        voters.setdefault(at, set()).add(node)
+                case Fact("vote", (NodeId() as node, *slot, int(round_number), voted_value)):
+                    if (*slot, voted_value) == (*index, value):
+                        voters.setdefault(round_number, set()).add(node)
                 case _:
                     pass
-        chosen = [at for at, nodes in voters.items() if self.phase2.is_quorum(nodes)]
+        chosen = [
+            round_number for round_number, nodes in voters.items() if self.phase2.is_quorum(nodes)
+        ]
         return min(chosen, default=max(voters, default=NONE))
 
 

@@ -10,7 +10,7 @@ from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract.view_change import Index, Node, Quorum, Value, View, ViewChange
 
 
-def beginning(nodes: tuple[NodeId, ...]) -> Facts:
+def initial_facts(nodes: tuple[NodeId, ...]) -> Facts:
     """Return the initial facts: all nodes are normal in view 0, whose log is empty."""
     return started(0, {}) | {Fact("normal", (node, 0)) for node in nodes}
 
@@ -26,7 +26,7 @@ def started(view: int, log: Mapping[int, Hashable]) -> Facts:
     )
 
 
-def moved(node: NodeId, view: int) -> Facts:
+def entered_view(node: NodeId, view: int) -> Facts:
     """Return the facts of a node that has left all views below this one."""
     return frozenset(
         (
@@ -39,8 +39,10 @@ def moved(node: NodeId, view: int) -> Facts:
 def joined(facts: Facts, node: NodeId, view: int) -> Facts:
     """Add the facts of a node that adopts the log that a view started with."""
     inherited = (each.terms for each in facts if each.relation == "inherited")
-    log = {Fact("acked", (node, view, at)) for of, at in inherited if of == view}
-    return facts | moved(node, view) | log | {Fact("normal", (node, view))}
+    log = {
+        Fact("acked", (node, view, index)) for entry_view, index in inherited if entry_view == view
+    }
+    return facts | entered_view(node, view) | log | {Fact("normal", (node, view))}
 
 
 def appended(node: NodeId, view: int, index: int, entry: Hashable) -> Facts:
@@ -62,7 +64,7 @@ def refinement(
     indexes: int,
 ) -> Refinement:
     """Return the refinement of ViewChange; the n-th of ``primaries`` leads view n."""
-    found = quorums(nodes, quorum)
+    all_quorums = quorums(nodes, quorum)
     return Refinement(
         ViewChange().system,
         {
@@ -70,9 +72,9 @@ def refinement(
             View: tuple(range(len(primaries))),
             Index: tuple(range(1, indexes + 1)),
             Value: commands,
-            Quorum: found,
+            Quorum: all_quorums,
         },
-        rigid={"member": members(nodes, found)},
+        rigid={"member": members(nodes, all_quorums)},
         functions={
             "first": {(): 0},
             "primary": {(view,): nodes.index(node) for view, node in enumerate(primaries)},

@@ -7,12 +7,12 @@ from importlib import import_module
 from paxiom.model_check import protocols
 from paxiom.model_check.protocols.bug import Bug, UnknownNameError
 
-LISTS = [import_module(f"{protocols.__name__}.{name}").bugs for name in protocols.BUGS]
+REGISTRIES = [import_module(f"{protocols.__name__}.{name}").bugs for name in protocols.BUGS]
 
-BUGS: tuple[Bug, ...] = tuple(bug for each in LISTS for bug in each.listed)
-SURVIVORS: tuple[Bug, ...] = tuple(bug for each in LISTS for bug in each.survivors)
+BUGS: tuple[Bug, ...] = tuple(bug for each in REGISTRIES for bug in each.listed)
+SURVIVORS: tuple[Bug, ...] = tuple(bug for each in REGISTRIES for bug in each.survivors)
 OMITTED: Mapping[str, str] = {
-    number: reason for each in LISTS for number, reason in each.omitted.items()
+    number: reason for each in REGISTRIES for number, reason in each.omitted.items()
 }
 
 
@@ -31,6 +31,6 @@ def bug(number: str) -> Bug:
             raise UnknownNameError(f"{each.number} is a surviving mutant: {each.title}")
     if wanted in OMITTED:
         raise UnknownNameError(f"{wanted} is omitted: {OMITTED[wanted]}")
-    near = get_close_matches(wanted, [each.number for each in BUGS], n=3, cutoff=0.5)
-    hint = f"did you mean {', '.join(near)}?" if near else "paxiom bugs lists them"
+    matches = get_close_matches(wanted, [each.number for each in BUGS], n=3, cutoff=0.5)
+    hint = f"did you mean {', '.join(matches)}?" if matches else "paxiom bugs lists them"
     raise UnknownNameError(f"there is no bug {number!r}; {hint}")

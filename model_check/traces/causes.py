@@ -16,33 +16,33 @@ from paxiom.model_check.traces.messages import End, Message
 
 def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[int, set[int]]:
     """Return the immediate predecessors of each step. A loss is not a step of the receiver."""
-    ended = {end.step: message for message in messages for end in message.ends}
+    message_at = {end.step: message for message in messages for end in message.ends}
     is_fifo = document.model.network.delivery is Delivery.FIFO
-    ahead = _ahead(messages) if is_fifo else {}
-    now = {each.node: _content(each) for each in document.initial.nodes}
-    changed: dict[str, int] = {}
-    found: dict[int, set[int]] = {}
+    predecessors = _predecessor_ends(messages) if is_fifo else {}
+    contents = {each.node: _content(each) for each in document.initial.nodes}
+    last_change: dict[str, int] = {}
+    by_step: dict[int, set[int]] = {}
     for step in document.steps:
-        causes = found[step.number] = set()
-        if message := ended.get(step.number):
+        causes = by_step[step.number] = set()
+        if message := message_at.get(step.number):
             causes |= set(message.sent[:1]) - {0}
-            causes |= {end.step for end in ahead.get(message.number, ())}
+            causes |= {end.step for end in predecessors.get(message.number, ())}
         if step.event.get("$") != "Lose":
-            causes |= {changed[step.node]} if step.node in changed else set()
-            if step.after and _content(step.after) != now.get(step.node):
-                now[step.node], changed[step.node] = _content(step.after), step.number
-    return found
+            causes |= {last_change[step.node]} if step.node in last_change else set()
+            if step.after and _content(step.after) != contents.get(step.node):
+                contents[step.node], last_change[step.node] = _content(step.after), step.number
+    return by_step
 
 
-def _ahead(messages: tuple[Message, ...]) -> dict[int, tuple[End, ...]]:
+def _predecessor_ends(messages: tuple[Message, ...]) -> dict[int, tuple[End, ...]]:
     """Map each message to the deliveries or losses of its predecessor on the same channel."""
     last: dict[tuple[str, str], Message] = {}
-    found = {}
+    ends = {}
     for each in messages:
         before = last.get((each.source, each.to))
-        found[each.number] = before.ends if before else ()
+        ends[each.number] = before.ends if before else ()
         last[each.source, each.to] = each
-    return found
+    return ends
 
 
 def _content(node: LocalRecord) -> tuple[Json, ...]:
@@ -51,8 +51,8 @@ def _content(node: LocalRecord) -> tuple[Json, ...]:
 
 def past(seeds: Iterable[int], causes: Mapping[int, set[int]]) -> set[int]:
     """Return the causal past of ``seeds``, including the seeds themselves."""
-    found, new = set[int](), set(seeds)
-    while new:
-        found |= new
-        new = set().union(*(causes[each] for each in new)) - found
-    return found
+    closure, frontier = set[int](), set(seeds)
+    while frontier:
+        closure |= frontier
+        frontier = set().union(*(causes[each] for each in frontier)) - closure
+    return closure

@@ -16,7 +16,7 @@ from paxiom.model_check.traces.format import VERSION, TraceDocument
 FORMAT = "paxiom trace"
 RESULT_FORMAT = "paxiom result"
 BUG_FORMAT = "paxiom bugs"
-SIZE_MAX = 32_000_000  # far above any trace that a person would read
+MAX_BYTES = 32_000_000  # far above any trace that a person would read
 
 
 class TraceFileError(UserError):
@@ -38,16 +38,18 @@ def load(path: Path | None, stdin: BinaryIO) -> TraceDocument:
     name = "standard input" if path is None else str(path)
     try:
         if path is None:
-            content = stdin.read(SIZE_MAX + 1)
+            content = stdin.read(MAX_BYTES + 1)
         else:
             with path.open("rb") as file:
-                content = file.read(SIZE_MAX + 1)
+                content = file.read(MAX_BYTES + 1)
     except OSError as error:
         raise TraceFileError(f"cannot read {name}: {error.strerror or error}") from None
     except ValueError as error:  # a path with a null byte
         raise TraceFileError(f"cannot read {name}: {error}") from None
-    if len(content) > SIZE_MAX:
-        raise TraceFileError(f"{name} is not a trace: it is larger than {SIZE_MAX // 1_000_000} MB")
+    if len(content) > MAX_BYTES:
+        raise TraceFileError(
+            f"{name} is not a trace: it is larger than {MAX_BYTES // 1_000_000} MB"
+        )
     return parse(name, content)
 
 
@@ -59,28 +61,28 @@ def parse(name: str, content: bytes) -> TraceDocument:
         raise TraceFileError(
             f"{name} is not a trace, or is truncated: it is not JSON ({error})"
         ) from None
-    found = _trace_in(name, document)
-    if found["version"] != VERSION or isinstance(found["version"], bool):
-        version = json.dumps(found["version"])[:20]
+    trace = _trace_in(name, document)
+    if trace["version"] != VERSION or isinstance(trace["version"], bool):
+        version = json.dumps(trace["version"])[:20]
         raise TraceFileError(
             f"{name} has version {version} of the trace format; this paxiom reads {VERSION}. "
             "Record the trace again, or open it with the paxiom that wrote it"
         )
     try:
-        return msgspec.convert(found, TraceDocument)
+        return msgspec.convert(trace, TraceDocument)
     except (msgspec.ValidationError, UnicodeEncodeError) as error:  # a lone surrogate
         raise TraceFileError(f"{name} is not a valid trace: {error}") from None
 
 
 def _trace_in(name: str, document: Json) -> dict[str, Json]:
     match document:
-        case {"format": str(form), "result": dict(result)} if form == BUG_FORMAT:
+        case {"format": str(file_format), "result": dict(result)} if file_format == BUG_FORMAT:
             return _trace_in(name, result)
-        case {"format": str(form), "trace": dict(trace)} if form == RESULT_FORMAT:
+        case {"format": str(file_format), "trace": dict(trace)} if file_format == RESULT_FORMAT:
             return _trace_in(name, trace)
-        case {"format": str(form), "verdict": verdict} if form == RESULT_FORMAT:
+        case {"format": str(file_format), "verdict": verdict} if file_format == RESULT_FORMAT:
             raise TraceFileError(f"{name} is a result without a trace: its verdict is {verdict}")
-        case {"format": str(form), "version": _} if form == FORMAT:
+        case {"format": str(file_format), "version": _} if file_format == FORMAT:
             return dict(document)
         case _:
             raise TraceFileError(

@@ -39,26 +39,26 @@ class Message:
 
 
 @dataclass(frozen=True, slots=True)
-class Passed:
+class StepMessages:
     """The messages that a step received and sent, by their numbers."""
 
     received: int | None
     sent: tuple[int, ...]
 
 
-def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Passed]]:
+def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[StepMessages]]:
     """Find all messages of a trace, and which of them each step received and sent."""
-    about = document.model.network
-    network = _Network(about.delivery, about.partitioned, document.gst)
+    summary = document.model.network
+    network = _Network(summary.delivery, summary.partitioned, document.gst)
     for each in document.initial.flight:
         for _ in range(each.copies):
             network.send(0, each.source, each.to, each.message)
-    passed, resets = [], about.delivery is Delivery.FIFO and document.model.empty_at_gst
+    by_step, resets = [], summary.delivery is Delivery.FIFO and document.model.empty_at_gst
     for step in document.steps:
         if resets and document.gst == step.number - 1:
             network.in_flight.clear()  # see semantics.global_state.reconnected
-        passed.append(_take(network, step))
-    return tuple(each.message() for each in network.messages), passed
+        by_step.append(_apply_step(network, step))
+    return tuple(each.message() for each in network.messages), by_step
 
 
 def discards(step: EventRecord) -> bool:
@@ -128,19 +128,19 @@ def _route(source: str | None, to: str, body: Json) -> Route:
     return source, to, json.dumps(body, sort_keys=True)
 
 
-def _take(network: _Network, step: StepRecord) -> Passed:
+def _apply_step(network: _Network, step: StepRecord) -> StepMessages:
     received = None
     if (kind := step.event.get("$")) in ("Deliver", "Lose"):
         how = "lost" if kind == "Lose" else "discarded" if discards(step) else "delivered"
-        ended = network.end(step.number, how, step.source, step.node, step.message)
-        received = ended if kind == "Deliver" else None
+        number = network.end(step.number, how, step.source, step.node, step.message)
+        received = number if kind == "Deliver" else None
         route = _route(step.source, step.node, step.message)
         if how == "lost" and not network.in_flight[route]:  # a duplicate may outlive the original
-            left = (_route(each.source, each.to, each.message) for each in step.flight)
-            if route in left:
-                network.in_flight[route].append(network.messages[ended - 1])
+            remaining = (_route(each.source, each.to, each.message) for each in step.flight)
+            if route in remaining:
+                network.in_flight[route].append(network.messages[number - 1])
     sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(step))
-    return Passed(received, tuple(sent))
+    return StepMessages(received, tuple(sent))
 
 
 def _sends(step: StepRecord) -> Iterator[tuple[str, str, Json]]:

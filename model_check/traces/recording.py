@@ -88,13 +88,15 @@ def _document(
     model: Model,
     trace: Trace,
     verdict: Literal["VIOLATED", "INCONCLUSIVE", "EXAMPLE"],
-    shown: Violation | None,
+    violation: Violation | None,
     *,
     shortest: bool,
 ) -> TraceDocument:
     initial, steps = record(model, trace)
     end_model, end = gst_suffix(model, trace)
-    prop = next((each for each in model.all_properties if shown and each.name == shown.name), None)
+    prop = next(
+        (each for each in model.all_properties if violation and each.name == violation.name), None
+    )
     return TraceDocument(
         version=VERSION,
         paxiom=paxiom_version(),
@@ -102,13 +104,13 @@ def _document(
         origin=msgspec.convert(model._origin, Origin) if model._origin else None,
         verdict=verdict,
         shortest=shortest and trace.cycle_start is None,
-        property=_property(end_model, end, shown, prop) if shown else None,
+        property=_property(end_model, end, violation, prop) if violation else None,
         properties=msgspec.convert(
             model.all_properties, list[PropertySummary], from_attributes=True
         ),
         initial=initial,
         steps=steps,
-        evidence=_evidence(end_model, end, prop) if shown else [],
+        evidence=_evidence(end_model, end, prop) if violation else [],
         cycle=None if end.cycle_start is None else _cycle(end_model, end, len(trace) - len(end)),
         bound=trace.steps[-1].pruned_by if trace.steps else None,
         gst=trace.gst,
@@ -116,12 +118,12 @@ def _document(
 
 
 def _property(
-    model: Model, trace: Trace, shown: Violation, prop: Property | None
+    model: Model, trace: Trace, violation: Violation, prop: Property | None
 ) -> ViolatedProperty:
-    explanation, parts = _explained(model, trace, prop)
+    explanation, parts = _explanation(model, trace, prop)
     return ViolatedProperty(
-        name=shown.name,
-        description=shown.description,
+        name=violation.name,
+        description=violation.description,
         kind=prop.kind if prop else Kind.STEP,
         subject=prop.subject if prop else Subject.NODE,
         explanation=explanation,
@@ -255,16 +257,16 @@ def _routes(model: Model, trace: Trace) -> Iterator[tuple[NodeId | None, Flight]
     the one from the first node is delivered first. The senders of initial messages are known only
     if the trace starts in the model's initial state.
     """
-    flight, forgets = trace.initial.flight, not model.network.senders
-    if forgets and trace.initial == initial_state(model):
+    flight, is_anonymous = trace.initial.flight, not model.network.senders
+    if is_anonymous and trace.initial == initial_state(model):
         flight = frozenset()
         for node in model.nodes:
-            flight = add_messages(model, flight, _signed(node, boot_node(model, node).sent))
+            flight = add_messages(model, flight, _with_sender(node, boot_node(model, node).sent))
     yield None, flight
     for step in trace.steps:
         event, source = step.event, None
         if isinstance(event, Deliver | Lose):
-            if forgets:
+            if is_anonymous:
                 event = next(
                     each
                     for each in network_events(model, flight, step.node)
@@ -273,24 +275,24 @@ def _routes(model: Model, trace: Trace) -> Iterator[tuple[NodeId | None, Flight]
                     and each.envelope.message == event.envelope.message
                 )
             source = event.envelope.source
-        if step.target and forgets:
-            sent = _signed(step.node, step.outcome.sent)
+        if step.target and is_anonymous:
+            sent = _with_sender(step.node, step.outcome.sent)
             flight = add_messages(model, consume(model, flight, event, step.outcome), sent)
         elif step.target:
             flight = step.target.flight
         yield source, flight
 
 
-def _signed(node: NodeId, envelopes: Iterable[Envelope]) -> tuple[Envelope, ...]:
+def _with_sender(node: NodeId, envelopes: Iterable[Envelope]) -> tuple[Envelope, ...]:
     return tuple(replace(each, source=node) for each in envelopes)
 
 
 def _first_satisfied(model: Model, state: GlobalState, missing: list[Property]) -> list[str]:
     """Return the ``missing`` properties that ``state`` satisfies, and remove them from the list."""
-    met = [prop for prop in missing if satisfied(model, state, prop)]
-    for prop in met:
+    reached = [prop for prop in missing if satisfied(model, state, prop)]
+    for prop in reached:
         missing.remove(prop)
-    return [prop.name for prop in met]
+    return [prop.name for prop in reached]
 
 
 def _violated(phases: Iterable[Model], before: GlobalState, step: Transition) -> list[str]:
@@ -318,29 +320,29 @@ def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
             for pair, queue in sorted(flight, key=lambda each: sort_key(to_json(each[0])))
             for message in queue
         ]
-    found = [
+    records = [
         InFlightRecord(source=str(source), to=str(to), message=to_json(message), copies=copies)
         for source, to, message, copies in {(e.source, e.to, e.message, n) for e, n in flight}
     ]
-    return sorted(found, key=lambda e: sort_key([e.source, e.to, e.message, e.copies]))
+    return sorted(records, key=lambda e: sort_key([e.source, e.to, e.message, e.copies]))
 
 
 # --- lassos ------------------------------------------------------------------------------------
 
 
-def _cycle(model: Model, trace: Trace, earlier: int) -> CycleRecord:
-    """Record the cycle of a lasso; ``earlier`` steps precede ``trace``."""
+def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
+    """Record the cycle of a lasso; ``offset`` steps precede ``trace``."""
     assert trace.cycle_start is not None
     before = trace.steps[trace.cycle_start - 1].target if trace.cycle_start else trace.initial
     return CycleRecord(
-        first=earlier + trace.cycle_start + 1,
+        first=offset + trace.cycle_start + 1,
         raises=before != trace.end,
         constraints=[
             FairnessRecord(
                 **_event(each.step),
                 fairness=each.fairness,
-                taken=each.taken and earlier + each.taken,
-                disabled=None if each.disabled is None else earlier + each.disabled,
+                taken=each.taken and offset + each.taken,
+                disabled=None if each.disabled is None else offset + each.disabled,
             )
             for each in fairness_constraints(model, trace)
         ],
@@ -386,8 +388,8 @@ def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuo
     for name, system in _quorum_systems(model):
         # Not dataclasses.replace: that would run __post_init__ and its validation again.
         object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
-    watched = replace(model, protocol=protocol)
-    for _ in outcomes(watched, step.node, local, step.event):
+    instrumented = replace(model, protocol=protocol)
+    for _ in outcomes(instrumented, step.node, local, step.event):
         break
     return [
         FoundQuorumRecord(
@@ -420,30 +422,36 @@ def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[Evidenc
         return EvidenceRecord(of=of, value=to_json(new), before=to_json(old) if is_step else UNSET)
 
     if prop.kind.is_liveness:
-        places = failing_group(model, trace, prop)
+        indexes = failing_group(model, trace, prop)
     else:
-        places, _ = _violation(model, trace, prop)
-    found = [
+        indexes, _ = _violation(model, trace, prop)
+    evidence = [
         read(
-            str(model.nodes[at]),
-            visible(observation(model, before.locals[at])),
-            visible(observation(model, after.locals[at])),
+            str(model.nodes[index]),
+            visible(observation(model, before.locals[index])),
+            visible(observation(model, after.locals[index])),
         )
-        for at in sorted(places)
+        for index in sorted(indexes)
     ]
-    return found + (
+    return evidence + (
         [read("history", before.history, after.history)] if prop.subject.reads_history else []
     )
 
 
-def _explained(model: Model, trace: Trace, prop: Property | None) -> tuple[str | None, list[Json]]:
+def _explanation(
+    model: Model, trace: Trace, prop: Property | None
+) -> tuple[str | None, list[Json]]:
     """Return why ``prop`` is false at the end of ``trace``, and the parts that contradict."""
     if prop is None or prop.explain is None:
         return None, []
-    places, arguments = _violation(model, trace, prop)
-    names = () if prop.subject is Subject.HISTORY else (tuple(model.nodes[at] for at in places),)
-    found = call_user_code(lambda: f"explain of {prop.name!r}", prop.explain, *names, *arguments)
-    return found.description, to_json(found.parts)
+    indexes, arguments = _violation(model, trace, prop)
+    names = (
+        () if prop.subject is Subject.HISTORY else (tuple(model.nodes[index] for index in indexes),)
+    )
+    explanation = call_user_code(
+        lambda: f"explain of {prop.name!r}", prop.explain, *names, *arguments
+    )
+    return explanation.description, to_json(explanation.parts)
 
 
 def _violation(
@@ -459,13 +467,13 @@ def _violation(
         if prop.subject is Subject.NODES:
             pair = earlier, nodes
             return tuple(range(len(nodes))), tuple(tuple(map(visible, each)) for each in pair)
-        place = model.nodes.index(trace.steps[-1].node)
-        return (place,), (visible(earlier[place]), visible(nodes[place]))
+        index = model.nodes.index(trace.steps[-1].node)
+        return (index,), (visible(earlier[index]), visible(nodes[index]))
     for group in prop.subject.groups(len(nodes)):
         candidates = prop.subject.arguments(tuple(nodes[at] for at in group), after.history)
-        for places, arguments in zip((group, group[::-1]), candidates, strict=False):
+        for indexes, arguments in zip((group, group[::-1]), candidates, strict=False):
             if not evaluate_property(prop, *arguments):
-                return places, arguments
+                return indexes, arguments
     raise ModelError(
         f"{model.name}: {prop.name!r} was violated, but holds when it is evaluated again"
     )

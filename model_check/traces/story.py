@@ -52,10 +52,10 @@ def story(document: TraceDocument) -> Story:
 
 
 def _story(document: TraceDocument) -> Story:
-    messages, passed = messages_of(document)
+    messages, step_messages = messages_of(document)
     causes = causes_of(document, messages)
     prop = document.property
-    needed = past(_seeds(document) if prop and not prop.kind.is_temporal else causes, causes)
+    relevant = past(_seeds(document) if prop and not prop.kind.is_temporal else causes, causes)
     return Story(
         nodes=tuple(each.node for each in document.initial.nodes),
         messages=messages,
@@ -66,9 +66,9 @@ def _story(document: TraceDocument) -> Story:
                 received=each.received,
                 sent=each.sent,
                 causes=tuple(sorted(causes[step.number])),
-                matters=step.number in needed,
+                matters=step.number in relevant,
             )
-            for step, each in zip(document.steps, passed, strict=True)
+            for step, each in zip(document.steps, step_messages, strict=True)
         ),
         why=tuple(why(document, messages, causes)),
         ending=ending(document),
@@ -84,13 +84,13 @@ def ending(document: TraceDocument) -> str | None:
         return None
     if cycle.first > last:
         return f"stuttering after step {last}" if last else "stuttering in the initial state"
-    link = "and" if last == cycle.first + 1 else "to"
-    which = (
-        f"steps {cycle.first} {link} {last} repeat"
+    conjunction = "and" if last == cycle.first + 1 else "to"
+    subject = (
+        f"steps {cycle.first} {conjunction} {last} repeat"
         if cycle.first < last
         else f"step {last} repeats"
     )
-    return f"{which} forever (lasso){', each time in higher rounds' if cycle.raises else ''}"
+    return f"{subject} forever (lasso){', each time in higher rounds' if cycle.raises else ''}"
 
 
 def _seeds(document: TraceDocument) -> Iterator[int]:
@@ -106,9 +106,9 @@ def _seeds(document: TraceDocument) -> Iterator[int]:
                 yield step.number
             history = step.history
     for node in document.initial.nodes:
-        shows, last = node.shows, None
+        observed, last = node.shows, None
         for step in steps if node.node in read else ():
-            if step.node == node.node and step.shows != shows:
-                shows, last = step.shows, step.number
+            if step.node == node.node and step.shows != observed:
+                observed, last = step.shows, step.number
         if last is not None:
             yield last

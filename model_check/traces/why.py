@@ -24,29 +24,33 @@ class _FoundQuorum:
     node: str
     quorum: str
     members: tuple[str, ...]
-    heard: Mapping[str, Message]
+    messages_from: Mapping[str, Message]
 
     def description(self) -> str:
         """Describe who sent the node each message it counted."""
         senders: dict[str, list[str]] = {}
-        for member, message in self.heard.items():
-            senders.setdefault(short(message.body), []).append(self._called(member))
-        reasons = [f"has {body} from {_listed(names)}" for body, names in senders.items()]
-        silent = [self._called(member) for member in self.members if member not in self.heard]
-        reasons += [f"counts {_listed(silent)}"] if silent else []
-        return f"At step {self.step} {self.node} {_listed(reasons)}: {self.quorum}."
+        for member, message in self.messages_from.items():
+            senders.setdefault(short(message.body), []).append(self._display_name(member))
+        reasons = [f"has {body} from {_join_with_and(names)}" for body, names in senders.items()]
+        without_message = [
+            self._display_name(member)
+            for member in self.members
+            if member not in self.messages_from
+        ]
+        reasons += [f"counts {_join_with_and(without_message)}"] if without_message else []
+        return f"At step {self.step} {self.node} {_join_with_and(reasons)}: {self.quorum}."
 
     def reason(self, member: str) -> str:
         """Describe why a member was counted."""
-        if member not in self.heard:
+        if member not in self.messages_from:
             whom = "itself" if member == self.node else f"for {self.node}"
             return f"counted {whom} at step {self.step}"
-        message = self.heard[member]
+        message = self.messages_from[member]
         to = "itself" if message.to == member else message.to
         when = f"at step {message.sent[0]}" if message.sent[0] else "before the first step"
         return f"sent {to} {short(message.body)} {when}"
 
-    def _called(self, member: str) -> str:
+    def _display_name(self, member: str) -> str:
         return "itself" if member == self.node else member
 
 
@@ -62,38 +66,43 @@ def why(
     if prop.explanation:
         yield prop.explanation
     steps = [_step_of(document, part) for part in prop.parts]
-    found = {step.number: step for step in steps if step and step.quorums}
-    counts = [_count(document, messages, step) for _, step in sorted(found.items())]
-    yield from (each.description() for each in counts)
-    for one, other in pairwise(counts):
-        yield from _intersection(one, other)
-        for count, rival in ((one, other), (other, one)):
-            yield from _missed(document, count, past([rival.step], causes) - {rival.step})
+    by_number = {step.number: step for step in steps if step and step.quorums}
+    quorums = [_found_quorum(document, messages, step) for _, step in sorted(by_number.items())]
+    yield from (each.description() for each in quorums)
+    for first, second in pairwise(quorums):
+        yield from _intersection(first, second)
+        for quorum, rival in ((first, second), (second, first)):
+            yield from _disjoint_quorums(
+                document, quorum, past([rival.step], causes) - {rival.step}
+            )
 
 
-def _intersection(one: _FoundQuorum, other: _FoundQuorum) -> Iterator[str]:
+def _intersection(first: _FoundQuorum, second: _FoundQuorum) -> Iterator[str]:
     """Describe the intersection of two quorums, and what its members did."""
-    shared = [member for member in one.members if member in other.members]
+    shared = [member for member in first.members if member in second.members]
     if not shared:
-        yield f"The quorums {_set(one.members)} and {_set(other.members)} share no node."
+        yield f"The quorums {_set(first.members)} and {_set(second.members)} share no node."
     for member in shared:
-        yield f"Both quorums have {member}, which {one.reason(member)} and {other.reason(member)}."
+        reasons = f"{first.reason(member)} and {second.reason(member)}"
+        yield f"Both quorums have {member}, which {reasons}."
 
 
-def _missed(document: TraceDocument, count: _FoundQuorum, steps: set[int]) -> Iterator[str]:
-    """Describe the quorums found in ``steps`` that are disjoint from that of ``count``."""
+def _disjoint_quorums(
+    document: TraceDocument, quorum: _FoundQuorum, steps: set[int]
+) -> Iterator[str]:
+    """Describe the quorums found in ``steps`` that are disjoint from that of ``quorum``."""
     for step in document.steps:
         for each in step.quorums if step.number in steps else ():
-            if not set(each.members) & set(count.members):
+            if not set(each.members) & set(quorum.members):
                 yield (
                     f"{_quorum(each).capitalize()} that {step.node} found at step "
                     f"{step.number}, {_set(each.members)}, shares no node with "
-                    f"{_set(count.members)}."
+                    f"{_set(quorum.members)}."
                 )
 
 
-def _quorum(found: FoundQuorumRecord) -> str:
-    return "a quorum" if found.field == "quorum" else f"a quorum ({found.field})"
+def _quorum(record: FoundQuorumRecord) -> str:
+    return "a quorum" if record.field == "quorum" else f"a quorum ({record.field})"
 
 
 def _set(members: Iterable[str]) -> str:
@@ -112,12 +121,12 @@ def _contains(value: Json, part: Json) -> bool:
     return bool(value == part or any(_contains(each, part) for each in inner))
 
 
-def _count(
+def _found_quorum(
     document: TraceDocument, messages: tuple[Message, ...], step: StepRecord
 ) -> _FoundQuorum:
     """Find the message counted from each member, assuming it is of the kind just received."""
     node, number, received = step.node, step.number, step.message
-    begun = max(
+    last_crash = max(
         (
             each.number
             for each in document.steps[: number - 1]
@@ -125,20 +134,20 @@ def _count(
         ),
         default=0,
     )
-    quorum, heard = step.quorums[-1], {}
+    quorum, messages_from = step.quorums[-1], {}
     for member in quorum.members:
-        found = [
+        candidates = [
             (each.body == received, end.step, each)
             for each in messages
             if (each.source, each.to) == (member, node)
             and message_class(each.body) == message_class(received)
             for end in each.ends
-            if begun < end.step <= number and end.how == "delivered"
+            if last_crash < end.step <= number and end.how == "delivered"
         ]
-        if found:
-            heard[member] = max(found, key=lambda each: each[:2])[2]
-    return _FoundQuorum(number, node, _quorum(quorum), tuple(quorum.members), heard)
+        if candidates:
+            messages_from[member] = max(candidates, key=lambda each: each[:2])[2]
+    return _FoundQuorum(number, node, _quorum(quorum), tuple(quorum.members), messages_from)
 
 
-def _listed(names: list[str]) -> str:
+def _join_with_and(names: list[str]) -> str:
     return " and ".join([", ".join(names[:-1]), names[-1]] if len(names) > 1 else names)

@@ -26,7 +26,7 @@ from paxiom.model_check.analyses.chain.specs import prove_spec
 from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.explore.progress import CounterFactory
 from paxiom.model_check.explore.result import INTERRUPTED, Result
-from paxiom.model_check.explore.result import Verdict as Searched
+from paxiom.model_check.explore.result import Verdict as SearchVerdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.facts import EXPECTED
 from paxiom.model_check.refinement.refinement import required, some
@@ -44,12 +44,12 @@ BOUNDS: Final = "the bounds hide no violation"
 ATOMIC: Final = "handlers are atomic, except for faults between two effects"
 INDUCTION: Final = "induction over steps, which is done outside the solver"
 SOLVERS: Final = "the solvers and our translation to them"
-SEARCHES: Final = {
-    Searched.HOLDS: ChainVerdict.HOLDS,
-    Searched.VIOLATED: ChainVerdict.FAILED,
-    Searched.UNREACHED: ChainVerdict.FAILED,
+FROM_SEARCH: Final = {
+    SearchVerdict.HOLDS: ChainVerdict.HOLDS,
+    SearchVerdict.VIOLATED: ChainVerdict.FAILED,
+    SearchVerdict.UNREACHED: ChainVerdict.FAILED,
 }
-LINKS: Final = {  # from verdicts on proofs
+FROM_PROOF: Final = {
     ProofVerdict.PROVED: ChainVerdict.HOLDS,
     ProofVerdict.NOT_TIGHT: ChainVerdict.HOLDS,
     ProofVerdict.UNKNOWN: ChainVerdict.INCOMPLETE,
@@ -77,26 +77,26 @@ def missing_properties(model: Model, system: System) -> list[str]:
 def refinement_link(model: Model, result: Result) -> ChainLink:
     """Return the link for the ``result`` of searching a ``model`` that refines a spec."""
     assert model._refines is not None
-    code, system = type(model.protocol).__name__, model._refines.system
+    protocol, system = type(model.protocol).__name__, model._refines.system
     link = properties_link(model, result)
     failure = link.failure
-    unseen = [each for each in system.relations if not result.examples.get(some(each))]
-    if result.verdict is Searched.UNREACHED and unseen:
+    unreached = [each for each in system.relations if not result.examples.get(some(each))]
+    if result.verdict is SearchVerdict.UNREACHED and unreached:
         failure = (
-            f"No {' and no '.join(unseen)} was ever seen: these bounds are too small, or {code} "
-            f"does it in a way that the monitor does not record ({EXPECTED})."
+            f"No {' and no '.join(unreached)} was ever seen: these bounds are too small, or "
+            f"{protocol} does it in a way that the monitor does not record ({EXPECTED})."
         )
-    return _refinement(code, system, link.scope, link.verdict, failure, link.search)
+    return _refinement(protocol, system, link.scope, link.verdict, failure, link.search)
 
 
 def properties_link(model: Model, result: Result) -> ChainLink:
     """Return the link for the ``result`` of checking the properties of ``model``."""
     record = record_of(model, result)
-    verdict = SEARCHES.get(result.verdict, ChainVerdict.INCOMPLETE)
+    verdict = FROM_SEARCH.get(result.verdict, ChainVerdict.INCOMPLETE)
     failure = ""
     if result.violation and record.trace and (prop := record.trace.property):
         failure = " ".join(filter(None, (prop.description, prop.explanation)))
-    elif result.verdict is Searched.UNREACHED:
+    elif result.verdict is SearchVerdict.UNREACHED:
         unreached = (name for name, reached in result.examples.items() if not reached)
         failure = f"Never reached: {', '.join(unreached)}."
     names = ", ".join(each.name for each in model.all_properties)
@@ -120,7 +120,7 @@ def no_instance_link(name: str, system: System, message: str) -> ChainLink:
 
 
 def _refinement(
-    code: str,
+    protocol: str,
     system: System,
     scope: str,
     verdict: ChainVerdict,
@@ -129,8 +129,8 @@ def _refinement(
 ) -> ChainLink:
     return ChainLink(
         title="the code refines the spec",
-        claim=f"Every step of {code} is an action of the spec {system.name} or changes nothing in "
-        "it, and every state satisfies the invariants that link 2 proves.",
+        claim=f"Every step of {protocol} is an action of the spec {system.name} or changes "
+        "nothing in it, and every state satisfies the invariants that link 2 proves.",
         scope=scope,
         assumed=[
             BOUNDS,
@@ -147,45 +147,45 @@ def _refinement(
 # --- 2 to 4: proofs of the spec, its axioms and refinement ---------------------------------------
 
 
-def proved_links(scope: Scope, how: Options, watch: CounterFactory) -> Iterator[ChainLink]:
+def proved_links(scope: Scope, options: Options, progress: CounterFactory) -> Iterator[ChainLink]:
     """Prove links 2 to 4 in order, stopping if one is interrupted."""
     system = scope.system
-    proofs = prove_spec(system.name, system, how, watch)
+    proofs = prove_spec(system.name, system, options, progress)
     safety = "; ".join(f"{name}: {text(formula)}" for name, formula in system.safety.items())
     yield ChainLink(
         title="the spec is safe",
         claim=f"In every state that {system.name} reaches, {safety}",
         scope=_any_number(system),
         assumed=["the axioms of the spec (link 3)", INDUCTION, SOLVERS],
-        verdict=LINKS.get(proofs.verdict, ChainVerdict.FAILED),
+        verdict=FROM_PROOF.get(proofs.verdict, ChainVerdict.FAILED),
         seconds=proofs.seconds,
         proofs=proofs,
     )
     if not proofs.complete:
         return
-    link = _axioms_link(scope, watch, cross_check=how.cross_check)
+    link = _axioms_link(scope, progress, cross_check=options.cross_check)
     yield link
     abstraction = _abstraction_of(system)
     if abstraction and link.verdict is not ChainVerdict.INTERRUPTED:
-        yield _abstraction_link(system, abstraction, how, watch)
+        yield _abstraction_link(system, abstraction, options, progress)
 
 
 def _any_number(system: System) -> str:
     return f"any number of each of {', '.join(sort.__name__ for sort in system.sorts)}"
 
 
-def _axioms_link(scope: Scope, watch: CounterFactory, *, cross_check: bool) -> ChainLink:
+def _axioms_link(scope: Scope, progress: CounterFactory, *, cross_check: bool) -> ChainLink:
     """Check that each axiom is an instance of its theorem, and prove that theorem."""
     system = scope.system
-    began, count = time.perf_counter(), watch("quorums", "axioms")
+    start, count = time.perf_counter(), progress("quorums", "axioms")
     axioms: list[Axiom] = []
-    rest = ChainVerdict.HOLDS
+    completion = ChainVerdict.HOLDS
     try:
         for name in system.axioms:
             axioms.append(_axiom(scope, name, cross_check=cross_check))
             count(len(axioms))
     except KeyboardInterrupt:
-        rest = ChainVerdict.INTERRUPTED
+        completion = ChainVerdict.INTERRUPTED
     return ChainLink(
         title="the axioms of the spec hold",
         claim=f"The axioms of {system.name} hold for the quorums of the code.",
@@ -194,8 +194,8 @@ def _axioms_link(scope: Scope, watch: CounterFactory, *, cross_check: bool) -> C
             "the theorems' hypotheses, checked at the model's size, also hold at other sizes",
             SOLVERS,
         ],
-        verdict=worst([rest, *(each.verdict for each in axioms)]),
-        seconds=round(time.perf_counter() - began, 3),
+        verdict=worst([completion, *(each.verdict for each in axioms)]),
+        seconds=round(time.perf_counter() - start, 3),
         axioms=axioms,
     )
 
@@ -212,7 +212,7 @@ def _axiom(scope: Scope, name: str, *, cross_check: bool) -> Axiom:
     theorem, verdict = None, ChainVerdict.ASSUMED if unproved else ChainVerdict.HOLDS
     if reason in THEOREMS and not unproved:
         theorem = prove_one(THEOREMS[reason], cross_check=cross_check)
-        verdict = LINKS.get(theorem.verdict, ChainVerdict.FAILED)
+        verdict = FROM_PROOF.get(theorem.verdict, ChainVerdict.FAILED)
     return Axiom(
         name=name,
         formula=text(formula),
@@ -225,25 +225,25 @@ def _axiom(scope: Scope, name: str, *, cross_check: bool) -> Axiom:
 
 def _abstraction_of(system: System) -> Abstraction | None:
     """Return the abstraction that ``system`` refines, if it is an unmodified built-in spec."""
-    own = list(system_lines(system))
+    lines = list(system_lines(system))
     for name, abstraction in ABSTRACTIONS.items():
-        if list(system_lines(SPECS[name]().system)) == own:
+        if list(system_lines(SPECS[name]().system)) == lines:
             return abstraction()
     return None
 
 
 def _abstraction_link(
-    system: System, abstraction: Abstraction, how: Options, watch: CounterFactory
+    system: System, abstraction: Abstraction, options: Options, progress: CounterFactory
 ) -> ChainLink:
     name = abstraction.abstract.name
-    proofs = prove_spec(name, system, how, watch, abstraction=abstraction)
+    proofs = prove_spec(name, system, options, progress, abstraction=abstraction)
     return ChainLink(
         title=f"the spec refines {name}",
-        claim=f"{system.name} starts where {name} does, and each of its steps is a step of {name} "
-        "or changes nothing in it.",
+        claim=f"Every initial state of {system.name} is an initial state of {name}, and each of "
+        f"its steps is a step of {name} or a stuttering step.",
         scope=_any_number(system),
         assumed=["the invariants of the spec (link 2)", INDUCTION, SOLVERS],
-        verdict=LINKS.get(proofs.verdict, ChainVerdict.FAILED),
+        verdict=FROM_PROOF.get(proofs.verdict, ChainVerdict.FAILED),
         seconds=proofs.seconds,
         proofs=proofs,
         definitions=list(map(update_line, abstraction.relations)),

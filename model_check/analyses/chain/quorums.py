@@ -23,32 +23,34 @@ def prove_quorums(
     count: Callable[[int], None], *, cross_check: bool, workers: int | None = None
 ) -> QuorumProofs:
     """Prove all theorems; after Ctrl-C, return the results so far."""
-    began, complete = time.perf_counter(), True
-    found: list[Theorem] = []
+    start, complete = time.perf_counter(), True
+    theorems: list[Theorem] = []
     try:
         for each in in_parallel(
-            lambda one: prove_one(one, cross_check=cross_check), THEOREMS.values(), workers
+            lambda statement: prove_one(statement, cross_check=cross_check),
+            THEOREMS.values(),
+            workers,
         ):
-            found.append(each)
-            count(len(found))
+            theorems.append(each)
+            count(len(theorems))
     except KeyboardInterrupt:
         complete = False
-    rest = ProofVerdict.PROVED if complete else ProofVerdict.INTERRUPTED
+    completion = ProofVerdict.PROVED if complete else ProofVerdict.INTERRUPTED
     return QuorumProofs(
         name=QUORUM,
-        verdict=worst([rest, *(each.verdict for each in found)]),
+        verdict=worst([completion, *(each.verdict for each in theorems)]),
         expected=len(THEOREMS),
-        seconds=round(time.perf_counter() - began, 3),
+        seconds=round(time.perf_counter() - start, 3),
         cross_check=cross_check,
         complete=complete,
-        theorems=found,
+        theorems=theorems,
     )
 
 
 def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
     """Prove a theorem, and check that it is tight: loosening any hypothesis by one refutes it."""
     proof = prove(statement, cross_check=cross_check)
-    looser = [_loosened(statement, place) for place in range(len(statement.hypotheses))]
+    looser = [_loosened(statement, index) for index in range(len(statement.hypotheses))]
     outcomes = {each.outcome for each in looser}
     verdict = worst(
         {ProofVerdict(proof.outcome), CROSS_CHECK[proof.cross_check] or ProofVerdict.PROVED}
@@ -71,12 +73,12 @@ def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
     )
 
 
-def _loosened(statement: Statement, place: int) -> LooserRule:
-    looser = statement.loosened(place)
+def _loosened(statement: Statement, index: int) -> LooserRule:
+    looser = statement.loosened(index)
     proof = prove(looser)
     return LooserRule(
-        rule=shown(statement.hypotheses[place]),
-        loosened=shown(looser.hypotheses[place]),
+        rule=shown(statement.hypotheses[index]),
+        loosened=shown(looser.hypotheses[index]),
         outcome=ProofVerdict(proof.outcome),
         counterexample=str(proof.counterexample or ""),
     )

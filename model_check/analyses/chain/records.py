@@ -31,7 +31,7 @@ class ChainVerdict(StrEnum):
     FAILED = "FAILED"
     INTERRUPTED = "INTERRUPTED"
     INCOMPLETE = "INCOMPLETE"
-    ASSUMED = "ASSUMED"  # of an axiom and its link; the chain is then incomplete
+    ASSUMED = "ASSUMED"  # an axiom is unproved, which makes the chain incomplete
     HOLDS = "HOLDS"
 
 
@@ -123,7 +123,7 @@ class Theorem(Struct, frozen=True, kw_only=True):
     statement: str
     source: str
     outcome: ProofVerdict  # of Z3
-    verdict: ProofVerdict  # on it and its looser rules
+    verdict: ProofVerdict  # on the theorem and its loosened variants
     cross_check: ProofVerdict | None  # of cvc5, if it was used
     seconds: float
     counterexample: str

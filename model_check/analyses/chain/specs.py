@@ -37,8 +37,8 @@ POSSIBLE = {SatResult.SAT: True, SatResult.UNSAT: False, SatResult.UNKNOWN: None
 def prove_spec(
     name: str,
     system: System,
-    how: Options,
-    watch: CounterFactory,
+    options: Options,
+    progress: CounterFactory,
     *,
     abstraction: Abstraction | None = None,
     audit: bool = False,
@@ -51,31 +51,31 @@ def prove_spec(
     proofs: list[ProofRecord] = []
     checks: list[VacuityRecord] = []
     omissions: list[OmissionRecord] = []
-    began, workers = time.perf_counter(), how.workers
+    start, workers = time.perf_counter(), options.workers
     if abstraction:
-        wanted = tuple(abstraction_obligations(system, abstraction))
-        attempts = in_parallel(lambda each: prove(system, each, how), wanted, workers)
+        goals = tuple(abstraction_obligations(system, abstraction))
+        attempts = in_parallel(lambda each: prove(system, each, options), goals, workers)
     else:
-        wanted, attempts = tuple(obligations(system)), prove_all(system, how)
+        goals, attempts = tuple(obligations(system)), prove_all(system, options)
     complete = True
     try:
-        _collect(map(_proof, attempts), proofs, watch(name, "obligations"))
+        _collect(map(_proof, attempts), proofs, progress(name, "obligations"))
         if not abstraction:
-            found = vacuity.checks(system, LIMITS, workers)
-            _collect(map(_check, found), checks, watch(name, "checks"))
+            results = vacuity.checks(system, LIMITS, workers)
+            _collect(map(_check, results), checks, progress(name, "checks"))
         if audit and all(each.holds for each in proofs):
             omitted = map(_omission, auditing.audit(system, LIMITS, workers))
-            _collect(omitted, omissions, watch(name, "formulas omitted"))
+            _collect(omitted, omissions, progress(name, "formulas omitted"))
     except KeyboardInterrupt:
         complete = False
     return SpecProofs(
         name=name,
         verdict=_verdict(proofs, checks, omissions, complete=complete),
-        obligations=len(wanted),
+        obligations=len(goals),
         proved=sum(each.verdict is ProofVerdict.PROVED for each in proofs),
-        seconds=round(time.perf_counter() - began, 3),
-        seeds=how.seeds,
-        cross_check=how.cross_check,
+        seconds=round(time.perf_counter() - start, 3),
+        seeds=options.seeds,
+        cross_check=options.cross_check,
         complete=complete,
         proofs=proofs,
         checks=checks,
@@ -83,11 +83,11 @@ def prove_spec(
     )
 
 
-def _collect(items: Iterable[Item], found: list[Item], count: Callable[[int], None]) -> None:
+def _collect(items: Iterable[Item], results: list[Item], count: Callable[[int], None]) -> None:
     """Append items one by one, so that those found before Ctrl-C are kept."""
     for each in items:
-        found.append(each)
-        count(len(found))
+        results.append(each)
+        count(len(results))
 
 
 def _verdict(
@@ -113,7 +113,7 @@ def _verdict(
 
 
 def _proof(proof: proving.Proof) -> ProofRecord:
-    found = proof.counterexample
+    counterexample = proof.counterexample
     return ProofRecord(
         name=proof.obligation.name,
         verdict=ProofVerdict(proof.outcome),
@@ -123,7 +123,7 @@ def _proof(proof: proving.Proof) -> ProofRecord:
         seeds=proof.seeds,
         reason=proof.reason,
         cycle=[str(edge) for edge in proof.cycle],
-        counterexample=list(rows_of(found)) if found else [],
+        counterexample=list(rows_of(counterexample)) if counterexample else [],
     )
 
 

@@ -78,5 +78,5 @@ class VotesAgain(HotStuff):
     """A replica votes for two blocks in a view."""
 
     def may_vote(self, replica: Replica, vote: Vote) -> bool:
-        again = vote.phase is Phase.PREPARE and vote.block.view == replica.view
-        return again or super().may_vote(replica, vote)
+        is_second_vote = vote.phase is Phase.PREPARE and vote.block.view == replica.view
+        return is_second_vote or super().may_vote(replica, vote)

@@ -104,38 +104,44 @@ class ChainedViews(Protocol[ChainedState, Never]):
         if state.view > self.views:
             return
         yield Skip()
-        present = [at for at, each in enumerate(state.states) if each.view == state.view]
+        present = [index for index, each in enumerate(state.states) if each.view == state.view]
         for parent in state.certified:
             block = Block(state.view, parent=parent)
-            steps = {at: on_proposal(self.protocol, state.states[at], block) for at in present}
-            voters = [at for at, step in steps.items() if has_voted(step)]
+            steps = {
+                index: on_proposal(self.protocol, state.states[index], block) for index in present
+            }
+            voters = [index for index, step in steps.items() if has_voted(step)]
             recipients = [
-                *combinations(voters, self.needed),
-                *((at,) for at in steps if decisions(steps[at])),
+                *combinations(voters, self.votes_needed),
+                *((index,) for index in steps if decisions(steps[index])),
             ]
             # Replicas in the same state are interchangeable.
-            different = {tuple(state.states[at] for at in places): places for places in recipients}
-            yield from (ProposeTo(block, places) for places in different.values())
+            distinct = {
+                tuple(state.states[index] for index in indexes): indexes for indexes in recipients
+            }
+            yield from (ProposeTo(block, indexes) for indexes in distinct.values())
 
     def fire(self, state: ChainedState, timer: Hashable) -> Step[ChainedState]:
         """Deliver a proposal to some replicas. The view ends with a certificate, or is skipped."""
         if not isinstance(timer, ProposeTo):
             return Step(self.next_view(state))
-        steps = [on_proposal(self.protocol, state.states[at], timer.block) for at in timer.places]
+        steps = [
+            on_proposal(self.protocol, state.states[index], timer.block) for index in timer.places
+        ]
         executed = tuple(
-            Execute(len(state.states[at].decided.branch), tuple(decisions(step)))
-            for at, step in zip(timer.places, steps, strict=True)
+            Execute(len(state.states[index].decided.branch), tuple(decisions(step)))
+            for index, step in zip(timer.places, steps, strict=True)
             if decisions(step)
         )
         after = dict(enumerate(state.states))
-        after |= {at: step.state for at, step in zip(timer.places, steps, strict=True)}
-        state = replace(state, states=in_order(after.values()))
-        if sum(map(has_voted, steps)) >= self.needed:
+        after |= {index: step.state for index, step in zip(timer.places, steps, strict=True)}
+        state = replace(state, states=canonical(after.values()))
+        if sum(map(has_voted, steps)) >= self.votes_needed:
             state = self.next_view(replace(state, certified=state.certified | {timer.block}))
         return Step(state, executed)
 
     @property
-    def needed(self) -> int:
+    def votes_needed(self) -> int:
         """The number of honest votes that form a certificate together with all Byzantine votes."""
         nodes, faulty = self.protocol.nodes, self.protocol.tolerates
         counts = range(len(nodes) - faulty + 1)
@@ -147,7 +153,7 @@ class ChainedViews(Protocol[ChainedState, Never]):
             self.protocol.give_up(each).state if each.view == state.view else each
             for each in state.states
         )
-        return replace(state, view=state.view + 1, states=in_order(states))
+        return replace(state, view=state.view + 1, states=canonical(states))
 
 
 @cache
@@ -168,14 +174,14 @@ def decisions(step: Step[Replica]) -> list[Effect]:
     return [each for each in step.effects if isinstance(each, Apply)]
 
 
-def in_order(replicas: Iterable[Replica]) -> tuple[Replica, ...]:
+def canonical(replicas: Iterable[Replica]) -> tuple[Replica, ...]:
     """Sort replicas by view, lock and decision, to canonicalise the state."""
 
-    def known(replica: Replica) -> tuple[int | tuple[int, ...], ...]:
+    def sort_key(replica: Replica) -> tuple[int | tuple[int, ...], ...]:
         blocks = (replica.locked, replica.decided)
         return replica.view, *(tuple(each.view for each in block.branch) for block in blocks)
 
-    return tuple(sorted(replicas, key=known))
+    return tuple(sorted(replicas, key=sort_key))
 
 
 def hotstuff_chained(

@@ -5,9 +5,9 @@ from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Replica
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained
 
-SEVEN = {"length": 8, "found_at": {"views": 7}, "missed_at": {"views": 6}, "slow": True}
+SEVEN_VIEWS = {"length": 8, "found_at": {"views": 7}, "missed_at": {"views": 6}, "slow": True}
 PUBLISHED = "Locked view and 3-chains, hackmd.io, on HotStuff-rs"
-TAKING_TURNS = (
+ALTERNATING_BRANCHES = (
     "Two branches grow alternately. The last leader equivocates: it sends a block on each branch "
     "to a different replica."
 )
@@ -16,7 +16,11 @@ bugs = Bugs(hotstuff_chained, violates="state machine safety")
 
 
 @bugs.add(
-    "B13", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, random_miss="not found in 338 examples"
+    "B13",
+    **SEVEN_VIEWS,
+    source=PUBLISHED,
+    note=ALTERNATING_BRANCHES,
+    random_miss="not found in 338 examples",
 )
 class IgnoresGaps(ChainedHotStuff):
     """Three chained certificates decide a block even if their views are not consecutive."""
@@ -26,7 +30,11 @@ class IgnoresGaps(ChainedHotStuff):
 
 
 @bugs.add(
-    "B13b", **SEVEN, source=PUBLISHED, note=TAKING_TURNS, random_miss="not found in 246 examples"
+    "B13b",
+    **SEVEN_VIEWS,
+    source=PUBLISHED,
+    note=ALTERNATING_BRANCHES,
+    random_miss="not found in 246 examples",
 )
 class IgnoresLaterGap(ChainedHotStuff):
     """Views may be skipped between the second and the third certificate."""
@@ -35,7 +43,7 @@ class IgnoresLaterGap(ChainedHotStuff):
         return super().may_commit(chain[:2])
 
 
-@bugs.add("B13c", **SEVEN, note=TAKING_TURNS, random_miss="not found in 193 examples")
+@bugs.add("B13c", **SEVEN_VIEWS, note=ALTERNATING_BRANCHES, random_miss="not found in 193 examples")
 class IgnoresEarlierGap(ChainedHotStuff):
     """Views may be skipped between the first and the second certificate."""
 
@@ -48,7 +56,7 @@ class IgnoresEarlierGap(ChainedHotStuff):
     length=6,
     found_at={"views": 5},
     missed_at={"views": 4},
-    note=TAKING_TURNS,
+    note=ALTERNATING_BRANCHES,
     random_miss="found after 44 examples with one seed, not in 261 with another",
 )
 class IgnoresOnlyGap(TwoPhaseHotStuff):

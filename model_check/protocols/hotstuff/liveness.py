@@ -90,23 +90,24 @@ class BasicViews(Protocol[ViewState, Never]):
 
         A replica that receives every certificate decides, so late schedules stop one short of that.
         """
-        protocol, known = self.protocol, prepared(state)
+        protocol, prepared_blocks = self.protocol, prepared(state)
         nodes, phase, certificates = protocol.nodes, Phase.PREPARE, 1
         while (phase := protocol.phase_after(phase)) is not Phase.DECIDE:
             certificates += 1
         leader, *others = nodes
         quorums = (
-            (leader, *some) for some in combinations(others, len(others) - protocol.tolerates)
+            (leader, *subset) for subset in combinations(others, len(others) - protocol.tolerates)
         )
-        different = {
-            frozenset(known.get(each, GENESIS) for each in heard): heard for heard in quorums
+        distinct = {
+            frozenset(prepared_blocks.get(each, GENESIS) for each in quorum): quorum
+            for quorum in quorums
         }
-        for heard in different.values():
-            if run_view(protocol, state, in_time := ViewSchedule(state.view, heard)):
-                yield in_time
+        for quorum in distinct.values():
+            if run_view(protocol, state, timely := ViewSchedule(state.view, quorum)):
+                yield timely
             else:
-                for seen in product(range(certificates), repeat=len(state.states) - 1):
-                    yield ViewSchedule(state.view, heard, seen)
+                for received in product(range(certificates), repeat=len(state.states) - 1):
+                    yield ViewSchedule(state.view, quorum, received)
 
     def fire(self, state: ViewState, timer: Hashable) -> Step[ViewState]:
         """Run one view."""
@@ -122,12 +123,12 @@ def prepared(state: ViewState) -> dict[NodeId, Block]:
 
 
 @cache
-def run_view(protocol: HotStuff, before: ViewState, view: ViewSchedule) -> ViewState | None:
+def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> ViewState | None:
     """Run one view through the handlers. Return None if a timely schedule needs late votes."""
     replicas = {each.id: each for each in before.states}
     leader, *others = replicas
-    seen = dict(zip(others, view.seen, strict=False))
-    late, certificates = bool(before.views_before_gst), 0
+    received = dict(zip(others, schedule.seen, strict=False))
+    is_late, certificates = bool(before.views_before_gst), 0
 
     def deliver(to: NodeId, source: NodeId, message: Message) -> Message | None:
         step = protocol.receive(replicas[to], source, message)
@@ -142,22 +143,31 @@ def run_view(protocol: HotStuff, before: ViewState, view: ViewSchedule) -> ViewS
         responses = [deliver(leader, source, message) for source, message in messages]
         return next(filter(None, responses), None)
 
-    known = prepared(before)
-    reports = ((each, NewView(view.number, known.get(each, GENESIS))) for each in view.heard)
+    prepared_blocks = prepared(before)
+    reports = (
+        (each, NewView(schedule.number, prepared_blocks.get(each, GENESIS)))
+        for each in schedule.heard
+    )
     message = broadcast(reports)
     while message:
-        present = [
-            each for each in replicas if not late or seen.get(each, certificates) >= certificates
+        recipients = [
+            each
+            for each in replicas
+            if not is_late or received.get(each, certificates) >= certificates
         ]
-        votes = [(each, vote) for each in present if (vote := deliver(each, leader, message))]
+        votes = [(each, vote) for each in recipients if (vote := deliver(each, leader, message))]
         message = broadcast(votes)
         if votes and not message:
-            late = True
+            is_late = True
             message = broadcast(
                 (each, votes[0][1]) for each in protocol.nodes if each not in replicas
             )
         certificates += 1
-    return None if late and not view.seen else after_view(protocol, before, [*replicas.values()])
+    return (
+        None
+        if is_late and not schedule.seen
+        else after_view(protocol, before, [*replicas.values()])
+    )
 
 
 def after_view(protocol: HotStuff, before: ViewState, replicas: list[Replica]) -> ViewState:
@@ -179,8 +189,8 @@ def pruned(block: Block, held: AbstractSet[Block]) -> Block:
     """Remove the ancestors of a block that no replica holds as prepared or locked."""
     if block.parent is None:
         return block
-    below = next((each for each in reversed(block.parent.branch) if each in held), GENESIS)
-    return replace(block, parent=pruned(below, held))
+    ancestor = next((each for each in reversed(block.parent.branch) if each in held), GENESIS)
+    return replace(block, parent=pruned(ancestor, held))
 
 
 def has_decided(replicas: ViewState) -> bool:

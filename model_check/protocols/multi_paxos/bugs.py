@@ -30,8 +30,8 @@ ONE_SLOT = {"slots": 1, "value_count": 2}
 TWO_NODES = {"nodes": 2, "phase1": 1, **ONE_SLOT}
 CRASH, DISK_LOSS, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
 CLASSIC = "a classic error"
-LOST = "leader has what is applied"
-GAP = "leader leaves no gap"
+LEADER_COMPLETENESS = "leader has what is applied"
+NO_GAP = "leader leaves no gap"
 TWO_SLOTS = {"slots": 2, "requests": 2}
 P14 = "Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504"
 TWO_VOTES = "some nodes must miss votes in two slots that others cast; not found in 180 examples"
@@ -51,7 +51,7 @@ class ProposesOnlyNoops(MultiPaxos):
 
 @bugs.add(
     "P14b",
-    violates=GAP,
+    violates=NO_GAP,
     length=13,
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
@@ -95,8 +95,8 @@ class MergesByPosition(MultiPaxos):
 
     def votes_in_slot(self, candidate: Candidate, slot: int) -> Votes:
         lists = [sorted(votes, key=lambda vote: vote.slot) for _, votes in candidate.promises]
-        place = slot - candidate.first
-        return frozenset(votes[place] for votes in lists if place < len(votes))
+        position = slot - candidate.first
+        return frozenset(votes[position] for votes in lists if position < len(votes))
 
 
 @bugs.add(
@@ -140,7 +140,7 @@ class ReportsOneVote(MultiPaxos):
 
 @bugs.add(
     "MP04",
-    violates=LOST,
+    violates=LEADER_COMPLETENESS,
     length=16,
     found_at={"slots": 1, "leaders": 2, "ballots": 3},
     missed_at={"ballots": 2},
@@ -156,7 +156,7 @@ class CountsOldPromises(MultiPaxos):
 
 @bugs.add(
     "MP05",
-    violates=GAP,
+    violates=NO_GAP,
     length=17,
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
@@ -171,7 +171,7 @@ class PreparesAfterLastDecision(MultiPaxos):
 
 @bugs.add(
     "MP06",
-    violates=LOST,
+    violates=LEADER_COMPLETENESS,
     length=22,
     found_at={**ONE_SLOT, "leaders": 2, "ballots": 3},
     missed_at={"ballots": 2},
@@ -215,7 +215,7 @@ class VotesDespitePromise(MultiPaxos):
 
 @bugs.add(
     "MP09",
-    violates=LOST,
+    violates=LEADER_COMPLETENESS,
     length=16,
     found_at={**TWO_NODES, "ballots": 3},
     missed_at={"ballots": 2},
@@ -255,9 +255,9 @@ class CountsVotesAcrossSlots(MultiPaxos):
     """A learner adds up votes for a command from different slots."""
 
     def is_chosen(self, received: frozenset[tuple[NodeId, Vote]], vote: Vote) -> bool:
-        same = (vote.ballot, vote.command)
-        alike = {node for node, cast in received if (cast.ballot, cast.command) == same}
-        return self.phase2.is_quorum(alike)
+        key = (vote.ballot, vote.command)
+        voters = {node for node, cast in received if (cast.ballot, cast.command) == key}
+        return self.phase2.is_quorum(voters)
 
 
 @bugs.add(
@@ -328,8 +328,8 @@ class CountsNonAcceptors(MultiPaxos):
     """A learner counts votes of nodes that are not acceptors."""
 
     def is_chosen(self, received: frozenset[tuple[NodeId, Vote]], vote: Vote) -> bool:
-        enough = min(map(len, minimal_quorums(self.phase2)))
-        return len({node for node, cast in received if cast == vote}) >= enough
+        quorum_size = min(map(len, minimal_quorums(self.phase2)))
+        return len({node for node, cast in received if cast == vote}) >= quorum_size
 
 
 @bugs.survivor("MPC1", found_at={"slots": 1}, source="ours")

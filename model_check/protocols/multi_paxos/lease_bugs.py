@@ -10,7 +10,7 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 
 PML = "Chandra et al., Paxos Made Live, section 5.2"
-TWO_WAIT = Network(capacity=2)
+CAPACITY_TWO = Network(capacity=2)
 
 # With one ballot there is no second leader whose writes a read could miss.
 bugs = Bugs(multi_paxos_lease, violates="linearizability", missed_at={"ballots": 1})
@@ -77,7 +77,7 @@ class ClocksDriftFurther(LeasedMultiPaxos):
     """Clock skew exceeds what the margin allows for."""
 
 
-@bugs.survivor("LSC1", found_at={"network": TWO_WAIT}, source=PML)
+@bugs.survivor("LSC1", found_at={"network": CAPACITY_TWO}, source=PML)
 class IgnoresOtherLeaders(LeasedMultiPaxos):
     """During a grant, an acceptor also rejects other leaders' proposals, as in Paxos Made Live."""
 

@@ -61,8 +61,8 @@ class MultiPaxosMapping(RoundMapping):
             case Persist(Stable(acceptor=Acceptor(votes=votes))):
                 return history | {self._vote(node, vote) for vote in votes}
             case Send(_, Decided(Vote(slot, _, command))) | Apply(slot, command):
-                at = self.chosen_in(history, command, slot)
-                return history | {Fact("decision", (slot, at, command))}
+                round_number = self.chosen_in(history, command, slot)
+                return history | {Fact("decision", (slot, round_number, command))}
             case Reply(value) if value is not None:  # None: a write, or a read of no value
                 decided = {fact.terms[-1] for fact in history if fact.relation == "decision"}
                 return history if value in decided else history | unknown(event.effect)
@@ -77,6 +77,6 @@ def refinement(
     protocol: MultiPaxos, commands: tuple[Command, ...], ballots: int, slots: int
 ) -> Refinement:
     """Return the refinement of FlexibleMultiPaxos with rounds 0 to ``ballots``, and ``slots``."""
-    places = tuple(range(1, slots + 1))
-    sorts = {Value: (*commands, NOOP), Index: places}
-    return in_rounds(FlexibleMultiPaxos().system, protocol, ballots, sorts, steps=len(places))
+    indexes = tuple(range(1, slots + 1))
+    sorts = {Value: (*commands, NOOP), Index: indexes}
+    return in_rounds(FlexibleMultiPaxos().system, protocol, ballots, sorts, steps=len(indexes))

@@ -16,7 +16,7 @@ bugs = Bugs(multi_paxos_snapshots)
     missed_at={"value_count": 1},
 )
 class PromisesWithoutVotes(SnapshotPaxos):
-    """A node promises although it has compacted votes that the candidate asks for."""
+    """An acceptor sends a promise that omits the votes in slots it has compacted."""
 
     def has_all_votes(self, server: CompactedServer, prepare: Prepare) -> bool:
         return True
@@ -30,7 +30,7 @@ class PromisesWithoutVotes(SnapshotPaxos):
     missed_at={"slots": 1},
 )
 class ForgetsBeyondGap(SnapshotPaxos):
-    """A node compacts all decided slots, although an earlier slot is still undecided."""
+    """A node compacts its log up to the last decided slot, past an undecided one."""
 
     def may_forget(self, server: CompactedServer) -> int:
         return max((vote.slot for vote in server.decided), default=server.applied)

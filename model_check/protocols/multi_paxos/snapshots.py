@@ -40,14 +40,16 @@ def observe_replica(node: Replica) -> spec.MultiPaxosMachine | Down:
     """Return the part of a node that properties observe, with the decisions in its snapshot."""
     server = node.server
     assert isinstance(server, CompactedServer)
-    seen = replica(server)
-    if isinstance(seen, Down):
-        return seen
+    observed = replica(server)
+    if isinstance(observed, Down):
+        return observed
     commands = server.stable.snapshot.machine or ()
-    forgotten = {(slot, command) for slot, (command,) in enumerate(commands, 1)}
+    compacted = {(slot, command) for slot, (command,) in enumerate(commands, 1)}
     machine = tuple(command for (command,) in node.machine)
-    decided = seen.decided | forgotten
-    return spec.MultiPaxosMachine(seen.promised, decided, seen.applied, seen.leading, machine)
+    decided = observed.decided | compacted
+    return spec.MultiPaxosMachine(
+        observed.promised, decided, observed.applied, observed.leading, machine
+    )
 
 
 def multi_paxos_snapshots(

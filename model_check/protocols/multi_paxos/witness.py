@@ -61,11 +61,11 @@ def multi_paxos_witness(
         'HOLDS'
     """
     require_counts("multi-paxos-witness", 0, nodes - 1, witnesses=witnesses)
-    data = nodes - witnesses
-    require_counts("multi-paxos-witness, without its witnesses", 0, data, leaders=leaders)
+    data_nodes = nodes - witnesses
+    require_counts("multi-paxos-witness, without its witnesses", 0, data_nodes, leaders=leaders)
     plain = multi_paxos(
         nodes=nodes,
-        leaders=leaders or min(ballots, data),
+        leaders=leaders or min(ballots, data_nodes),
         ballots=ballots,
         slots=slots,
         value_count=value_count,
@@ -75,5 +75,5 @@ def multi_paxos_witness(
         network=network,
         faults=faults,
     )
-    witnessed = extended(plain, protocol, witnesses=plain.nodes[data:])
+    witnessed = extended(plain, protocol, witnesses=plain.nodes[data_nodes:])
     return replace(witnessed, name="multi-paxos-witness")

@@ -198,8 +198,8 @@ class CountsNonAcceptors(Paxos):
     """A learner counts votes of nodes that are not acceptors."""
 
     def is_chosen(self, votes: frozenset[tuple[NodeId, Vote]], vote: Vote) -> bool:
-        enough = min(map(len, minimal_quorums(self.phase2)))
-        return len({node for node, cast in votes if cast == vote}) >= enough
+        quorum_size = min(map(len, minimal_quorums(self.phase2)))
+        return len({node for node, cast in votes if cast == vote}) >= quorum_size
 
 
 @bugs.add(

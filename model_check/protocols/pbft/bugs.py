@@ -22,7 +22,7 @@ from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.pbft.model import pbft
 
-DISAGREE = "state machine safety"
+SAFETY = "state machine safety"
 ONE_VIEW: dict[str, Any] = {"found_at": {"views": 1}, "missed_at": {"requests": 1}}
 TWO_VIEWS: dict[str, Any] = {"found_at": {"views": 2}, "missed_at": {"views": 1}}
 TWO_SLOTS: dict[str, Any] = {"found_at": {"views": 1, "slots": 2}, "missed_at": {"slots": 1}}
@@ -33,7 +33,7 @@ THREE_VIEWS: dict[str, Any] = {
     "slow": True,
 }
 
-bugs = Bugs(pbft, violates=DISAGREE)
+bugs = Bugs(pbft, violates=SAFETY)
 
 
 @bugs.add("B04", length=5, examples=600, wrong={"nodes": 3}, **ONE_VIEW)

@@ -115,11 +115,13 @@ def pbft(
     pair = byzantine(names)
     if refinement and faults.byzantine:
         byzantine_node = byzantine_node or (views - 1) % nodes + 1
-    only = names[byzantine_node - 1] if byzantine_node else None
-    scope = (f"only {only} may be Byzantine; --byzantine-node chooses another",) if only else ()
+    faulty = names[byzantine_node - 1] if byzantine_node else None
+    assumptions = (
+        (f"only {faulty} may be Byzantine; --byzantine-node chooses another",) if faulty else ()
+    )
     if liveness:
-        faults, scope = replace(faults, byzantine=0), ("no replica is Byzantine",)
-    rotation = protocol(
+        faults, assumptions = replace(faults, byzantine=0), ("no replica is Byzantine",)
+    instance = protocol(
         nodes=names,
         quorum=pair.first if quorum is None else Threshold(names, quorum),
         weak=pair.shared,
@@ -127,7 +129,7 @@ def pbft(
         interval=interval,
         views=views,
         slots=slots,
-        byzantine_node=only,
+        byzantine_node=faulty,
     )
 
     expected: list[type[Message]] = [PrePrepare, Prepare, Commit]
@@ -139,7 +141,7 @@ def pbft(
 
     model = Model(
         name="pbft",
-        protocol=rotation,
+        protocol=instance,
         properties=PROPERTIES,
         network=network,
         faults=faults,
@@ -151,7 +153,7 @@ def pbft(
             Bound(f"slots <= {slots}", lambda replica: last_slot(replica) <= slots),
         ),
         symmetry=(clients,),
-        assumptions=scope,
+        assumptions=assumptions,
         expected_actions=tuple(f"receive {each.__name__}" for each in expected),
     )
     if liveness:
@@ -170,7 +172,7 @@ def pbft(
         )
     if not refinement:
         return model
-    honest = frozenset(names) - {only}
+    honest = frozenset(names) - {faulty}
     # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
-    found = refinement_of(rotation, honest, commands, views + 1, slots + 1)
-    return refined(model, PbftMapping(honest), found)
+    spec_refinement = refinement_of(instance, honest, commands, views + 1, slots + 1)
+    return refined(model, PbftMapping(honest), spec_refinement)

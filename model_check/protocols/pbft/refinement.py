@@ -89,7 +89,7 @@ def refinement(
     slots: int,
 ) -> Refinement:
     """Return the refinement of the spec with ``views`` views and ``slots`` slots."""
-    nodes, found = protocol.nodes, quorums(protocol.nodes, protocol.quorum)
+    nodes, all_quorums = protocol.nodes, quorums(protocol.nodes, protocol.quorum)
     return Refinement(
         spec.Pbft().system,
         {
@@ -97,11 +97,11 @@ def refinement(
             spec.View: tuple(range(views)),
             spec.Slot: tuple(range(1, slots + 1)),
             spec.Value: (*commands, None),
-            spec.Quorum: found,
+            spec.Quorum: all_quorums,
         },
         rigid={
-            "honest": frozenset((at,) for at, node in enumerate(nodes) if node in honest),
-            "member": members(nodes, found),
+            "honest": frozenset((index,) for index, node in enumerate(nodes) if node in honest),
+            "member": members(nodes, all_quorums),
         },
         functions={},
         steps=1 + 3 * slots,  # leave; then prepare, commit and decide everything at once

@@ -49,11 +49,13 @@ def replica(server: Server) -> spec.RaftReplica | Down:
     return spec.RaftReplica(server.term, log, server.commit, server.applied, progress)
 
 
-def with_more(seen: spec.RaftReplica | Down, kind: type[Observed], **more: Any) -> Observed | Down:
-    """Convert the observation of a server to the subclass ``kind``, adding fields."""
-    if isinstance(seen, Down):
-        return seen
-    return kind(**{each.name: getattr(seen, each.name) for each in fields(seen)} | more)
+def with_fields(
+    observed: spec.RaftReplica | Down, cls: type[Observed], **extra: Any
+) -> Observed | Down:
+    """Convert the observation of a server to the subclass ``cls``, adding fields."""
+    if isinstance(observed, Down):
+        return observed
+    return cls(**{each.name: getattr(observed, each.name) for each in fields(observed)} | extra)
 
 
 def raft(

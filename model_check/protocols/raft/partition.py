@@ -78,11 +78,14 @@ def raft_partition(
     require_counts("raft-partition", 1, nodes // 2, partition_size=partition_size)
     require_counts("raft-partition", 0, nodes - partition_size, witnesses=witnesses)
     plain = raft(nodes=nodes, terms=terms, max_log=terms, requests=1, value_count=2, noop=False)
-    ours, theirs = plain.nodes[:partition_size], plain.nodes[partition_size:]
-    data, last = theirs[: nodes - partition_size - witnesses], plain.nodes[nodes - witnesses :]
-    broken = tuple((one, other) for one in ours for other in theirs)
+    leader_side, other_side = plain.nodes[:partition_size], plain.nodes[partition_size:]
+    data_nodes, witness_nodes = (
+        other_side[: nodes - partition_size - witnesses],
+        plain.nodes[nodes - witnesses :],
+    )
+    cut_links = tuple((one, other) for one in leader_side for other in other_side)
     model = replace(
-        extended(plain, protocol, witnesses=last),
+        extended(plain, protocol, witnesses=witness_nodes),
         name="raft-partition",
         properties=(
             state_machine_safety,
@@ -91,9 +94,12 @@ def raft_partition(
             two_leaders,
             majority_side_commits,
         ),
-        network=Network(delivery=Delivery.DUPLICATING, partitioned=broken),
-        observe=partial(replica_with_data, frozenset(last)),
-        symmetry=(*(each for each in (ours[1:], data, last) if len(each) > 1), *plain.symmetry[1:]),
+        network=Network(delivery=Delivery.DUPLICATING, partitioned=cut_links),
+        observe=partial(replica_with_data, frozenset(witness_nodes)),
+        symmetry=(
+            *(each for each in (leader_side[1:], data_nodes, witness_nodes) if len(each) > 1),
+            *plain.symmetry[1:],
+        ),
     )
     if not liveness:
         return model

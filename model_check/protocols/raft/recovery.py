@@ -58,8 +58,8 @@ class RecoveringRaft(Membership):
             return super().request(state, command)
         if state.id in self.lost or not self.may_force_new_cluster(state):
             return None
-        alone = self.alone(state.id, state.stable)
-        return self.finish_step(state, Step(self.after_restart(state.id, alone)))
+        stable = self.alone(state.id, state.stable)
+        return self.finish_step(state, Step(self.after_restart(state.id, stable)))
 
 
 def raft_recovery(
@@ -102,11 +102,11 @@ def raft_recovery(
         nodes=nodes, spare=0, add=0, terms=terms, max_log=max_log, network=network
     )
     model = extended(plain, protocol, lost=frozenset(plain.nodes[nodes - lost :]))
-    asked = Requests(nodes=plain.nodes[:1], commands=(ForceNewCluster(),))
+    requests = Requests(nodes=plain.nodes[:1], commands=(ForceNewCluster(),))
     return replace(
         model,
         name="raft-recovery",
         properties=(state_machine_safety, applied_in_order, some_leader, some_commit),
-        requests=asked,
+        requests=requests,
         symmetry=(),
     )

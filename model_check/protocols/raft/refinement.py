@@ -35,7 +35,7 @@ from paxiom.spec.abstract.consensus import Value
 from paxiom.spec.abstract.raft import Raft as RaftSpec
 from paxiom.spec.abstract.raft_protocol import Index, Node, Quorum, Term
 
-Numbered = dict[int, Entry]  # a log, by index
+IndexedLog = dict[int, Entry]
 
 
 class RaftMappingBase(Monitor):
@@ -73,50 +73,54 @@ class RaftMapping(RaftMappingBase):
         facts, node = history, event.node
         match event.effect:
             case Persist(Stable() as stable):
-                return self.stored(facts | moved(node, stable.term), node, stable)
+                return self.record_persist(facts | entered_term(node, stable.term), node, stable)
             case Lead(term):
-                return facts | led(node, term, log_of(facts, node))
+                return facts | leader_facts(node, term, log_of(facts, node))
             case Apply(index, Entry() as entry, term):
-                return self.applied(self.committed(facts, term, index), node, index, entry, term)
+                return self.record_apply(
+                    self.record_commit(facts, term, index), node, index, entry, term
+                )
             case Send(to, RequestVoteResponse(term)):
-                return facts | moved(node, term) | {Fact("vote", (node, term, to))}
+                return facts | entered_term(node, term) | {Fact("vote", (node, term, to))}
             case Send(_, AppendEntriesResponse(term, _, index)):
                 up_to = (at for at in log_of_term(facts, term) if at <= index)
                 acked = {Fact("acked", (node, term, at)) for at in up_to}
-                return facts | moved(node, term) | acked
+                return facts | entered_term(node, term) | acked
             case _:
                 return facts
 
-    def stored(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
+    def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
         """Record the persisted term, vote and log. A new entry was created by its leader."""
         vote, before = Fact("vote", (node, stable.term, stable.vote)), log_of(facts, node)
         if stable.vote == node and vote not in facts:
-            facts |= {stood(node, stable.term, before)}
+            facts |= {candidate_fact(node, stable.term, before)}
         if stable.vote is not None:
             facts |= {vote}
         log = dict(enumerate(stable.log, 1))
         for index, entry in log.items():
             if Fact("term_log", (entry.term, index, *entry_terms(entry))) not in facts:
-                made = {at: each for at, each in log.items() if at <= index}
-                facts |= led(node, entry.term, made) | {Fact("acked", (node, entry.term, index))}
+                prefix = {at: each for at, each in log.items() if at <= index}
+                facts |= leader_facts(node, entry.term, prefix) | {
+                    Fact("acked", (node, entry.term, index))
+                }
         kept = (each for each in facts if each.relation != "log" or each.terms[0] != node)
         return frozenset(kept) | {
             Fact("log", (node, at, *entry_terms(each))) for at, each in log.items()
         }
 
-    def committed(self, facts: Facts, term: int, index: int) -> Facts:
+    def record_commit(self, facts: Facts, term: int, index: int) -> Facts:
         """Advance the commit index of ``term`` to ``index``, unless that is already committed."""
-        if self.committing(facts, term, index) is not None:
+        if self.commit_term(facts, term, index) is not None:
             return facts
-        own = [at for at, entry in log_of_term(facts, term).items() if entry.term == term]
-        fit = (at for at in own if at >= index and self.is_stored(facts, term, at))
+        indexes = [at for at, entry in log_of_term(facts, term).items() if entry.term == term]
+        stored = (at for at in indexes if at >= index and self.is_stored(facts, term, at))
         before = {Fact("commit_index", each) for each in commit_indexes(facts) if each[0] == term}
-        return (facts - before) | {Fact("commit_index", (term, min(fit, default=index)))}
+        return (facts - before) | {Fact("commit_index", (term, min(stored, default=index)))}
 
-    def committing(self, facts: Facts, term: int, index: int) -> int | None:
+    def commit_term(self, facts: Facts, term: int, index: int) -> int | None:
         """Return the highest term up to ``term`` whose commit index is at least ``index``."""
-        found = (at for at, up_to in commit_indexes(facts) if at <= term and up_to >= index)
-        return max(found, default=None)
+        terms = (at for at, up_to in commit_indexes(facts) if at <= term and up_to >= index)
+        return max(terms, default=None)
 
     def is_stored(self, facts: Facts, term: int, index: int) -> bool:
         """Return whether a quorum has acknowledged the entry in ``term``."""
@@ -124,13 +128,15 @@ class RaftMapping(RaftMappingBase):
             {node for node in self.nodes if Fact("acked", (node, term, index)) in facts}
         )
 
-    def applied(self, facts: Facts, node: NodeId, index: int, entry: Entry, term: int) -> Facts:
+    def record_apply(
+        self, facts: Facts, node: NodeId, index: int, entry: Entry, term: int
+    ) -> Facts:
         """Record an applied entry, with the term whose commit index covers it."""
-        by = self.committing(facts, term, index)
-        return facts | {Fact("applied", (node, by, index, *entry_terms(entry)))}
+        commit_term = self.commit_term(facts, term, index)
+        return facts | {Fact("applied", (node, commit_term, index, *entry_terms(entry)))}
 
 
-def moved(node: NodeId, term: int) -> Facts:
+def entered_term(node: NodeId, term: int) -> Facts:
     """Return the facts of a node that has entered a term."""
     return frozenset(
         (
@@ -140,13 +146,13 @@ def moved(node: NodeId, term: int) -> Facts:
     )
 
 
-def stood(node: NodeId, term: int, log: Numbered) -> Fact:
+def candidate_fact(node: NodeId, term: int, log: IndexedLog) -> Fact:
     """Return the fact of a candidate with this log."""
     last = max(log, default=0)
     return Fact("stood", (node, term, last, log[last].term if last else 0))
 
 
-def led(node: NodeId, term: int, log: Numbered) -> Facts:
+def leader_facts(node: NodeId, term: int, log: IndexedLog) -> Facts:
     """Return the facts of a leader whose log contains at least these entries."""
     return frozenset(
         (
@@ -157,26 +163,26 @@ def led(node: NodeId, term: int, log: Numbered) -> Facts:
     )
 
 
-def log_of(facts: Facts, node: NodeId) -> Numbered:
+def log_of(facts: Facts, node: NodeId) -> IndexedLog:
     """Return the log of a node."""
     return _log(facts, "log", node)
 
 
-def log_of_term(facts: Facts, term: int) -> Numbered:
+def log_of_term(facts: Facts, term: int) -> IndexedLog:
     """Return the log of a term's leader."""
     return _log(facts, "term_log", term)
 
 
-def _log(facts: Facts, relation: str, of: Hashable) -> Numbered:
-    found: Numbered = {}
+def _log(facts: Facts, relation: str, owner: Hashable) -> IndexedLog:
+    log: IndexedLog = {}
     for each in facts:
         match each:
-            case Fact(name, (whose, int(at), int(term), command)) if name == relation:
-                if whose == of:
-                    found[at] = Entry(term, command)
+            case Fact(name, (holder, int(at), int(term), command)) if name == relation:
+                if holder == owner:
+                    log[at] = Entry(term, command)
             case _:
                 pass
-    return found
+    return log
 
 
 def commit_indexes(facts: Facts) -> Iterator[tuple[int, int]]:
@@ -196,7 +202,7 @@ def entry_terms(entry: Entry) -> tuple[int, Hashable]:
 
 def refinement(protocol: Raft, commands: tuple[Command, ...], terms: int, log: int) -> Refinement:
     """Return the refinement of the spec with terms 0 to ``terms``, and indexes 0 to ``log``."""
-    found = quorums(protocol.nodes, protocol.quorum)
+    all_quorums = quorums(protocol.nodes, protocol.quorum)
     return Refinement(
         RaftSpec().system,
         {
@@ -204,9 +210,9 @@ def refinement(protocol: Raft, commands: tuple[Command, ...], terms: int, log: i
             Term: tuple(range(terms + 1)),
             Index: tuple(range(log + 1)),
             Value: (None, *commands),
-            Quorum: found,
+            Quorum: all_quorums,
         },
-        rigid={"member": members(protocol.nodes, found)},
+        rigid={"member": members(protocol.nodes, all_quorums)},
         functions={"term_0": {(): 0}, "index_0": {(): 0}},
         steps=4 + log,  # elect, append, store or acknowledge, commit; and apply all at once
     )

@@ -33,8 +33,8 @@ def replicated(
         service: The state machine, with ``initial`` and ``apply(state, operation)``.
         operations: The operations that clients call concurrently.
         *properties: Further properties, which observe the state of the service.
-        **bounds: Arguments of :func:`paxiom.protocols.raft`. By default the log has room for each
-            operation once, and leaders append no no-op.
+        **bounds: Arguments of :func:`paxiom.protocols.raft`. By default the log holds one entry
+            per operation, and leaders append no no-op.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.
@@ -54,8 +54,8 @@ def replicated(
     """
     plain = raft(**{"max_log": len(operations), "noop": False, **bounds})
     calls = [(Client(f"c{number}"), each) for number, each in enumerate(operations, 1)]
-    opened = [Request(Client("c"), 1, Open())] * len(calls)
-    sessions = Preloaded(Sessions(service=service, lifetime=0), tuple(opened))
+    open_requests = [Request(Client("c"), 1, Open())] * len(calls)
+    sessions = Preloaded(Sessions(service=service, lifetime=0), tuple(open_requests))
     return replace(
         plain,
         name=type(service).__name__.lower(),

@@ -127,11 +127,14 @@ def raft_sessions(
     if snapshots:
         plain = extended(plain, SnapshotRaft)
     names = [Client(f"c{number}") for number in range(1, clients + 1)]
-    opened = (Request(Client("c"), 1, Open()),) * clients
-    service = Preloaded(Sessions(service=spec.Queue(), lifetime=0), opened)
-    called = [(client, number) for client in names for number in range(1, calls + 1)]
+    open_requests = (Request(Client("c"), 1, Open()),) * clients
+    service = Preloaded(Sessions(service=spec.Queue(), lifetime=0), open_requests)
+    call_ids = [(client, number) for client in names for number in range(1, calls + 1)]
     commands = (
-        *(Request(*call, value) for call, value in zip(called, values(len(called)), strict=True)),
+        *(
+            Request(*call, value)
+            for call, value in zip(call_ids, values(len(call_ids)), strict=True)
+        ),
         *map(time_is, range(1, session_expiries + 1)),
     )
     expiry = spec.some_session_expires if session_expiries else spec.latest_takes_effect

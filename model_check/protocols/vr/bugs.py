@@ -26,18 +26,18 @@ from paxiom.model_check.model.model import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.vr.model import vr
 
-TWICE = Network(delivery=Delivery.DUPLICATING)
+DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 IN_ORDER = Network(delivery=Delivery.FIFO, capacity=2)
 CRASH, TWO_CRASHES, NO_FAULT = Faults(crashes=1), Faults(crashes=2), Faults()
 LOST_DISK, TWO_LOST_DISKS = Faults(disk_losses=1), Faults(disk_losses=2)
 # The counterexample of VR2 needs six distinct messages in flight to one node.
-SIX = {"views": 2, "network": Network(delivery=Delivery.DUPLICATING, capacity=6)}
+CAPACITY_SIX = {"views": 2, "network": Network(delivery=Delivery.DUPLICATING, capacity=6)}
 TWO_COMMANDS = {"clients": 2, "requests": 2}
-LACKING, DURABLE = "leader completeness", "durability"
+COMPLETENESS, DURABILITY = "leader completeness", "durability"
 VANLIGHTLY = "VRR 5.2; Vanlightly, VR Revisited, part 3 (2022), and vsr-tlaplus"
-LIKE_IT = "VRR 4.2, step 3; kimberlite.dev describes a similar one"
+SIMILAR_REPORT = "VRR 4.2, step 3; kimberlite.dev describes a similar one"
 DISC17 = "VRR 4.3; Michael, Ports, Sharma, Szekeres, DISC 2017"
-ONE_AFTER_THE_OTHER = (
+TWO_RECOVERIES = (
     "A replica starts a view change, crashes and recovers into the old view. A second one does the "
     "same, recovering from the first. Their view change messages from before the crashes count."
 )
@@ -52,7 +52,7 @@ bugs = Bugs(
 
 @bugs.add(
     "VR1",
-    violates=LACKING,
+    violates=COMPLETENESS,
     length=13,
     found_at={"views": 3},
     missed_at={"views": 2},
@@ -71,12 +71,12 @@ class TruncatesWhileCatchingUp(ViewstampedReplication):
 
 @bugs.add(
     "VR2",
-    violates=LACKING,
+    violates=COMPLETENESS,
     length=16,
-    found_at={**SIX, "faults": TWO_CRASHES},
+    found_at={**CAPACITY_SIX, "faults": TWO_CRASHES},
     missed_at={"faults": CRASH},
     source=DISC17,
-    note=ONE_AFTER_THE_OTHER,
+    note=TWO_RECOVERIES,
 )
 class ForgetsView(ViewstampedReplication):
     """A replica persists only nonces, and forgets in a crash which views it has left."""
@@ -87,12 +87,12 @@ class ForgetsView(ViewstampedReplication):
 
 @bugs.add(
     "VR2b",
-    violates=LACKING,
+    violates=COMPLETENESS,
     length=16,
-    found_at={**SIX, "faults": TWO_CRASHES},
+    found_at={**CAPACITY_SIX, "faults": TWO_CRASHES},
     missed_at={"faults": CRASH},
     source="as VR2",
-    note=ONE_AFTER_THE_OTHER,
+    note=TWO_RECOVERIES,
 )
 class RecoversIntoEarlierView(ViewstampedReplication):
     """A replica recovers into the view of the others, which it had left before the crash."""
@@ -103,33 +103,41 @@ class RecoversIntoEarlierView(ViewstampedReplication):
 
 @bugs.add(
     "VR3",
-    violates=LACKING,
+    violates=COMPLETENESS,
     length=14,
     found_at={"views": 3, **TWO_COMMANDS, "nodes": 3},
     missed_at={"nodes": 2},
-    source=LIKE_IT,
+    source=SIMILAR_REPORT,
     note="An isolated primary has two requests; the next view commits another one.",
 )
 class StartsWithLongestLog(ViewstampedReplication):
     """A view starts with the longest log, regardless of its last normal view."""
 
     def log_of_new_view(self, logs: Logs) -> Log:
-        return max(logs, key=lambda of: (len(of[1].log), of[1].normal, of[0]))[1].log
+        return max(logs, key=lambda report: (len(report[1].log), report[1].normal, report[0]))[
+            1
+        ].log
 
 
 @bugs.add(
-    "VR3b", violates=LACKING, length=7, found_at={"views": 2, "nodes": 3}, missed_at={"nodes": 2}
+    "VR3b",
+    violates=COMPLETENESS,
+    length=7,
+    found_at={"views": 2, "nodes": 3},
+    missed_at={"nodes": 2},
 )
 class StartsWithShorterLog(ViewstampedReplication):
     """A view starts with a log of the latest normal view, but not with the longest."""
 
     def log_of_new_view(self, logs: Logs) -> Log:
-        return max(logs, key=lambda of: (of[1].normal, -len(of[1].log), of[0]))[1].log
+        return max(logs, key=lambda report: (report[1].normal, -len(report[1].log), report[0]))[
+            1
+        ].log
 
 
 @bugs.add(
     "VR4",
-    violates=DURABLE,
+    violates=DURABILITY,
     length=13,
     found_at={"views": 2, "faults": CRASH},
     missed_at={"views": 1},
@@ -145,7 +153,7 @@ class RecoversFromAnyPrimary(ViewstampedReplication):
 
 @bugs.add(
     "VR4b",
-    violates=DURABLE,
+    violates=DURABILITY,
     length=13,
     found_at={"views": 1, "faults": TWO_CRASHES},
     missed_at={"faults": CRASH},
@@ -161,7 +169,7 @@ class CountsOldResponses(ViewstampedReplication):
 
 @bugs.add(
     "VR4c",
-    violates=DURABLE,
+    violates=DURABILITY,
     length=13,
     found_at={"views": 1, "faults": TWO_CRASHES},
     missed_at={"faults": CRASH},
@@ -176,7 +184,7 @@ class ReusesNonce(ViewstampedReplication):
 
 @bugs.add(
     "VR4d",
-    violates=DURABLE,
+    violates=DURABILITY,
     length=11,
     found_at={"views": 2, "faults": CRASH},
     missed_at={"views": 1},
@@ -218,7 +226,7 @@ class PreparesWithGaps(ViewstampedReplication):
 
 
 @bugs.add(
-    "VR8", violates=DURABLE, length=1, found_at={"views": 1, "nodes": 3}, missed_at={"nodes": 1}
+    "VR8", violates=DURABILITY, length=1, found_at={"views": 1, "nodes": 3}, missed_at={"nodes": 1}
 )
 class CommitsAlone(ViewstampedReplication):
     """A primary commits a request that no backup has prepared."""
@@ -231,7 +239,7 @@ class CommitsAlone(ViewstampedReplication):
     "VR9",
     violates="monotone commit",
     length=6,
-    found_at={"views": 1, "network": TWICE},
+    found_at={"views": 1, "network": DUPLICATING},
     missed_at={"network": IN_ORDER},
 )
 class CommitDecreases(ViewstampedReplication):
@@ -242,7 +250,11 @@ class CommitDecreases(ViewstampedReplication):
 
 
 @bugs.add(
-    "VR10", violates=LACKING, length=5, found_at={"views": 2, "nodes": 3}, missed_at={"nodes": 2}
+    "VR10",
+    violates=COMPLETENESS,
+    length=5,
+    found_at={"views": 2, "nodes": 3},
+    missed_at={"nodes": 2},
 )
 class StartsWithOneLog(ViewstampedReplication):
     """A view starts with the first log that the primary receives."""
@@ -281,7 +293,7 @@ class KeepsUncommittedLog(ViewstampedReplication):
 
 @bugs.add(
     "VR13",
-    violates=DURABLE,
+    violates=DURABILITY,
     length=4,
     found_at={"views": 1, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
@@ -296,7 +308,7 @@ class RestartsWithEmptyLog(ViewstampedReplication):
 
 @bugs.add(
     "VR14",
-    violates=DURABLE,
+    violates=DURABILITY,
     length=9,
     found_at={"views": 2, "faults": CRASH},
     missed_at={"views": 1},
@@ -310,7 +322,7 @@ class RespondsDuringViewChange(ViewstampedReplication):
 
 @bugs.add(
     "VR15",
-    violates=DURABLE,
+    violates=DURABILITY,
     length=14,
     found_at={"views": 1, "faults": TWO_LOST_DISKS},
     missed_at={"faults": LOST_DISK},
@@ -325,7 +337,7 @@ class RecoversWithoutDisk(ViewstampedReplication):
 
 @bugs.add(
     "VR16",
-    violates=LACKING,
+    violates=COMPLETENESS,
     length=7,
     found_at={"views": 2},
     missed_at={"views": 1},

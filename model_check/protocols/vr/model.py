@@ -81,7 +81,7 @@ def vr(
     commands = tuple(
         Request(client, number) for client in client_names for number in range(1, operations + 1)
     )
-    rotation = protocol(nodes=names, quorum=majority(names))
+    instance = protocol(nodes=names, quorum=majority(names))
 
     def observe_replica(replica: Replica) -> spec.VrReplica | Down:
         """Return the part of a replica that properties observe. Without a log it is down."""
@@ -93,12 +93,12 @@ def vr(
             replica.commit,
             min(replica.commit, replica.op),
             replica.normal,
-            rotation.is_primary(replica),
+            instance.is_primary(replica),
         )
 
     model = Model(
         name="vr",
-        protocol=rotation,
+        protocol=instance,
         properties=(*spec.SAFETY, *(spec.REACHABILITY if views > 1 else (some_commit,))),
         network=network,
         faults=faults,
@@ -123,7 +123,7 @@ def vr(
     if faults.crashes:
         raise ModelError("vr: the spec has no recovery: check the refinement without crashes")
     if nodes == 1:
-        raise ModelError("vr: the refinement mapping needs messages: give it 2 or more nodes")
+        raise ModelError("vr: the refinement mapping needs messages: use 2 or more nodes")
     # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
     log = requests * min(nodes, views) + 1
-    return refined(model, VrMapping(rotation), refinement_of(rotation, commands, views + 1, log))
+    return refined(model, VrMapping(instance), refinement_of(instance, commands, views + 1, log))

@@ -29,10 +29,10 @@ from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent, Recei
 from paxiom.model_check.protocols import view_change
 from paxiom.model_check.protocols.view_change import (
     appended,
-    beginning,
     committed,
+    entered_view,
+    initial_facts,
     joined,
-    moved,
     started,
 )
 from paxiom.model_check.refinement.facts import Fact, Facts, unknown
@@ -47,7 +47,7 @@ class VrMapping(Monitor):
 
     def initial(self) -> Facts:
         """Return the initial facts: all replicas are normal in view 0."""
-        return beginning(self.nodes)
+        return initial_facts(self.nodes)
 
     def watches(self, event: MonitorEvent) -> bool:
         """Watch persisted views, prepared and executed requests, and received logs."""
@@ -71,7 +71,7 @@ class VrMapping(Monitor):
             case Received(message=NewState(view, op, log)):
                 return joined(facts, node, view) | acknowledged(node, view, op + len(log))
             case Emitted(effect=Persist(Stable(view))):
-                return facts | moved(node, view)
+                return facts | entered_view(node, view)
             case Emitted(effect=Send(_, StartView(view, log))):
                 return joined(facts | started(view, dict(enumerate(log, 1))), node, view)
             case Emitted(effect=Send(_, Prepare(view, op, request))):
@@ -100,9 +100,11 @@ def is_committed(facts: Facts, view: int, index: int) -> bool:
 
 def is_committed_request(facts: Facts, request: Hashable) -> bool:
     """Return whether a request is committed at some index."""
-    places = (each.terms for each in facts if each.relation == "entry")
+    entries = (each.terms for each in facts if each.relation == "entry")
     return any(
-        Fact("committed", (view, index)) in facts for view, index, x in places if x == request
+        Fact("committed", (view, index)) in facts
+        for view, index, value in entries
+        if value == request
     )
 
 

@@ -31,7 +31,7 @@ CRASH, DISK_LOSS, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
 # One election after each start of a node.
 ONE_ELECTION: dict[str, Any] = {"leaders": 2, "epochs": 2, "elections": 1, "faults": CRASH}
 ISSUES = "Disalg-ICS-NJU/zookeeper-tla-spec, protocol-spec/issues.md"
-SAFETY, LOST = "election safety", "leader completeness"
+SAFETY, COMPLETENESS = "election safety", "leader completeness"
 
 bugs = Bugs(
     zab,
@@ -77,7 +77,7 @@ class DeliversPending(Zab):
 
 @bugs.add(
     "Z03",
-    violates=LOST,
+    violates=COMPLETENESS,
     length=26,
     found_at={**THREE_EPOCHS, "elections": 1, "faults": Faults(crashes=3)},
     missed_at={"faults": Faults(crashes=2)},
@@ -144,7 +144,7 @@ class ProposesOnlyToSynced(Zab):
     source=f"{ISSUES}, issue 3",
 )
 class CommitsFullHistory(Zab):
-    """A leader commits, at a follower that joins late, the full history that it sent there."""
+    """A leader tells a follower that joins late to commit the full history it was sent."""
 
     def commit_on_joining(self, server: Server, acked: Zxid) -> Zxid:
         return acked
@@ -166,7 +166,7 @@ class PromisesTwice(Zab):
         return epoch >= server.stable.promised
 
 
-@bugs.add("ZB03", violates=LOST, length=19, found_at=THREE_EPOCHS, missed_at={"epochs": 2})
+@bugs.add("ZB03", violates=COMPLETENESS, length=19, found_at=THREE_EPOCHS, missed_at={"epochs": 2})
 class ReportsPromisedEpoch(Zab):
     """A follower reports the last epoch that it has promised, not the one it has joined."""
 
@@ -174,7 +174,7 @@ class ReportsPromisedEpoch(Zab):
         return stable.promised
 
 
-@bugs.add("ZB04", violates=LOST, length=19, found_at=THREE_EPOCHS, missed_at={"epochs": 2})
+@bugs.add("ZB04", violates=COMPLETENESS, length=19, found_at=THREE_EPOCHS, missed_at={"epochs": 2})
 class CountsOldPromises(Zab):
     """A leader counts promises of an earlier epoch."""
 
@@ -190,7 +190,7 @@ class StartsWithOwnHistory(Zab):
         return True
 
 
-@bugs.add("ZB06", violates=LOST, length=22, found_at=TWO_EPOCHS, missed_at={"epochs": 1})
+@bugs.add("ZB06", violates=COMPLETENESS, length=22, found_at=TWO_EPOCHS, missed_at={"epochs": 1})
 class ComparesEpochs(Zab):
     """A leader chooses any history of the latest epoch, not the longest."""
 

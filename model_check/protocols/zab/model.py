@@ -96,8 +96,8 @@ def zab(
     require_counts("zab", 1, epochs=epochs, elections=elections, requests=requests)
     require_counts("zab", 1, nodes, leaders=leaders)
     names, commands = node_ids(nodes), values(value_count)
-    named = names[:leaders]
-    server = protocol(nodes=names, quorum=majority(names), leaders=named)
+    candidates = names[:leaders]
+    server = protocol(nodes=names, quorum=majority(names), leaders=candidates)
 
     model = Model(
         name="zab",
@@ -110,14 +110,14 @@ def zab(
         ),
         network=network,
         faults=faults,
-        requests=Requests(nodes=named, commands=commands, per_node=requests),
+        requests=Requests(nodes=candidates, commands=commands, per_node=requests),
         monitor=LogMonitor(observe_transaction),
         observe=replica,
         bounds=(
             Bound(f"epochs <= {epochs}", lambda server: server.stable.promised <= epochs),
             Bound(f"elections <= {elections}", lambda server: server.elections <= elections),
         ),
-        symmetry=(named, names[leaders:], commands),
+        symmetry=(candidates, names[leaders:], commands),
     )
     if liveness:
         model = after_gst(

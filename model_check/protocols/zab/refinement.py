@@ -25,10 +25,10 @@ from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.protocols import view_change
 from paxiom.model_check.protocols.view_change import (
     appended,
-    beginning,
     committed,
+    entered_view,
+    initial_facts,
     joined,
-    moved,
     started,
 )
 from paxiom.model_check.refinement.facts import Fact, Facts
@@ -44,7 +44,7 @@ class ZabMapping(Monitor):
 
     def initial(self) -> Facts:
         """Return the initial facts: all nodes have joined epoch 0, whose history is empty."""
-        return beginning(self.nodes)
+        return initial_facts(self.nodes)
 
     def watches(self, event: MonitorEvent) -> bool:
         """Watch persisted state and delivered transactions."""
@@ -61,7 +61,7 @@ class ZabMapping(Monitor):
         facts = history
         match event.effect:
             case Persist(Stable() as stable):
-                return self.stored(facts, event.node, stable)
+                return self.record_persist(facts, event.node, stable)
             case Apply(index, transaction, epoch):
                 view = self.view(facts, epoch)
                 entry = Fact("entry", (view, index, transaction))
@@ -80,12 +80,12 @@ class ZabMapping(Monitor):
 
     def view(self, facts: Facts, epoch: int) -> int:
         """Return the started view of an epoch, or else its first view."""
-        found = self.started_view(facts, epoch)
-        return self.first_view(epoch) if found is None else found
+        view = self.started_view(facts, epoch)
+        return self.first_view(epoch) if view is None else view
 
-    def stored(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
+    def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
         """Add the facts of a persisted state, and retract those that it no longer supports."""
-        facts |= moved(node, self.view(facts, stable.promised))
+        facts |= entered_view(node, self.view(facts, stable.promised))
         entries = dict(enumerate(stable.history, 1))
         if stable.current and self.started_view(facts, stable.current) is None:
             facts |= self.start_epoch(facts, node, stable.current, entries)
@@ -93,8 +93,10 @@ class ZabMapping(Monitor):
         if Fact("normal", (node, view)) not in facts:
             facts = joined(facts, node, view)
         facts = facts.union(*(appended(node, view, at, each) for at, each in entries.items()))
-        seen = self.view(facts, stable.promised)
-        return frozenset(each for each in facts if not lost(each, node, seen, view, len(entries)))
+        promised_view = self.view(facts, stable.promised)
+        return frozenset(
+            each for each in facts if not is_lost(each, node, promised_view, view, len(entries))
+        )
 
     def start_epoch(
         self, facts: Facts, node: NodeId, epoch: int, log: Mapping[int, Hashable]
@@ -103,20 +105,20 @@ class ZabMapping(Monitor):
         first = self.first_view(epoch)
         view = first + self.leaders.index(node)
         promised = (each for each in self.nodes if Fact("seen", (each, first)) in facts)
-        return started(view, log).union(*(moved(each, view) for each in promised))
+        return started(view, log).union(*(entered_view(each, view) for each in promised))
 
 
-def lost(fact: Fact, node: NodeId, seen: int, view: int, index: int) -> bool:
+def is_lost(fact: Fact, node: NodeId, promised_view: int, view: int, index: int) -> bool:
     """Return whether a fact is missing from a disk with these views and ``index`` entries."""
     match fact:
-        case Fact("seen", (of, int(at))):
-            return of == node and at > seen
-        case Fact("left", (of, int(at))):
-            return of == node and at >= seen
-        case Fact("normal", (of, int(at))):
-            return of == node and at > view
-        case Fact("acked", (of, int(at), int(place))):
-            return of == node and (at, place) > (view, index)
+        case Fact("seen", (owner, int(fact_view))):
+            return owner == node and fact_view > promised_view
+        case Fact("left", (owner, int(fact_view))):
+            return owner == node and fact_view >= promised_view
+        case Fact("normal", (owner, int(fact_view))):
+            return owner == node and fact_view > view
+        case Fact("acked", (owner, int(fact_view), int(fact_index))):
+            return owner == node and (fact_view, fact_index) > (view, index)
         case _:
             return False
 

@@ -45,7 +45,7 @@ class Clients(Monitor):
     def __init__(self, nodes: int, quorum: int, byzantine: int) -> None:
         """Take the number of replicas, the quorum size and the number of Byzantine replicas."""
         self.byzantine = byzantine
-        self.enough = {SpecResponse: nodes - byzantine, LocalCommit: quorum - byzantine}
+        self.threshold = {SpecResponse: nodes - byzantine, LocalCommit: quorum - byzantine}
 
     def initial(self) -> ClientKnowledge:
         """Return the state before any response."""
@@ -65,17 +65,17 @@ class Clients(Monitor):
                 return history
 
     def count(
-        self, known: ClientKnowledge, node: NodeId, response: SpecResponse | LocalCommit
+        self, knowledge: ClientKnowledge, node: NodeId, response: SpecResponse | LocalCommit
     ) -> ClientKnowledge:
         """Add a response. If it completes its request, discard the others for that request."""
         request = subject(response).request
-        if request in {subject(each).request for each in known.completed}:
-            return known
-        responses = known.responses | {(node, response)}
-        if sum(each == response for _, each in responses) < self.enough[type(response)]:
-            return replace(known, responses=responses)
+        if request in {subject(each).request for each in knowledge.completed}:
+            return knowledge
+        responses = knowledge.responses | {(node, response)}
+        if sum(each == response for _, each in responses) < self.threshold[type(response)]:
+            return replace(knowledge, responses=responses)
         others = frozenset(each for each in responses if subject(each[1]).request != request)
-        return ClientKnowledge(known.byzantine, others, known.completed | {response})
+        return ClientKnowledge(knowledge.byzantine, others, knowledge.completed | {response})
 
 
 # --- properties -------------------------------------------------------------------------------
@@ -88,39 +88,43 @@ def is_honest(replica: Replica) -> bool:
     return isinstance(replica, Replica)
 
 
-def completed(honest: Honest, known: ClientKnowledge) -> frozenset[SpecResponse | LocalCommit]:
+def completed(honest: Honest, knowledge: ClientKnowledge) -> frozenset[SpecResponse | LocalCommit]:
     """Return the completed requests, or none if fewer replicas are Byzantine than assumed.
 
     This loses no counterexample, because a Byzantine replica may also follow the protocol.
     """
-    return known.completed if honest.count(None) >= known.byzantine else frozenset()
+    return knowledge.completed if honest.count(None) >= knowledge.byzantine else frozenset()
 
 
-def _completions(nodes: tuple[NodeId, ...], honest: Honest, known: ClientKnowledge) -> Explanation:
-    found = sorted(completed(honest, known), key=lambda each: subject(each).view)
-    completions = (f"{subject(each).request} in view {subject(each).view}" for each in found)
-    byzantine = ", ".join(node for node, shown in zip(nodes, honest, strict=True) if shown is None)
+def _completions(
+    nodes: tuple[NodeId, ...], honest: Honest, knowledge: ClientKnowledge
+) -> Explanation:
+    responses = sorted(completed(honest, knowledge), key=lambda each: subject(each).view)
+    completions = (f"{subject(each).request} in view {subject(each).view}" for each in responses)
+    byzantine = ", ".join(
+        node for node, observed in zip(nodes, honest, strict=True) if observed is None
+    )
     return Explanation(
-        f"Completed: {', '.join(completions)}. Byzantine: {byzantine or 'none'}.", (*found,)
+        f"Completed: {', '.join(completions)}. Byzantine: {byzantine or 'none'}.", (*responses,)
     )
 
 
 @always(Subject.ALL, explain=_completions)
-def one_request_completes(honest: Honest, known: ClientKnowledge) -> bool:
+def one_request_completes(honest: Honest, knowledge: ClientKnowledge) -> bool:
     """No two requests complete in the same slot."""
-    return len(completed(honest, known)) <= 1
+    return len(completed(honest, knowledge)) <= 1
 
 
 @reachable(Subject.ALL)
-def fast_path_completes(honest: Honest, known: ClientKnowledge) -> bool:
+def fast_path_completes(honest: Honest, knowledge: ClientKnowledge) -> bool:
     """A request completes with matching responses from all replicas."""
-    return any(isinstance(each, SpecResponse) for each in completed(honest, known))
+    return any(isinstance(each, SpecResponse) for each in completed(honest, knowledge))
 
 
 @reachable(Subject.ALL)
-def slow_path_completes(honest: Honest, known: ClientKnowledge) -> bool:
+def slow_path_completes(honest: Honest, knowledge: ClientKnowledge) -> bool:
     """A request completes with a commit certificate."""
-    return any(isinstance(each, LocalCommit) for each in completed(honest, known))
+    return any(isinstance(each, LocalCommit) for each in completed(honest, knowledge))
 
 
 def zyzzyva(

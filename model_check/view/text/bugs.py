@@ -81,7 +81,7 @@ def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
     yield from row("source", bug.source, width, LABEL)
     if bug.note:
         yield from row("note", bug.note, width, LABEL)
-    yield from row("rule", f"{bug.rule}, {rule_of(bug).place}", width, LABEL)
+    yield from row("rule", f"{bug.rule}, {rule_of(bug).location}", width, LABEL)
     yield from rule_text(rule_of(bug).text, " " * (LABEL + 2), width)
     target = bug.model.__name__.replace("_", "-")
     check = f"paxiom check {target} {_flags(record.found_at)}".rstrip()
@@ -90,7 +90,9 @@ def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
 
 def why_lines(name: str, rule: Rule, width: int) -> Iterator[Text]:
     """Show a rule, and the mutants that remove it."""
-    yield Text.assemble((f"{name}.{rule.name}", HEAD), f"  {rule.place}")  # never wrapped: a path
+    yield Text.assemble(
+        (f"{name}.{rule.name}", HEAD), f"  {rule.location}"
+    )  # never wrapped: a path
     yield from rule_text(rule.text, "  ", width)
     yield Text()
     for each in rule.survivors:
@@ -162,9 +164,9 @@ def overridden_lines(protocol: type, width: int) -> Iterator[Text]:
     for name in overridden(protocol):
         rule = Rule(name, original)
         yield Text.assemble(
-            (f"{protocol.__name__}.{name}", HEAD), f"  {Rule(name, protocol).place}"
+            (f"{protocol.__name__}.{name}", HEAD), f"  {Rule(name, protocol).location}"
         )
-        yield from hang("  ", f"overrides {original.__name__}.{name}, {rule.place}", width)
+        yield from hang("  ", f"overrides {original.__name__}.{name}, {rule.location}", width)
         yield from rule_text(rule.text, "  ", width)
 
 

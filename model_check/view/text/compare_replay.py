@@ -25,7 +25,7 @@ def divergence_lines(
     elif comparison.diverges_at == 0:
         line.append("the initial state differs.")
     else:
-        line += _difference(recorded.steps[comparison.diverges_at - 1], comparison.instead)
+        line += _difference(recorded.steps[comparison.diverges_at - 1], comparison.replacement)
     yield from hang("", line, width)
 
 

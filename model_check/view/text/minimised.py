@@ -35,7 +35,7 @@ def _rows(shrinker: Shrinker) -> Iterator[tuple[str, str, str]]:
             _format_value(shrinker.values[option]),
         )
         attempts = [
-            each for each in shrinker.tried.get(option.name, ()) if each.verdict in VERDICTS
+            each for each in shrinker.attempts.get(option.name, ()) if each.verdict in VERDICTS
         ]
         if attempts or old != new:
             below = "; ".join(map(_format_attempt, attempts)) or "nothing below"
@@ -49,7 +49,7 @@ def _format_attempt(attempt: Attempt) -> str:
 
 
 def _verdict(shrinker: Shrinker) -> str:
-    if not shrinker.tried:
+    if not shrinker.attempts:
         return "The model has no bounds to lower: only the trace was shortened."
     if shrinker.is_minimal:
         return "Lowering any one bound hides the violation: those searches were exhaustive."

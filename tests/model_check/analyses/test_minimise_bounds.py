@@ -99,7 +99,7 @@ def test_the_shrunk_bounds_are_minimal(
     assert result.violation is not None
     assert len(result.violation.trace) == len(done.violation.trace)
     for option, values in done.values.items():
-        for tried in done.tried.get(option.name, ()):
+        for tried in done.attempts.get(option.name, ()):
             if tried.verdict is Verdict.HOLDS:
                 less = done.family.make({**done.values, option: tried.value})
                 assert no_violation(reference.explore(alone(less, name)))
@@ -143,7 +143,7 @@ def test_an_incomplete_search_proves_nothing(weak: tuple[Origin, Shrinker]) -> N
 
     assert not done.is_minimal
     assert not done.is_shortest
-    tried = [each.verdict for values in done.tried.values() for each in values]
+    tried = [each.verdict for values in done.attempts.values() for each in values]
     assert Verdict.INCOMPLETE in tried
 
 

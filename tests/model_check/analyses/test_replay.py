@@ -243,7 +243,7 @@ def test_a_departure_has_the_step_that_is_taken_instead() -> None:
     """The vote is now persisted: the same messages, but a different disk after the crash."""
     found = beside(zoo.bug("R07").correct_model(), zoo_run("R07"))
     assert found.diverges_at is not None
-    old, new = zoo_run("R07")["steps"][found.diverges_at - 1], found.instead
+    old, new = zoo_run("R07")["steps"][found.diverges_at - 1], found.replacement
     assert new is not None
     assert new.after is not None
 
@@ -268,7 +268,7 @@ def test_a_message_that_a_node_ignores_now_is_a_departure() -> None:
     found = beside(zoo.bug("R22").correct_model(), zoo_run("R22"))
 
     assert found.diverges_at
-    assert found.instead is None
+    assert found.replacement is None
 
 
 def test_a_departure_in_the_initial_state_is_found_first() -> None:
@@ -320,7 +320,7 @@ def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
 @pytest.mark.parametrize(
     ("origin", "reason"),
     [
-        (None, "the trace does not identify its model: name one after the trace"),
+        (None, "the trace does not identify its model: specify one after the trace"),
         ("paxos", "got `str` - at `$.origin`"),
         ({"bug": zoo.bug("P03").summary() | {"number": "R999"}}, "there is no bug 'R999'"),
         ({"bug": 7}, "got `int` - at `$.origin.bug`"),

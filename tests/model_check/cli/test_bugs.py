@@ -325,7 +325,7 @@ def test_every_rule_can_be_explained(paxiom: Run) -> None:
         ("multi_paxos.may-vot", "did you mean multi-paxos.may_vote"),
         ("raftt", "did you mean raft?"),
         ("raft.frobnicate", "paxiom why raft lists the rules"),
-        ("x", "paxiom why PROTOCOL lists those of one: ben-or, generals, "),
+        ("x", "paxiom why PROTOCOL lists the rules of a protocol: ben-or, generals, "),
         ("paxos._x", "no rule 'paxos._x'"),
     ],
 )

@@ -347,8 +347,8 @@ class RejoinsEmpty(Raft):
     found_at={**ONE_TERM, "nodes": 2},
     missed_at={"nodes": 1},
     source="a classic error with an even number of nodes",
-    note="Of two nodes, each elects itself; of four, it takes two elections: 6 steps. Half of "
-    "three, rounded up, is a majority.",
+    note="With two nodes, each elects itself; with four, it takes two elections (6 steps). With "
+    "three, half of the votes, rounded up, is still a majority.",
     examples=1500,
 )
 class HalfIsEnough(Raft):

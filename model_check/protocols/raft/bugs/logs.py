@@ -40,12 +40,12 @@ FIGURE_8 = {"nodes": 3, "max_log": 2, "batch": 1, "network": ONE_AT_A_TIME}
 OLD_LOGS = {**ONE_COMMAND, "nodes": 3, "terms": 2, "network": ONE_AT_A_TIME}
 STALE_TAIL = {"nodes": 3, "terms": 2, "max_log": 1, "network": ONE_AT_A_TIME}
 SHORT_MESSAGES = {"nodes": 3, "terms": 1, "max_log": 2, "requests": 1, "batch": 1}
-AGAIN = {"nodes": 2, "terms": 3, "max_log": 2}
-FAR_BEHIND = {**AGAIN, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
+THREE_TERMS = {"nodes": 2, "terms": 3, "max_log": 2}
+FAR_BEHIND = {**THREE_TERMS, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
 BETWEEN_EFFECTS = (
     "a node must crash between two effects of a certain step; not found in 103 examples"
 )
-ALONE = "No other property is violated within these bounds."
+ONLY_VIOLATION = "No other property is violated within these bounds."
 
 bugs = Bugs(
     raft,
@@ -57,15 +57,15 @@ bugs = Bugs(
 )
 
 
-def resumed(protocol: Raft, node: NodeId, stable: Stable, left: Log) -> Server:
-    """Resume as leader with the log ``left``, if ``node`` was the leader of a two-node cluster.
+def resumed(protocol: Raft, node: NodeId, stable: Stable, log: Log) -> Server:
+    """Resume as leader with ``log``, if ``node`` was the leader of a two-node cluster.
 
     With two nodes, a vote for itself and an entry of its term mean that it was elected.
     """
     if stable.vote != node or term_at(stable.log, len(stable.log)) != stable.term:
         return Server(node, stable)
-    peers = {Peer(other, len(left) + 1) for other in protocol.nodes if other != node}
-    return Server(node, replace(stable, log=left), Leader(frozenset(peers)))
+    peers = {Peer(other, len(log) + 1) for other in protocol.nodes if other != node}
+    return Server(node, replace(stable, log=log), Leader(frozenset(peers)))
 
 
 def is_response(effect: Effect) -> bool:
@@ -124,9 +124,9 @@ class StopsAtOldTerms(Raft):
 
     def advance_commit_index(self, server: Server) -> Server:
         assert isinstance(server.role, Leader)
-        above, peers = range(server.commit + 1, server.last_index + 1), server.role.peers
-        fits = takewhile(lambda index: self.may_commit(server, peers, index), above)
-        return replace(server, commit=max((server.commit, *fits)))
+        uncommitted, peers = range(server.commit + 1, server.last_index + 1), server.role.peers
+        committable = takewhile(lambda index: self.may_commit(server, peers, index), uncommitted)
+        return replace(server, commit=max((server.commit, *committable)))
 
 
 @bugs.survivor("R14b", found_at={**RESTART, "max_log": 2}, source="half of KAFKA-10527")
@@ -261,7 +261,7 @@ class CommitDecreases(Raft):
     found_at=ONE_COMMAND,
     missed_at={"network": IN_ORDER},
     source="zhebrak/raftos#25; bakwc/PySyncObj#167; found by SandTable (EuroSys 2024)",
-    note=ALONE,
+    note=ONLY_VIOLATION,
 )
 class MatchDecreases(Raft):
     """A late response decreases a peer's match index."""
@@ -277,7 +277,7 @@ class MatchDecreases(Raft):
     found_at=ONE_ENTRY,
     missed_at={"nodes": 1},
     source="bakwc/PySyncObj#167; WRaft#7; found by SandTable (EuroSys 2024)",
-    note=f"An election, an entry stored and committed. {ALONE}",
+    note=f"An election, an entry stored and committed. {ONLY_VIOLATION}",
 )
 class NextStaysBehind(Raft):
     """A response increases a peer's match index, but not its next index."""
@@ -306,10 +306,10 @@ class AcknowledgesFullLog(Raft):
     "R25",
     violates="next above match",
     length=10,
-    found_at=AGAIN,
+    found_at=THREE_TERMS,
     missed_at={"terms": 2},
     source="microsoft/CCF#5927, #5991",
-    note=f"{ALONE} Combined with R18, the resent entries cause data loss.",
+    note=f"{ONLY_VIOLATION} Combined with R18, the resent entries cause data loss.",
 )
 class RejectionRewinds(Raft):
     """A late rejection decreases a peer's next index to its match index."""
@@ -346,7 +346,7 @@ class KeepsOnlyCommitted(Raft):
     "R27",
     violates="durability",
     length=10,
-    found_at=AGAIN,
+    found_at=THREE_TERMS,
     missed_at={"terms": 2},
     source="oxia-db/oxia#1239",
     examples=1500,

@@ -12,7 +12,7 @@ from paxiom.model_check.protocols.raft.extensions.membership import raft_members
 ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 REMOVALS = {"nodes": 3, "spare": 0, "add": 0, "remove": 1}
 SWAP = {"nodes": 1, "spare": 1, "add": 1, "remove": 1}
-LOST = "committed entries stay"
+ENTRIES_STAY = "committed entries stay"
 
 bugs = Bugs(
     raft_membership,
@@ -34,7 +34,7 @@ bugs = Bugs(
 
 @bugs.add(
     "J01",
-    violates=LOST,
+    violates=ENTRIES_STAY,
     length=23,
     found_at={**REMOVALS, "nodes": 4, "terms": 2, "max_log": 2, "network": ONE_AT_A_TIME},
     missed_at={"nodes": 3},
@@ -51,7 +51,7 @@ class ChangesMembersAtOnce(Membership):
 
 @bugs.add(
     "J02",
-    violates=LOST,
+    violates=ENTRIES_STAY,
     length=7,
     found_at={**REMOVALS, "terms": 1, "max_log": 3, "requests": 2},
     missed_at={"requests": 1},
@@ -66,7 +66,7 @@ class OverlapsChanges(Membership):
 
 @bugs.add(
     "J03",
-    violates=LOST,
+    violates=ENTRIES_STAY,
     length=6,
     found_at={**REMOVALS, "remove": 2, "terms": 1, "max_log": 2},
     missed_at={"remove": 1},
@@ -114,7 +114,7 @@ class CountsNonVoters(Membership):
 
 @bugs.add(
     "J06",
-    violates=LOST,
+    violates=ENTRIES_STAY,
     length=19,
     found_at={**REMOVALS, "terms": 2, "max_log": 3, "requests": 2, "network": ONE_AT_A_TIME},
     missed_at={"requests": 1},
@@ -198,7 +198,7 @@ class DropsRemovedPeers(Membership):
 
 @bugs.add(
     "J16",
-    violates=LOST,
+    violates=ENTRIES_STAY,
     length=6,
     found_at={**REMOVALS, "remove": 2, "terms": 1, "max_log": 3},
     missed_at={"remove": 1},

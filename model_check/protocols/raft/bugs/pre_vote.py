@@ -11,7 +11,7 @@ HOWARD = "Howard and Abraham, Raft does not Guarantee Liveness in the face of Ne
 # Only elections: no entry is ever created.
 ELECTIONS = {"terms": 1, "max_log": 0, "noop": False}
 LIVENESS = {**ELECTIONS, "liveness": True}
-TWO = {**LIVENESS, "nodes": 2}
+TWO_NODES = {**LIVENESS, "nodes": 2}
 
 bugs = Bugs(
     raft_pre_vote,
@@ -29,7 +29,7 @@ bugs = Bugs(
     "V01",
     violates="a leader commits its log",
     length=7,
-    found_at=TWO,
+    found_at=TWO_NODES,
     missed_at={"nodes": 1},
     source="etcd-io/etcd#8243; canonical/raft#279",
 )
@@ -46,7 +46,7 @@ class IgnoresOtherTerms(PreVoteRaft):
     "V03",
     violates="a leader commits its log",
     length=8,
-    found_at=TWO,
+    found_at=TWO_NODES,
     missed_at={"nodes": 1},
     source="databendlabs/openraft#1796",
 )
@@ -59,7 +59,7 @@ class LearnsNoTerm(PreVoteRaft):
         return super().adopt_term(server, message)
 
 
-@bugs.survivor("V04", found_at=TWO, source="hashicorp/raft#606")
+@bugs.survivor("V04", found_at=TWO_NODES, source="hashicorp/raft#606")
 class IgnoresFormerLeader(PreVoteRaft):
     """A server ignores vote requests even from its own leader after that has stepped down.
 
@@ -101,7 +101,9 @@ class SkipsPreVote(PreVoteRaft):
         return False
 
 
-@bugs.survivor("V06c", found_at={**TWO, "max_log": 1, "noop": True}, source="ClickHouse/NuRaft#134")
+@bugs.survivor(
+    "V06c", found_at={**TWO_NODES, "max_log": 1, "noop": True}, source="ClickHouse/NuRaft#134"
+)
 class IgnoresLogOfPreCandidate(PreVoteRaft):
     """A server grants a pre-vote to a candidate whose log is not up-to-date.
 
@@ -112,7 +114,7 @@ class IgnoresLogOfPreCandidate(PreVoteRaft):
         return request.term == server.term
 
 
-@bugs.survivor("V09", found_at=TWO, source="daos-stack/raft#70; baidu/braft#365")
+@bugs.survivor("V09", found_at=TWO_NODES, source="daos-stack/raft#70; baidu/braft#365")
 class LeaderGrantsPreVote(PreVoteRaft):
     """A leader grants pre-votes.
 

@@ -21,7 +21,7 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
 
 THESIS = "Ongaro's thesis (2014), section 6.3"
-ALONE = {"nodes": 1, "terms": 1}
+ONE_NODE = {"nodes": 1, "terms": 1}
 
 bugs = Bugs(raft_sessions)
 
@@ -30,7 +30,7 @@ bugs = Bugs(raft_sessions)
     "X01",
     violates="at most once",
     length=3,
-    found_at={**ALONE, "requests": 2},
+    found_at={**ONE_NODE, "requests": 2},
     missed_at={"requests": 1},
     source="rabbitmq/ra#145; tidwall/summitdb#5",
 )
@@ -79,7 +79,7 @@ class ExpiresByOwnClock(Replicated):
     "X04",
     violates="latest takes effect",
     length=2,
-    found_at={**ALONE, "max_log": 1, "calls": 2},
+    found_at={**ONE_NODE, "max_log": 1, "calls": 2},
     missed_at={"calls": 1},
     source="atomix/copycat#261; atomix/atomix#466",
     note="The client has abandoned its first request, which was lost.",
@@ -95,7 +95,7 @@ class WaitsForSkippedRequest(Sessions):
     "X05",
     violates="at most once",
     length=4,
-    found_at={**ALONE, "max_log": 3, "requests": 3, "session_expiries": 1},
+    found_at={**ONE_NODE, "max_log": 3, "requests": 3, "session_expiries": 1},
     missed_at={"session_expiries": 0},
     source=THESIS,
 )
@@ -110,7 +110,7 @@ class StartsNewSession(Sessions):
     "X06",
     violates="retry gets same response",
     length=3,
-    found_at={**ALONE, "requests": 2},
+    found_at={**ONE_NODE, "requests": 2},
     missed_at={"requests": 1},
     source=THESIS,
 )

@@ -23,8 +23,8 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
 
 CRASH = Faults(crashes=1)
-ALONE = {"nodes": 1, "terms": 1}
-FOUND = "found by SandTable (EuroSys 2024)"
+ONE_NODE = {"nodes": 1, "terms": 1}
+SANDTABLE = "found by SandTable (EuroSys 2024)"
 
 bugs = Bugs(
     raft_snapshots,
@@ -41,7 +41,7 @@ bugs = Bugs(
     length=10,
     found_at={"nodes": 2, "terms": 1, "max_log": 2, "requests": 1},
     missed_at={"max_log": 1},
-    source=f"willemt/raft#118; RedisLabs/raft#49; {FOUND}",
+    source=f"willemt/raft#118; RedisLabs/raft#49; {SANDTABLE}",
 )
 class AppendsAgain(SnapshotRaft):
     """A follower appends entries from the start of the log although its snapshot covers them."""
@@ -58,7 +58,7 @@ class AppendsAgain(SnapshotRaft):
     length=8,
     found_at={"terms": 1, "max_log": 2, "requests": 1},
     missed_at={"max_log": 1},
-    source=f"willemt/raft#118; {FOUND}",
+    source=f"willemt/raft#118; {SANDTABLE}",
 )
 class SendsCompactedEntries(SnapshotRaft):
     """A leader sends entries to a follower that lacks the last one in the snapshot."""
@@ -73,7 +73,7 @@ class SendsCompactedEntries(SnapshotRaft):
     length=18,
     found_at={"terms": 2, "max_log": 2},
     missed_at={"terms": 1},
-    source=f"willemt/raft#118; {FOUND}",
+    source=f"willemt/raft#118; {SANDTABLE}",
 )
 class TakesTermOfSnapshot(SnapshotRaft):
     """A server that installs a snapshot resets its term to the last included term."""
@@ -198,7 +198,7 @@ class ForgetsTermOfSnapshot(SnapshotRaft):
     "S13",
     violates="machine has applied",
     length=4,
-    found_at={**ALONE, "max_log": 1, "faults": CRASH},
+    found_at={**ONE_NODE, "max_log": 1, "faults": CRASH},
     missed_at={"faults": Faults()},
     source="RedisLabs/redisraft#14, found by Jepsen",
 )
@@ -213,7 +213,7 @@ class RestartsEmpty(SnapshotRaft):
     "S14",
     violates="durability",
     length=3,
-    found_at={**ALONE, "max_log": 1, "faults": CRASH},
+    found_at={**ONE_NODE, "max_log": 1, "faults": CRASH},
     missed_at={"faults": Faults()},
     source="RedisLabs/redisraft#43; lni/dragonboat#409",
 )
@@ -273,7 +273,7 @@ class MixesSnapshots(SnapshotRaft):
     "S18",
     violates="machine has applied",
     length=4,
-    found_at={**ALONE, "terms": 2, "max_log": 2, "faults": CRASH},
+    found_at={**ONE_NODE, "terms": 2, "max_log": 2, "faults": CRASH},
     missed_at={"faults": Faults()},
 )
 class RestartsWithoutIndex(SnapshotRaft):

@@ -21,8 +21,8 @@ class WitnessComparesTerms(WitnessedRaft):
     """A witness votes for a candidate with a shorter log, if its last term is the same."""
 
     def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        own = term_at(server.log, len(server.log))
-        if server.id in self.witnesses and request.last_term == own:
+        last_term = term_at(server.log, len(server.log))
+        if server.id in self.witnesses and request.last_term == last_term:
             return request.term == server.term and server.stable.vote in (None, candidate)
         return super().may_grant_vote(server, candidate, request)
 

@@ -30,7 +30,7 @@ from paxiom.model_check.protocols.raft.extensions.snapshots import (
     joined,
     uncompacted,
 )
-from paxiom.model_check.protocols.raft.model import with_more
+from paxiom.model_check.protocols.raft.model import with_fields
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft_members as spec
@@ -41,11 +41,11 @@ from paxiom.spec.property import Down
 
 def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine | Down:
     """Return the part of a server and its state machine that properties observe."""
-    first = frozenset(protocol.quorum.members)
-    seen = member(first, replace(node.server, stable=uncompacted(node.server.stable)))
+    initial_voters = frozenset(protocol.quorum.members)
+    observed = member(initial_voters, replace(node.server, stable=uncompacted(node.server.stable)))
     voters_in_use = majorities(protocol.members_of(node.server))
-    return with_more(
-        seen,
+    return with_fields(
+        observed,
         spec.MemberMachine,
         machine=tuple(map(observe_entry, node.machine)),
         voters_in_use=voters_in_use,
@@ -140,7 +140,7 @@ def raft_full(
     if not refinement:
         return model
     changes = tuple(each for each in commands if isinstance(each, ConfChange))
-    facts = MembershipMapping(server, terms + 1, max_log + 1)
+    mapping = MembershipMapping(server, terms + 1, max_log + 1)
     return refined(
-        model, SnapshotMapping(facts), refinement_of(server, changes, terms + 1, max_log + 1)
+        model, SnapshotMapping(mapping), refinement_of(server, changes, terms + 1, max_log + 1)
     )

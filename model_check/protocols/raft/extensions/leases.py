@@ -59,7 +59,8 @@ def raft_leases(
     require_counts("raft-leases", 1, lease_ticks=lease_ticks, skew=skew)
     require_counts("raft-leases", 0, lease_ticks - 1, margin=margin)
     model = raft_reads(
-        protocol=partial(protocol, lease_ticks=lease_ticks, margin=margin),  # type: ignore[arg-type]  # made once
+        # raft_reads only calls the class, so a partial can stand in for it.
+        protocol=partial(protocol, lease_ticks=lease_ticks, margin=margin),  # type: ignore[arg-type]
         nodes=nodes,
         terms=terms,
         max_log=max_log,
@@ -69,15 +70,15 @@ def raft_leases(
         faults=faults,
     )
     assert model.requests
-    kind: type = protocol
-    first, transfers = model.nodes[:2], issubclass(kind, TransferRaft)
-    commands = (*model.requests.commands, *((TransferLeadership(),) if transfers else ()))
+    cls: type = protocol
+    candidates, has_transfer = model.nodes[:2], issubclass(cls, TransferRaft)
+    commands = (*model.requests.commands, *((TransferLeadership(),) if has_transfer else ()))
     return replace(
         model,
         name="raft-leases",
-        requests=Requests(nodes=first, commands=commands, per_node=requests),
-        bounds=(*model.bounds, only_time_out(first[:1] if transfers else first)),
-        symmetry=() if transfers else (first,),
+        requests=Requests(nodes=candidates, commands=commands, per_node=requests),
+        bounds=(*model.bounds, only_time_out(candidates[:1] if has_transfer else candidates)),
+        symmetry=() if has_transfer else (candidates,),
         skew=skew,
     )
 
@@ -87,7 +88,7 @@ def only_time_out(nodes: tuple[NodeId, ...]) -> Bound:
 
     def within(node: Replica) -> bool:
         server = node.server
-        timed_out = PreCandidate if isinstance(server, TransferServer) else Candidate
-        return server.id in nodes or not isinstance(server.role, timed_out)
+        role_after_timeout = PreCandidate if isinstance(server, TransferServer) else Candidate
+        return server.id in nodes or not isinstance(server.role, role_after_timeout)
 
     return Bound(f"only {' and '.join(nodes)} time out", within)

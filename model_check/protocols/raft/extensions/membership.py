@@ -29,7 +29,7 @@ from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     refinement as refinement_of,
 )
 from paxiom.model_check.protocols.raft.model import observe_entry as observe_command
-from paxiom.model_check.protocols.raft.model import raft, replica, with_more
+from paxiom.model_check.protocols.raft.model import raft, replica, with_fields
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as plain_spec
 from paxiom.spec.properties import raft_members as spec
@@ -49,13 +49,13 @@ def observe_entry(entry: Entry) -> plain_spec.Entry:
 def member(first: frozenset[NodeId], server: Server) -> spec.MemberReplica | Down:
     """Return the part of a server that properties observe; ``first`` are the initial voters."""
     log = tuple(map(observe_entry, server.log))
-    return with_more(replica(server), spec.MemberReplica, log=log, node=server.id, first=first)
+    return with_fields(replica(server), spec.MemberReplica, log=log, node=server.id, first=first)
 
 
 def changes(old: Nodes, new: Nodes, add: int, remove: int) -> tuple[ConfChange, ...]:
     """Return every change that adds ``add`` of ``new`` and removes ``remove`` of ``old``."""
-    found = product(combinations(new, add), combinations(old, remove))
-    return tuple(ConfChange(frozenset(some), frozenset(others)) for some, others in found)
+    pairs = product(combinations(new, add), combinations(old, remove))
+    return tuple(ConfChange(frozenset(added), frozenset(removed)) for added, removed in pairs)
 
 
 def raft_membership(
@@ -129,12 +129,12 @@ def raft_membership(
     if learners:
         commands += tuple(ConfChange(learners=each.add, remove=each.remove) for each in commands)
     assert isinstance(plain.protocol, Raft)
-    of_old = replace(plain, protocol=replace(plain.protocol, quorum=majority(old)))
-    changing = extended(of_old, protocol).protocol
-    assert isinstance(changing, Membership)
-    members: dict[str, Any] = {
+    with_old_quorum = replace(plain, protocol=replace(plain.protocol, quorum=majority(old)))
+    instance = extended(with_old_quorum, protocol).protocol
+    assert isinstance(instance, Membership)
+    overrides: dict[str, Any] = {
         "name": "raft-membership",
-        "protocol": changing,
+        "protocol": instance,
         "observe": partial(member, frozenset(old)),
         "requests": Requests(nodes=plain.nodes, commands=commands, per_node=requests)
         if requests
@@ -142,21 +142,21 @@ def raft_membership(
     }
     if plain.after_gst:
         rounds = UnboundedRounds(
-            current=lambda server: server.term if changing.may_campaign(server) else None,
+            current=lambda server: server.term if instance.may_campaign(server) else None,
             max_gap=terms + 1,
         )
-        members["after_gst"] = replace(
-            plain.after_gst, properties=spec.AFTER_GST, rounds=rounds, **members
+        overrides["after_gst"] = replace(
+            plain.after_gst, properties=spec.AFTER_GST, rounds=rounds, **overrides
         )
     model = replace(
         plain,
         properties=(*spec.SAFETY, some_leader, some_commit),
         monitor=LogMonitor(observe_entry),
         symmetry=tuple(each for each in (old, new) if each),
-        **members,
+        **overrides,
     )
     if not refinement:
         return model
     # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
-    facts = MembershipMapping(changing, terms + 1, max_log + 1)
-    return refined(model, facts, refinement_of(changing, commands, terms + 1, max_log + 1))
+    mapping = MembershipMapping(instance, terms + 1, max_log + 1)
+    return refined(model, mapping, refinement_of(instance, commands, terms + 1, max_log + 1))

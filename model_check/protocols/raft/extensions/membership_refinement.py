@@ -30,15 +30,15 @@ from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import ConfChange
 from paxiom.model_check.model.model import Emitted, MonitorEvent
 from paxiom.model_check.protocols.quorums import members as members_of_sets
-from paxiom.model_check.protocols.raft.refinement import RaftMappingBase, moved
+from paxiom.model_check.protocols.raft.refinement import RaftMappingBase, entered_term
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract import raft_membership_protocol as spec
 from paxiom.spec.abstract.raft_membership import RaftMembership
 from paxiom.spec.properties.raft_members import Voters
 
-Place = tuple[int, int]  # the term and the index of an entry
-ORIGIN: Place = (0, 0)
+Position = tuple[int, int]  # the term and the index of an entry
+ORIGIN: Position = (0, 0)
 
 
 class MembershipMapping(RaftMappingBase):
@@ -46,15 +46,15 @@ class MembershipMapping(RaftMappingBase):
 
     def __init__(self, protocol: Membership, terms: int, log: int) -> None:
         self.nodes, self.first = protocol.nodes, protocol.first
-        self.terms, self.places = range(terms + 1), places(terms, log)
+        self.terms, self.positions = range(terms + 1), positions(terms, log)
 
     def initial(self) -> Facts:
         """Return the initial facts: all nodes are in term 0, with empty logs."""
-        begun = (Fact(name, (ORIGIN, ORIGIN)) for name in ("contains", "last_change"))
+        origin = (Fact(name, (ORIGIN, ORIGIN)) for name in ("contains", "last_change"))
         first = Fact("members", (ORIGIN, majorities(self.first)))
         ends = (Fact("end", (node, ORIGIN)) for node in self.nodes)
         seen = (Fact("seen", (node, 0)) for node in self.nodes)
-        return frozenset((*begun, first, *ends, *seen))
+        return frozenset((*origin, first, *ends, *seen))
 
     def record(self, history: Hashable, event: MonitorEvent) -> Facts:
         """Add the facts that the event establishes, and update the end of the node's log."""
@@ -63,22 +63,22 @@ class MembershipMapping(RaftMappingBase):
         facts, node = history, event.node
         match event.effect:
             case Persist(Stable() as stable):
-                return self.stored(facts | moved(node, stable.term), node, stable)
+                return self.record_persist(facts | entered_term(node, stable.term), node, stable)
             case Lead(term):
-                return self.led(facts, node, term)
+                return self.record_leader(facts, node, term)
             case Apply(index, Entry(term), now):
-                facts = self.covered(facts, now, (term, index))
+                facts = self.ensure_committed(facts, now, (term, index))
                 return facts | {Fact("applied", (node, (term, index)))}
             case Send(to, RequestVoteResponse(term)):
-                return facts | moved(node, term) | {Fact("vote", (node, term, to))}
+                return facts | entered_term(node, term) | {Fact("vote", (node, term, to))}
             case Send(_, AppendEntriesResponse(term, _, index)):
-                return facts | moved(node, term) | acked(facts, node, (term, index))
+                return facts | entered_term(node, term) | acked(facts, node, (term, index))
             case _:
                 return facts
 
-    def stored(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
+    def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
         """Record the persisted term, vote and log. A new entry was created by its leader."""
-        end = only(facts, "end", node)
+        end = unique(facts, "end", node)
         if stable.vote is not None:
             vote = Fact("vote", (node, stable.term, stable.vote))
             if stable.vote == node and vote not in facts:
@@ -86,40 +86,40 @@ class MembershipMapping(RaftMappingBase):
             facts |= {vote}
         before = ORIGIN
         for index, entry in enumerate(stable.log, 1):
-            place = entry.term, index
-            if Fact("contains", (place, place)) not in facts:
-                facts = self.created(facts, node, before, place, entry)
-            before = place
+            position = entry.term, index
+            if Fact("contains", (position, position)) not in facts:
+                facts = self.record_entry(facts, node, before, position, entry)
+            before = position
         # These facts should already hold. If one is new, no action of the spec matches the step.
         log = [(entry.term, index) for index, entry in enumerate(stable.log, 1)]
         facts |= {Fact("contains", (before, each)) for each in log}
         return facts - {Fact("end", (node, end))} | {Fact("end", (node, before))}
 
-    def created(
-        self, facts: Facts, node: NodeId, before: Place, place: Place, entry: Entry
+    def record_entry(
+        self, facts: Facts, node: NodeId, before: Position, position: Position, entry: Entry
     ) -> Facts:
         """Extend the log of a leader by an entry."""
-        term, _ = place
-        facts = self.led(facts, node, term)
-        last = only(facts, "last_change", before)
+        term, _ = position
+        facts = self.record_leader(facts, node, term)
+        last = unique(facts, "last_change", before)
         if isinstance(entry.command, Configuration):
-            facts = self.committed(facts, term, last)
-            facts |= {Fact("members", (place, majorities(entry.command)))}
-            last = place
+            facts = self.commit_next(facts, term, last)
+            facts |= {Fact("members", (position, majorities(entry.command)))}
+            last = position
         below = (each for each in related(facts, "contains", before))
         ends = {Fact("term_end", (term, each)) for each in related(facts, "term_end", term)}
         return (facts - ends) | {
-            Fact("term_end", (term, place)),
-            Fact("last_change", (place, last)),
-            Fact("acked", (node, place)),
-            *(Fact("contains", (place, each)) for each in (*below, place)),
+            Fact("term_end", (term, position)),
+            Fact("last_change", (position, last)),
+            Fact("acked", (node, position)),
+            *(Fact("contains", (position, each)) for each in (*below, position)),
         }
 
-    def led(self, facts: Facts, node: NodeId, term: int) -> Facts:
+    def record_leader(self, facts: Facts, node: NodeId, term: int) -> Facts:
         """Record a new leader with all the votes cast for it so far."""
         if Fact("leader", (node, term)) in facts:
             return facts
-        end = only(facts, "stood", node, term)
+        end = unique(facts, "stood", node, term)
         voters = frozenset(each for each in self.nodes if Fact("vote", (each, term, node)) in facts)
         return facts | {
             Fact("leader", (node, term)),
@@ -128,32 +128,36 @@ class MembershipMapping(RaftMappingBase):
             *(Fact("deposed", (each, voters)) for each in self.terms if end[0] <= each < term),
         }
 
-    def covered(self, facts: Facts, term: int, place: Place) -> Facts:
+    def ensure_committed(self, facts: Facts, term: int, position: Position) -> Facts:
         """Commit an entry, unless an entry committed in ``term`` or earlier already covers it."""
         known = (each for (each,) in tuples(facts, "committed") if each[0] <= term)
-        if any(Fact("contains", (each, place)) in facts for each in known):
+        if any(Fact("contains", (each, position)) in facts for each in known):
             return facts
-        after = self.committed(facts, term, place)
-        return after if after != facts else self.settled(facts, place)
+        after = self.commit_next(facts, term, position)
+        return after if after != facts else self.record_commit(facts, position)
 
-    def committed(self, facts: Facts, term: int, place: Place) -> Facts:
-        """Commit the first entry of ``term``, from ``place`` on, that a quorum has acknowledged."""
-        end = only(facts, "term_end", term)
-        needed = only(facts, "members", only(facts, "last_change", end))
-        for each in self.places:
-            if each[0] == term and each[1] >= place[1] and is_quorum(holders(facts, each), needed):
-                return self.settled(facts, each)
+    def commit_next(self, facts: Facts, term: int, position: Position) -> Facts:
+        """Commit the first quorum-acknowledged entry of ``term`` at or after ``position``."""
+        end = unique(facts, "term_end", term)
+        voter_sets = unique(facts, "members", unique(facts, "last_change", end))
+        for each in self.positions:
+            if (
+                each[0] == term
+                and each[1] >= position[1]
+                and is_quorum(holders(facts, each), voter_sets)
+            ):
+                return self.record_commit(facts, each)
         return facts
 
-    def settled(self, facts: Facts, place: Place) -> Facts:
+    def record_commit(self, facts: Facts, position: Position) -> Facts:
         """Record that an entry is committed, and which nodes acknowledged it."""
-        below = [each for each in self.places if each < place]
-        later = [each for each in self.terms if each > place[0]]
+        below = [each for each in self.positions if each < position]
+        later = [each for each in self.terms if each > position[0]]
         passed = [(each, term) for each in below for term in later]
-        bound = ((node, *each) for node in holders(facts, place) for each in passed)
+        bound = ((node, *each) for node in holders(facts, position) for each in passed)
         return facts | {
-            Fact("committed", (place,)),
-            *(Fact("settled", (each,)) for each in related(facts, "contains", place)),
+            Fact("committed", (position,)),
+            *(Fact("settled", (each,)) for each in related(facts, "contains", position)),
             *(Fact("passed", each) for each in passed),
             *(Fact("bound", each) for each in bound),
         }
@@ -162,16 +166,16 @@ class MembershipMapping(RaftMappingBase):
 # --- facts -------------------------------------------------------------------------------------
 
 
-def acked(facts: Facts, node: NodeId, up_to: Place) -> Facts:
+def acked(facts: Facts, node: NodeId, up_to: Position) -> Facts:
     """Return the facts of a node that acknowledges a term's entries up to an index."""
     term, index = up_to
-    own = (each for each, same in tuples(facts, "contains") if each == same and each[0] == term)
-    return frozenset(Fact("acked", (node, each)) for each in own if each[1] <= index)
+    entries = (each for each, same in tuples(facts, "contains") if each == same and each[0] == term)
+    return frozenset(Fact("acked", (node, each)) for each in entries if each[1] <= index)
 
 
-def holders(facts: Facts, place: Place) -> frozenset[NodeId]:
+def holders(facts: Facts, position: Position) -> frozenset[NodeId]:
     """Return the nodes that have acknowledged an entry."""
-    return frozenset(node for node, each in tuples(facts, "acked") if each == place)
+    return frozenset(node for node, each in tuples(facts, "acked") if each == position)
 
 
 def tuples(facts: Facts, relation: str) -> Iterator[tuple[Any, ...]]:
@@ -179,18 +183,18 @@ def tuples(facts: Facts, relation: str) -> Iterator[tuple[Any, ...]]:
     return (each.terms for each in facts if each.relation == relation)
 
 
-def related(facts: Facts, relation: str, *to: Hashable) -> set[Any]:
-    """Return the last element of each tuple of a relation that starts with ``to``."""
-    return {each[-1] for each in tuples(facts, relation) if each[:-1] == to}
+def related(facts: Facts, relation: str, *prefix: Hashable) -> set[Any]:
+    """Return the last element of each tuple of a relation that starts with ``prefix``."""
+    return {each[-1] for each in tuples(facts, relation) if each[:-1] == prefix}
 
 
-def only(facts: Facts, relation: str, *to: Hashable) -> Any:
+def unique(facts: Facts, relation: str, *prefix: Hashable) -> Any:
     """Return the single result of :func:`related`."""
-    (found,) = related(facts, relation, *to)
-    return found
+    (value,) = related(facts, relation, *prefix)
+    return value
 
 
-# --- the scope of the spec ---------------------------------------------------------------------
+# --- the finite instance of the spec -----------------------------------------------------------
 
 
 def majorities(members: Configuration) -> Voters:
@@ -198,37 +202,40 @@ def majorities(members: Configuration) -> Voters:
     return tuple(filter(None, (members.outgoing, members.voters)))
 
 
-def is_quorum(nodes: frozenset[NodeId], needed: Voters) -> bool:
+def is_quorum(nodes: frozenset[NodeId], voter_sets: Voters) -> bool:
     """Return whether the nodes include a majority of every voter set."""
-    return all(2 * len(nodes & each) > len(each) for each in needed)
+    return all(2 * len(nodes & each) > len(each) for each in voter_sets)
 
 
-def places(terms: int, log: int) -> tuple[Place, ...]:
+def positions(terms: int, log: int) -> tuple[Position, ...]:
     """Return all (term, index) pairs, in the order of the spec's entries."""
     return (ORIGIN, *product(range(1, terms + 1), range(1, log + 1)))
 
 
 def possible_members(first: Configuration, changes: Iterable[ConfChange]) -> tuple[Voters, ...]:
     """Return all configurations reachable by the changes, including joint ones."""
-    found, waiting = {majorities(first): first}, [first]
-    while waiting:
-        now = waiting.pop()
-        for then in filter(lambda each: each.voters, map(now.after, changes)):
-            joint = len(now.voters ^ then.voters) > 1
-            for each in (then, *([replace(then, outgoing=now.voters)] if joint else [])):
-                if majorities(each) not in found:
-                    found[majorities(each)] = each
-                    waiting += [] if each.outgoing else [each]
-    return tuple(found)
+    reached, stack = {majorities(first): first}, [first]
+    while stack:
+        current = stack.pop()
+        for successor in filter(lambda each: each.voters, map(current.after, changes)):
+            joint = len(current.voters ^ successor.voters) > 1
+            for each in (
+                successor,
+                *([replace(successor, outgoing=current.voters)] if joint else []),
+            ):
+                if majorities(each) not in reached:
+                    reached[majorities(each)] = each
+                    stack += [] if each.outgoing else [each]
+    return tuple(reached)
 
 
 def refinement(
     protocol: Membership, changes: tuple[ConfChange, ...], terms: int, log: int
 ) -> Refinement:
     """Return the refinement of the spec with terms 0 to ``terms``, and indexes up to ``log``."""
-    nodes, entries = protocol.nodes, places(terms, log)
+    nodes, entries = protocol.nodes, positions(terms, log)
     groups = tuple(
-        frozenset(some) for size in range(len(nodes) + 1) for some in combinations(nodes, size)
+        frozenset(subset) for size in range(len(nodes) + 1) for subset in combinations(nodes, size)
     )
     voters = possible_members(protocol.first, changes)
     pairs = [(a, b, one, other) for (a, one), (b, other) in product(enumerate(voters), repeat=2)]
@@ -244,9 +251,11 @@ def refinement(
         rigid={
             "member": members_of_sets(nodes, groups),
             "quorum_of": frozenset(
-                (at, place)
-                for (at, some), (place, needed) in product(enumerate(groups), enumerate(voters))
-                if is_quorum(some, needed)
+                (at, position)
+                for (at, subset), (position, needed) in product(
+                    enumerate(groups), enumerate(voters)
+                )
+                if is_quorum(subset, needed)
             ),
             "one_apart": frozenset(
                 (a, b)

@@ -92,10 +92,10 @@ def raft_pre_vote(
 def with_isolated_server(model: Model) -> Model:
     """Partition the first server from all others until GST."""
     first, second, *others = model.nodes
-    alone = tuple((first, each) for each in (second, *others))
+    links = tuple((first, each) for each in (second, *others))
     return replace(
         model,
-        network=replace(model.network, partitioned=alone),
+        network=replace(model.network, partitioned=links),
         bounds=(*model.bounds, only_campaign(first, second)),
         symmetry=(),
         after_gst=liveness_model(model, spec.a_leader_keeps_its_term, spec.one_leader_stays),
@@ -108,10 +108,10 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
     Before GST it reaches a bare majority, and the remaining servers are isolated.
     """
     first, *others = model.nodes
-    broken = tuple((first, each) for each in others[reachable_peers:])
-    later = liveness_model(model, spec.one_leader_stays)
-    rest = others[len(model.nodes) // 2 :]
-    isolated = tuple((each, other) for each in rest for other in model.nodes if other != each)
+    cut_links = tuple((first, each) for each in others[reachable_peers:])
+    after_gst = liveness_model(model, spec.one_leader_stays)
+    minority = others[len(model.nodes) // 2 :]
+    isolated = tuple((each, other) for each in minority for other in model.nodes if other != each)
     return replace(
         model,
         network=replace(model.network, partitioned=isolated),
@@ -121,7 +121,7 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
         ),
         bounds=(*model.bounds, only_campaign(first)),
         symmetry=(),
-        after_gst=replace(later, network=replace(later.network, partitioned=broken)),
+        after_gst=replace(after_gst, network=replace(after_gst.network, partitioned=cut_links)),
     )
 
 

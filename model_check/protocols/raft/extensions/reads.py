@@ -120,8 +120,8 @@ def raft_reads(
     }
     if plain.after_gst:
         rounds = UnboundedRounds(current=lambda node: node.server.term, max_gap=terms + 1)
-        then = replace(plain.after_gst, properties=(no_read_waits,), rounds=rounds, **shared)
-        plain = replace(plain, after_gst=then)
+        after_gst = replace(plain.after_gst, properties=(no_read_waits,), rounds=rounds, **shared)
+        plain = replace(plain, after_gst=after_gst)
     return replace(
         plain,
         properties=(

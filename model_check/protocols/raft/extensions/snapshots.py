@@ -27,7 +27,7 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.raft.model import observe_entry, raft, replica, with_more
+from paxiom.model_check.protocols.raft.model import observe_entry, raft, replica, with_fields
 from paxiom.model_check.protocols.raft.refinement import RaftMapping
 from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.replicas import of_server
@@ -50,15 +50,10 @@ class EntryRecorder(Replicated):
 def uncompacted(stable: CompactedStable) -> Stable:
     """Return the persistent state with the compacted entries restored from the snapshot."""
     log = stable.log
-    last_included_index = (log.snapshot.machine or ())[: log.last_included_index]
-    if (
-        last_included_index
-    ):  # use the term that the server itself keeps for the last compacted entry
-        last_included_index = (
-            *last_included_index[:-1],
-            replace(last_included_index[-1], term=log.term),
-        )
-    return Stable(stable.term, stable.vote, last_included_index + log.entries)
+    prefix = (log.snapshot.machine or ())[: log.last_included_index]
+    if prefix:  # use the term that the server itself keeps for the last compacted entry
+        prefix = (*prefix[:-1], replace(prefix[-1], term=log.term))
+    return Stable(stable.term, stable.vote, prefix + log.entries)
 
 
 def halves(entries: Entries) -> tuple[Entries, Entries]:
@@ -75,12 +70,12 @@ def joined(chunks: tuple[Entries, ...]) -> Entries:
 class SnapshotMapping(Monitor):
     """Extends a refinement mapping: entries in a snapshot count as stored and applied."""
 
-    def __init__(self, facts: Monitor) -> None:
-        self.facts = facts
+    def __init__(self, mapping: Monitor) -> None:
+        self.mapping = mapping
 
     def initial(self) -> Hashable:
         """Return the initial facts."""
-        return self.facts.initial()
+        return self.mapping.initial()
 
     def watches(self, event: MonitorEvent) -> bool:
         """Also watch restored snapshots and replies."""
@@ -88,31 +83,31 @@ class SnapshotMapping(Monitor):
             case Emitted(effect=Restore() | Reply()):
                 return True
             case _:
-                return self.facts.watches(event)
+                return self.mapping.watches(event)
 
     def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
         """Add the facts that the event establishes. A reply adds nothing to its Apply."""
         assert isinstance(history, frozenset)
         match event:
             case Emitted(node, Persist(CompactedStable() as stable)):
-                return self.facts.record(history, Emitted(node, Persist(uncompacted(stable))))
+                return self.mapping.record(history, Emitted(node, Persist(uncompacted(stable))))
             case Emitted(node, Restore(machine=tuple(entries))):
                 seen = (fact.terms for fact in history if fact.relation == "seen")
-                term = max(term for who, term in seen if who == node)
+                term = max(term for holder, term in seen if holder == node)
                 for index, entry in enumerate(entries, start=1):
                     applied = Emitted(node, Apply(index, entry, term))
-                    history = self.facts.record(history, applied)
+                    history = self.mapping.record(history, applied)
                 return history
             case Emitted(effect=Reply()):
                 return history
             case _:
-                return self.facts.record(history, event)
+                return self.mapping.record(history, event)
 
 
 def observe_replica(node: Replica) -> spec.RaftMachine | Down:
     """Return the part of a server and its state machine that properties observe."""
-    seen = replica(replace(node.server, stable=uncompacted(node.server.stable)))
-    return with_more(seen, spec.RaftMachine, machine=tuple(map(observe_entry, node.machine)))
+    observed = replica(replace(node.server, stable=uncompacted(node.server.stable)))
+    return with_fields(observed, spec.RaftMachine, machine=tuple(map(observe_entry, node.machine)))
 
 
 def raft_snapshots(

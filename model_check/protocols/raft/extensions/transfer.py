@@ -6,15 +6,15 @@ from paxiom.impl.raft import Timer
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, after_gst
 from paxiom.model_check.protocols.raft.extensions.pre_vote import only_campaign
-from paxiom.model_check.protocols.raft.model import raft, replica, with_more
+from paxiom.model_check.protocols.raft.model import raft, replica, with_fields
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.property import Down
 
 
 def transferring(server: TransferServer) -> spec.Transferring | Down:
     """Return the part of a server that properties observe."""
-    more = {"name": server.id, "leaving": server.leaving, "transferee": server.transferee}
-    return with_more(replica(server), spec.Transferring, **more)
+    fields = {"name": server.id, "leaving": server.leaving, "transferee": server.transferee}
+    return with_fields(replica(server), spec.Transferring, **fields)
 
 
 def raft_transfer(
@@ -76,8 +76,8 @@ def raft_transfer(
         refinement=refinement,
     )
     commands = (*(plain.requests.commands if plain.requests else ()), TransferLeadership())
-    asked = Requests(nodes=plain.nodes, commands=commands, per_node=requests)
-    model = replace(plain, name="raft-transfer", requests=asked)
+    client_requests = Requests(nodes=plain.nodes, commands=commands, per_node=requests)
+    model = replace(plain, name="raft-transfer", requests=client_requests)
     if refinement:
         return model
     properties = (*model.properties, spec.transferee_has_the_log)

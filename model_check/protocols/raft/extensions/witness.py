@@ -80,12 +80,12 @@ def raft_witness(
         network=network,
         faults=faults,
     )
-    data = nodes - witnesses
-    first, last = plain.nodes[:data], plain.nodes[data:]
+    data_count = nodes - witnesses
+    data_nodes, witness_nodes = plain.nodes[:data_count], plain.nodes[data_count:]
     values = plain.symmetry[1:]
     return replace(
-        extended(plain, protocol, witnesses=last),
+        extended(plain, protocol, witnesses=witness_nodes),
         name="raft-witness",
-        observe=partial(replica_with_data, frozenset(last)),
-        symmetry=(*(each for each in (first, last) if each), *values),
+        observe=partial(replica_with_data, frozenset(witness_nodes)),
+        symmetry=(*(each for each in (data_nodes, witness_nodes) if each), *values),
     )

@@ -56,12 +56,12 @@ class MappingWithData(RaftMapping):
         super().__init__(protocol)
         self.witnesses = protocol.witnesses
 
-    def stored(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
+    def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
         if node in self.witnesses:
             log = enumerate(stable.log, 1)
             full = tuple(log_of_term(facts, each.term).get(at, each) for at, each in log)
             stable = replace(stable, log=full)
-        return super().stored(facts, node, stable)
+        return super().record_persist(facts, node, stable)
 
 
 @pytest.mark.thorough

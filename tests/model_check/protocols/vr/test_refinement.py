@@ -52,7 +52,7 @@ def test_both_explorers_agree() -> None:
 
 @pytest.mark.parametrize(
     ("bounds", "why"),
-    [({"nodes": 1}, "give it 2 or more"), ({"faults": Faults(crashes=1)}, "has no recovery")],
+    [({"nodes": 1}, "use 2 or more"), ({"faults": Faults(crashes=1)}, "has no recovery")],
 )
 def test_models_beyond_the_spec_are_rejected(bounds: dict[str, Any], why: str) -> None:
     with pytest.raises(ModelError, match=why):
