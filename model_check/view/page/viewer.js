@@ -61,11 +61,11 @@ export class Viewer {
   #layOut() {
     this.rows = rowsOf(this.traces, this.onlyMatters);
     this.places = placesOf(this.rows);
-    const { no_return: last, diverges_at: parts } = this.data;
+    const { no_return: last, diverges_at: divergence } = this.data;
     const diagrams = this.traces.map((trace, side) => {
       const notes = new Map();
       if (last !== null && !side) notes.set(last, "⚑ point of no return");
-      if (parts !== null) notes.set(parts, "≠ differs");
+      if (divergence !== null) notes.set(divergence, "≠ differs");
       if (trace.repeats) notes.set(trace.last, `↻ back to step ${trace.repeats}`);
       else if (trace.ending)
         notes.set(trace.last, trace.document.bound ? "leaves the bounds" : "stutters forever");
@@ -186,19 +186,19 @@ function summary({ property, origin, model }) {
   );
 }
 
-function reasons({ traces, no_return_note: note, diverges_at: parts, divergence_reason: why }) {
+function reasons({ traces, no_return_note: note, diverges_at: step, divergence_reason: why }) {
   const { why: explained, ending } = traces[0].story;
   const { gst } = traces[0].document;
-  const found = ending ? [`Ending: ${ending}.`, ...explained] : [...explained];
+  const paragraphs = ending ? [`Ending: ${ending}.`, ...explained] : [...explained];
   if (typeof gst === "number")
-    found.unshift(gst ? `GST occurs after step ${gst}.` : "GST occurs in the initial state.");
-  if (note) found.push(`⚑ ${note}`);
-  if (traces[1] && parts === null) found.push("≠ The two traces are the same.");
-  if (parts !== null)
-    found.push(`≠ The traces differ from step ${parts} on${why ? `: ${why}` : "."}`);
+    paragraphs.unshift(gst ? `GST occurs after step ${gst}.` : "GST occurs in the initial state.");
+  if (note) paragraphs.push(`⚑ ${note}`);
+  if (traces[1] && step === null) paragraphs.push("≠ The two traces are the same.");
+  if (step !== null)
+    paragraphs.push(`≠ The traces differ from step ${step} on${why ? `: ${why}` : "."}`);
   return h(
     "div",
     {},
-    found.map((each) => h("p", {}, linked(each))),
+    paragraphs.map((each) => h("p", {}, linked(each))),
   );
 }
