@@ -115,7 +115,7 @@ class SnapshotPaxos(MultiPaxos):
         """Promise only if none of the requested votes has been compacted (PMMC §4.2)."""
         return prepare.first > server.forgotten
 
-    def may_forget(self, server: CompactedServer) -> int:
+    def last_compactible_slot(self, server: CompactedServer) -> int:
         """Compact only slots that the state machine has applied (PMMC §4.2)."""
         return server.applied
 
@@ -144,13 +144,13 @@ class SnapshotPaxos(MultiPaxos):
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Take a snapshot once enough slots have been applied."""
         assert isinstance(state, CompactedServer)
-        due = self.may_forget(state) >= state.forgotten + self.snapshot_every
+        due = self.last_compactible_slot(state) >= state.forgotten + self.snapshot_every
         return (*super().timers(state), *((SNAPSHOT,) if due else ()))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
         """Replace the votes and decisions of applied slots with a snapshot (PMMC §4.2)."""
         assert isinstance(state, CompactedServer)
-        after = self.with_snapshot(state, Snapshot(self.may_forget(state), machine))
+        after = self.with_snapshot(state, Snapshot(self.last_compactible_slot(state), machine))
         return self.finish_step(state, Step(after))
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:

@@ -32,7 +32,7 @@ class PromisesWithoutVotes(SnapshotPaxos):
 class ForgetsBeyondGap(SnapshotPaxos):
     """A node compacts its log up to the last decided slot, past an undecided one."""
 
-    def may_forget(self, server: CompactedServer) -> int:
+    def last_compactible_slot(self, server: CompactedServer) -> int:
         return max((vote.slot for vote in server.decided), default=server.applied)
 
 
