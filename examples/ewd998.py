@@ -56,12 +56,12 @@ class Ring(Protocol[Node, Token | str]):
         if message == "work":
             return Step(replace(state, active=True, black=True, balance=state.balance - 1))
         assert isinstance(message, Token)
-        place = self.nodes.index(state.name)
-        if terminated(state, message) if place == 0 else state.active:
+        position = self.nodes.index(state.name)
+        if terminated(state, message) if position == 0 else state.active:
             return None  # the token stays here
         black, balance = state.black or message.black, state.balance + message.balance
-        passed = Token(black, balance) if place else Token(black=False)
-        return Step(replace(state, black=False), (Send(self.nodes[place - 1], passed),))
+        passed = Token(black, balance) if position else Token(black=False)
+        return Step(replace(state, black=False), (Send(self.nodes[position - 1], passed),))
 
     def timers(self, state: Node) -> tuple[Hashable, ...]:
         return ("finish", *self.others(state.name)) if state.active else ()

@@ -89,34 +89,34 @@ class Failover(Protocol[State, int | str]):
             case _:
                 return None
 
-    def shown(self, state: State) -> bool | tuple[int, ...]:
+    def observe(self, state: State) -> bool | tuple[int, ...]:
         """Observe whether a server may write, or the contents of the store."""
         if isinstance(state, tuple):
             return state
         return isinstance(state, Server) and self.may_write(state)
 
 
-Shown = tuple[bool, bool, tuple[int, ...]]
+Observations = tuple[bool, bool, tuple[int, ...]]
 
 
 @always(Subject.NODES)
-def one_primary(shown: Shown) -> bool:
+def one_primary(observations: Observations) -> bool:
     """At most one server acts as primary."""
-    old, new, _ = shown
+    old, new, _ = observations
     return not (old and new)
 
 
 @always(Subject.NODES)
-def latest_write_wins(shown: Shown) -> bool:
+def latest_write_wins(observations: Observations) -> bool:
     """The old primary never overwrites a write of the new one."""
-    *_, written = shown
+    *_, written = observations
     return list(written) == sorted(written)
 
 
 @reachable(Subject.NODES)
-def new_primary_writes(shown: Shown) -> bool:
+def new_primary_writes(observations: Observations) -> bool:
     """The new primary has written."""
-    *_, written = shown
+    *_, written = observations
     return max(written, default=0) > 1
 
 
@@ -135,6 +135,6 @@ def model(
         protocol=protocol,
         properties=(one_primary if primaries else latest_write_wins, new_primary_writes),
         requests=Requests(nodes=(OLD, NEW), commands=("write",)),
-        observe=protocol.shown,
+        observe=protocol.observe,
         skew=skew if leases else None,
     )

@@ -89,7 +89,7 @@ def without(queue: frozenset[Request], node: NodeId) -> frozenset[Request]:
 
 
 @always(Subject.PAIR)
-def mutual_exclusion(one: bool, other: bool) -> bool:  # noqa: FBT001 - what nodes show
+def mutual_exclusion(one: bool, other: bool) -> bool:  # noqa: FBT001 - observations
     """No two processes are in the critical section."""
     return not (one and other)
 

@@ -43,15 +43,15 @@ class Groups(Protocol[State, tuple[int, Message]]):
 
     def request(self, state: State, command: object) -> Step[State] | None:
         assert isinstance(command, int)
-        return self.joined(state, command, RAFT.request(state[command], "write"))
+        return self.lift(state, command, RAFT.request(state[command], "write"))
 
     def receive(
         self, state: State, source: NodeId, message: tuple[int, Message]
     ) -> Step[State] | None:
         group, inner = message
-        return self.joined(state, group, RAFT.receive(state[group], source, inner))
+        return self.lift(state, group, RAFT.receive(state[group], source, inner))
 
-    def joined(self, state: State, group: int, step: Step[Server] | None) -> Step[State] | None:
+    def lift(self, state: State, group: int, step: Step[Server] | None) -> Step[State] | None:
         """Lift a step of one group to a step of the node; the crashed node takes none."""
         if step is None or state[group].id == LOST:
             return None

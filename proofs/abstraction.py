@@ -10,23 +10,23 @@ from paxiom.spec.logic.abstraction import Abstraction
 from paxiom.spec.logic.system import System
 
 
-def abstraction_obligations(system: System, seen: Abstraction) -> Iterator[Obligation]:
+def abstraction_obligations(system: System, abstraction: Abstraction) -> Iterator[Obligation]:
     """Yield the obligations that make ``system`` a refinement of the abstract spec."""
     axioms = named("axiom", system.axioms)
     initial_formulas = dict(zip(system.initial, system.initial_formulas, strict=True))
-    begun = {**axioms, **named("initially", initial_formulas)}
+    initial = {**axioms, **named("initially", initial_formulas)}
     yield Obligation(
-        name=f"initially: {seen.abstract.name} begins",
-        given=tuple(begun.values()),
-        goal=seen.begins(),
-        sources=tuple(begun),
+        name=f"initially: {abstraction.abstract.name} begins",
+        given=tuple(initial.values()),
+        goal=abstraction.initiation(),
+        sources=tuple(initial),
     )
     for action in system.actions.values():
         given = {**axioms, **named("invariant", system.inductive), **guards(action)}
         yield Obligation(
-            name=f"{action.name}: a step of {seen.abstract.name}, or nothing",
+            name=f"{action.name}: a step of {abstraction.abstract.name}, or nothing",
             given=tuple(given.values()),
-            goal=seen.explains(action),
+            goal=abstraction.simulation(action),
             parameters=action.parameters,
             action=action.name,
             sources=tuple(given),

@@ -48,24 +48,24 @@ def audit(
 
     proofs = tuple(in_parallel(with_core, obligations(system), workers))
 
-    def tried(omission: Omission) -> Omission:
+    def reprove(omission: Omission) -> Omission:
         answer = SatResult.UNSAT
         for each, used in proofs:
-            itself = omission.source == f"invariant {each.formula}"
-            if omission.source in used and not itself:
-                found = _without(system, each, omission.source, limits)
-                if found is SatResult.SAT:
-                    return replace(omission, answer=found, breaks=each.name)
-                answer = SatResult.UNKNOWN if found is SatResult.UNKNOWN else answer
+            is_own_goal = omission.source == f"invariant {each.formula}"
+            if omission.source in used and not is_own_goal:
+                result = _check_without(system, each, omission.source, limits)
+                if result is SatResult.SAT:
+                    return replace(omission, answer=result, breaks=each.name)
+                answer = SatResult.UNKNOWN if result is SatResult.UNKNOWN else answer
         return replace(omission, answer=answer)
 
-    yield from in_parallel(tried, _omissions(system), workers)
+    yield from in_parallel(reprove, _omissions(system), workers)
 
 
 def _omissions(system: System) -> Iterator[Omission]:
     for action in system.actions.values():
-        for place, (source, guard) in enumerate(guards(action).items()):
-            name, unneeded = f"{action.name}[{place}]", place in action.unneeded
+        for index, (source, guard) in enumerate(guards(action).items()):
+            name, unneeded = f"{action.name}[{index}]", index in action.unneeded
             yield Omission("guard", name, text(guard), source, unneeded)
     for kind, source_kind, formulas in (
         ("axiom", "axiom", system.axioms),
@@ -76,7 +76,7 @@ def _omissions(system: System) -> Iterator[Omission]:
             yield Omission(kind, name, text(formula), f"{source_kind} {name}")
 
 
-def _without(
+def _check_without(
     system: System, obligation: Obligation, source: str, limits: SolverLimits
 ) -> SatResult:
     """Check whether an obligation has a counterexample without one of its assumptions."""

@@ -21,8 +21,8 @@ from paxiom.proofs.quorum.counting import (
     NamedSet,
     Nodes,
     Statement,
+    format_conjunction,
     names_in,
-    shown,
 )
 from paxiom.proofs.quorum.solving import answer_of, total
 from paxiom.proofs.solving import SatResult, satisfiable
@@ -41,7 +41,7 @@ from paxiom.spec.logic.formulas import (
     conjunction,
     implies,
 )
-from paxiom.spec.logic.rewriting import unbound
+from paxiom.spec.logic.rewriting import free_variables
 from paxiom.spec.logic.structure import Row, Scope
 from paxiom.spec.logic.system import total_order
 
@@ -50,13 +50,13 @@ from paxiom.spec.logic.system import total_order
 
 def order_mismatch(axiom: Formula, scope: Scope) -> str | None:
     """Return why ``axiom`` does not follow from how ``scope`` orders its sorts, or None."""
-    if satisfiable(scope.system, (*_order_facts(scope), ~axiom)).answer is SatResult.UNSAT:
+    if satisfiable(scope.system, (*_order_axioms(scope), ~axiom)).answer is SatResult.UNSAT:
         return None
     return "it does not follow from total orders and their least elements"
 
 
-def _order_facts(scope: Scope) -> Iterator[Formula]:
-    """Yield the facts about orders that do not depend on the size of the scope.
+def _order_axioms(scope: Scope) -> Iterator[Formula]:
+    """Yield the formulas about orders that hold regardless of the size of the scope.
 
     Orders are total. A constant that denotes the first element is the least. If a sort consists of
     tuples in lexicographic order, the projection onto their first component is monotone.
@@ -98,11 +98,11 @@ class _Intersection(NamedTuple):
 
 
 def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | None:
-    """Return why ``axiom``, as ``scope`` interprets it, is no instance of ``theorem``, or None."""
+    """Return why ``axiom``, as ``scope`` interprets it, is not an instance of ``theorem``, or None."""
     claim = _intersection(axiom)
     matches = list(_matches(claim, theorem)) if claim else []
     if not claim or not matches:
-        return f"it does not state the conclusion of {theorem.name!r}, {shown(theorem.goals)}"
+        return f"it does not state the conclusion of {theorem.name!r}, {format_conjunction(theorem.goals)}"
     for goal, sets in matches:
         hypotheses = (*theorem.given, goal.right >= 1)
         if all(
@@ -110,9 +110,7 @@ def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | N
             for key, cases in _configurations(claim, sets, scope).items()
         ):
             return None
-    return (
-        f"the model's quorums do not satisfy {shown(theorem.given)}, as {theorem.name!r} requires"
-    )
+    return f"the model's quorums do not satisfy {format_conjunction(theorem.given)}, as {theorem.name!r} requires"
 
 
 def _intersection(formula: Formula) -> _Intersection | None:
@@ -123,7 +121,7 @@ def _intersection(formula: Formula) -> _Intersection | None:
         if isinstance(formula, ForAll):
             variables, formula = variables + formula.variables, formula.body
         else:
-            premise, formula = premise & formula.one, formula.other
+            premise, formula = premise & formula.left, formula.right
     if not isinstance(formula, Exists) or len(formula.variables) != 1:
         return None
     node, literals = formula.variables[0], _conjuncts(formula.body)
@@ -133,7 +131,7 @@ def _intersection(formula: Formula) -> _Intersection | None:
     )
     if not all(isinstance(each, Holds) and not each.symbol.name.endswith(LE) for each in atoms):
         return None
-    if not all(node in set(unbound(each)) for each in literals):
+    if not all(node in set(free_variables(each)) for each in literals):
         return None
     return _Intersection(variables, premise, node, literals)
 
@@ -147,11 +145,13 @@ def _matches(
 ) -> Iterator[tuple[Comparison, dict[str, Formula]]]:
     """Yield each goal that matches the claim, with the literal that defines each of its sets."""
     positive = [each for each in claim.literals if isinstance(each, Holds)]
-    fixed = [each for each in claim.literals if not unbound(each, (claim.node,))]
+    fixed = [each for each in claim.literals if not free_variables(each, (claim.node,))]
     for goal in theorem.goals:
         match goal.left.terms, goal.left.constant, goal.sign:
             case ((Measure("size", nodes), 1),), 0, "≥" if factors := _factors(nodes):
-                for chosen in product(*(positive if kept else fixed for kept in factors.values())):
+                for chosen in product(
+                    *(positive if is_intersected else fixed for is_intersected in factors.values())
+                ):
                     if len(set(chosen)) == len(claim.literals):
                         pairs = zip(factors, chosen, strict=True)
                         yield goal, {name: each if factors[name] else ~each for name, each in pairs}
@@ -177,19 +177,19 @@ def _configurations(
     claim: _Intersection, sets: Mapping[str, Formula], scope: Scope
 ) -> dict[Row, list[Case]]:
     """Evaluate ``sets`` wherever the premise holds, grouped by the premise-only variables."""
-    outer = set(unbound(claim.premise)) - set(unbound(conjunction(*claim.literals)))
+    outer = set(free_variables(claim.premise)) - set(free_variables(conjunction(*claim.literals)))
     members = {
         name: scope.rows_where((claim.node,), each, claim.variables) for name, each in sets.items()
     }
-    found = defaultdict[Row, list[Case]](list)
+    cases = defaultdict[Row, list[Case]](list)
     for row in sorted(scope.rows_where(claim.variables, claim.premise)(())):
         key = tuple(
             at for variable, at in zip(claim.variables, row, strict=True) if variable in outer
         )
-        found[key].append(
+        cases[key].append(
             {name: frozenset(n for (n,) in of((), *row)) for name, of in members.items()}
         )
-    return found
+    return cases
 
 
 def _satisfied(

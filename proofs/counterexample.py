@@ -1,4 +1,4 @@
-"""Counterexamples to induction: a state, a step from it, and the formula that it violates.
+"""Counterexamples to induction (CTIs): a state, a step from it, and the formula that it violates.
 
 The state satisfies axioms and inductive formulas but need not be reachable. So either the protocol
 is wrong or the inductive formulas are too weak.
@@ -56,22 +56,22 @@ def counterexample(
 ) -> Counterexample | None:
     """Find a smallest counterexample and confirm it by evaluation; None if Z3 finds none."""
     formulas = (*obligation.given, ~obligation.goal)
-    found = smallest(system, formulas, obligation.parameters, limits=limits)
-    if found is None:
+    structure = smallest(system, formulas, obligation.parameters, limits=limits)
+    if structure is None:
         return None
-    scope = scope_of(system, found)
-    state = tuple(found.relations.values())
+    scope = scope_of(system, structure)
+    state = tuple(structure.relations.values())
     for formula in formulas:
-        if not scope.compiled(formula, obligation.parameters)(state, *found.values):
+        if not scope.compiled(formula, obligation.parameters)(state, *structure.values):
             raise AssertionError(
                 f"{obligation.name}: Z3 and the evaluator disagree about {text(formula)}"
             )
-    return Counterexample(scope, state, obligation, found.values)
+    return Counterexample(scope, state, obligation, structure.values)
 
 
-def scope_of(system: System, found: Structure) -> Scope:
+def scope_of(system: System, structure: Structure) -> Scope:
     """Return the structure that Z3 found as a scope of the spec."""
-    return Scope(system, found.sizes, found.rigid, found.functions)
+    return Scope(system, structure.sizes, structure.rigid, structure.functions)
 
 
 # --- as text -----------------------------------------------------------------------------------
@@ -83,55 +83,55 @@ def assignment(variables: Terms, row: Row) -> str:
     return ", ".join(f"{each.name} = {element(type(each), at)}" for each, at in pairs)
 
 
-def facts(name: str, sorts: tuple[type[Sort], ...], rows: Rows) -> Iterator[str]:
+def atoms(name: str, sorts: tuple[type[Sort], ...], rows: Rows) -> Iterator[str]:
     """Yield the tuples of a relation, in order."""
     for row in sorted(rows):
-        listed = ", ".join(map(element, sorts, row))
-        yield f"{name}({listed})" if row else name
+        arguments = ", ".join(map(element, sorts, row))
+        yield f"{name}({arguments})" if row else name
 
 
-def setting(scope: Scope) -> Iterator[tuple[str, str]]:
+def scope_rows(scope: Scope) -> Iterator[tuple[str, str]]:
     """Yield the immutable part of a scope as labelled lines: elements and rigid symbols."""
     for sort, size in scope.sizes.items():
-        between = " < " if issubclass(sort, Ordered) else ", "
-        yield "elements", between.join(element(sort, number) for number in range(size))
+        separator = " < " if issubclass(sort, Ordered) else ", "
+        yield "elements", separator.join(element(sort, number) for number in range(size))
     for name, rows in scope.rigid.items():
-        yield "rigid", ", ".join(facts(name, scope.system.rigid[name].sorts, rows)) or f"no {name}"
+        yield "rigid", ", ".join(atoms(name, scope.system.rigid[name].sorts, rows)) or f"no {name}"
     for name, values in scope.functions.items():
         function = scope.system.functions[name]
         for row, value in sorted(values.items()):
-            (applied,) = facts(name, function.sorts, frozenset([row]))
+            (applied,) = atoms(name, function.sorts, frozenset([row]))
             yield "rigid", f"{applied} = {element(function.result, value)}"
 
 
-def state_facts(scope: Scope, state: State) -> dict[str, list[str]]:
+def state_atoms(scope: Scope, state: State) -> dict[str, list[str]]:
     """Return the tuples of each relation in a state."""
     symbols = scope.system.relations.values()
     return {
-        each.name: list(facts(each.name, each.sorts, rows))
+        each.name: list(atoms(each.name, each.sorts, rows))
         for each, rows in zip(symbols, state, strict=True)
     }
 
 
 def changes(scope: Scope, before: State, after: State) -> Iterator[str]:
     """Yield what a step adds (+) and removes (-)."""
-    were, are = state_facts(scope, before), state_facts(scope, after)
-    for name, own in are.items():
-        yield from (f"- {fact}" for fact in were[name] if fact not in own)
-        yield from (f"+ {fact}" for fact in own if fact not in were[name])
+    old, new = state_atoms(scope, before), state_atoms(scope, after)
+    for name, current in new.items():
+        yield from (f"- {atom}" for atom in old[name] if atom not in current)
+        yield from (f"+ {atom}" for atom in current if atom not in old[name])
 
 
-def rows_of(found: Counterexample) -> Iterator[tuple[str, str]]:
+def rows_of(cti: Counterexample) -> Iterator[tuple[str, str]]:
     """Yield a counterexample as labelled lines: the scope, the step and the violated formula."""
-    scope, action = found.scope, found.obligation.action
-    yield from setting(scope)
-    before = [fact for each in state_facts(scope, found.state).values() for fact in each]
+    scope, action = cti.scope, cti.obligation.action
+    yield from scope_rows(scope)
+    before = [atom for each in state_atoms(scope, cti.state).values() for atom in each]
     yield "state before" if action else "first state", ", ".join(before) or "nothing holds"
     if action:
-        yield "step", f"{action}({assignment(found.obligation.parameters, found.row)})"
-        for change in [*changes(scope, found.state, found.after)] or ["nothing"]:
+        yield "step", f"{action}({assignment(cti.obligation.parameters, cti.row)})"
+        for change in [*changes(scope, cti.state, cti.after)] or ["nothing"]:
             yield "changes", change
-    yield "violates", f"{found.obligation.formula or 'goal'}: {text(found.violated)}"
-    variables, row = found.witness()
+    yield "violates", f"{cti.obligation.formula or 'goal'}: {text(cti.violated)}"
+    variables, row = cti.witness()
     if variables:
         yield "for", assignment(variables, row)

@@ -55,7 +55,7 @@ def unsat_core(
 ) -> list[tuple[str, Formula]] | None:
     """Return the conjuncts that Z3 uses in a proof, with their sources; None without a proof."""
     lowering = Lowering(system)
-    known = lowering.constants(obligation.parameters)
+    constants = lowering.constants(obligation.parameters)
     solver = new_solver(lowering, limits)
     solver.set("unsat_core", True)  # noqa: FBT003 - name and value
     parts = {
@@ -67,8 +67,8 @@ def unsat_core(
         )
     }
     for name, (_, part) in parts.items():
-        solver.assert_and_track(lowering.lower(part, known), name)
-    solver.add(z3.Not(lowering.lower(obligation.goal, known)))
+        solver.assert_and_track(lowering.lower(part, constants), name)
+    solver.add(z3.Not(lowering.lower(obligation.goal, constants)))
     if check_sat(solver).answer is not SatResult.UNSAT:
         return None
     used = set(map(str, solver.unsat_core()))
@@ -78,13 +78,13 @@ def unsat_core(
 def smtlib(system: System, obligation: Obligation, given: Sequence[Formula] | None = None) -> str:
     """Return an obligation in SMT-LIB; the answer ``unsat`` proves it."""
     lowering = Lowering(system)
-    known = lowering.constants(obligation.parameters)
+    constants = lowering.constants(obligation.parameters)
     solver = z3.Solver(ctx=lowering.context)
     for formula in obligation.given if given is None else given:
-        solver.add(lowering.lower(formula, known))
-    solver.add(z3.Not(lowering.lower(obligation.goal, known)))
-    written = solver.to_smt2().splitlines()
-    body = [line for line in written if line and not line.startswith((";", "(set-info"))]
+        solver.add(lowering.lower(formula, constants))
+    solver.add(z3.Not(lowering.lower(obligation.goal, constants)))
+    lines = solver.to_smt2().splitlines()
+    body = [line for line in lines if line and not line.startswith((";", "(set-info"))]
     heading = f"; {system.name}, {obligation.name}: proved by the answer unsat"
     return "\n".join([heading, "(set-logic UF)", *body, ""])
 
@@ -92,13 +92,13 @@ def smtlib(system: System, obligation: Obligation, given: Sequence[Formula] | No
 def by_cvc5(text: str) -> SatResult:
     """Solve SMT-LIB text with cvc5."""
     for strategy, resources in STRATEGIES:
-        answer = _ask_cvc5(text, {strategy: "true", "rlimit": str(resources)})
+        answer = _run_cvc5(text, {strategy: "true", "rlimit": str(resources)})
         if answer is not SatResult.UNKNOWN:
             return answer
     return SatResult.UNKNOWN
 
 
-def _ask_cvc5(text: str, options: dict[str, str]) -> SatResult:
+def _run_cvc5(text: str, options: dict[str, str]) -> SatResult:
     import cvc5  # noqa: PLC0415 - an extra
 
     manager = cvc5.TermManager()

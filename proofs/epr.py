@@ -18,7 +18,7 @@ import networkx as nx
 
 from paxiom.proofs.obligations import Obligation
 from paxiom.spec.logic.formulas import Exists, ForAll, Formula, Iff, Implies, Not, Sort
-from paxiom.spec.logic.rewriting import parts_of, unbound
+from paxiom.spec.logic.rewriting import free_variables, subformulas
 from paxiom.spec.logic.system import System
 
 
@@ -54,55 +54,55 @@ def alternations(system: System, obligation: Obligation) -> "nx.DiGraph[str]":
 def cycle(system: System, obligation: Obligation) -> tuple[Edge, ...]:
     """Return a shortest cycle; an obligation in EPR has none."""
     graph = alternations(system, obligation)
-    found = [
+    cycles = [
         nx.shortest_path(graph, target, source)
         for source, target in graph.edges
         if nx.has_path(graph, target, source)
     ]
-    if not found:
+    if not cycles:
         return ()
-    path = min(found, key=len)
-    around = zip(path, (*path[1:], path[0]), strict=True)
-    return tuple(Edge(a, b, graph.edges[a, b]["because"]) for a, b in around)
+    path = min(cycles, key=len)
+    edges = zip(path, (*path[1:], path[0]), strict=True)
+    return tuple(Edge(a, b, graph.edges[a, b]["because"]) for a, b in edges)
 
 
 def _add(graph: "nx.DiGraph[str]", edge: Edge) -> None:
-    if not graph.has_edge(edge.source, edge.target):  # the first reason will do
+    if not graph.has_edge(edge.source, edge.target):  # keep the first reason
         graph.add_edge(edge.source, edge.target, because=edge.because)
 
 
 def _walk(
     graph: "nx.DiGraph[str]",
     formula: Formula,
-    known: Dependence,
+    dependence: Dependence,
     *,
     positive: bool,
     because: str,
 ) -> None:
     """Add the edges of a formula that occurs with the given polarity."""
 
-    def below(part: Formula, *, same: bool = True, scope: Dependence = known) -> None:
+    def visit(part: Formula, *, same: bool = True, scope: Dependence = dependence) -> None:
         _walk(graph, part, scope, positive=positive is same, because=because)
 
     match formula:
         case Not(body):
-            below(body, same=False)
-        case Implies(one, other):
-            below(one, same=False)
-            below(other)
-        case Iff(one, other):
-            for part in (one, other):
-                below(part)
-                below(part, same=False)
+            visit(body, same=False)
+        case Implies(left, right):
+            visit(left, same=False)
+            visit(right)
+        case Iff(left, right):
+            for part in (left, right):
+                visit(part)
+                visit(part, same=False)
         case ForAll(variables, body) | Exists(variables, body):
             if isinstance(formula, ForAll) is positive:
-                below(body, scope={**known, **{v: frozenset([type(v)]) for v in variables}})
+                visit(body, scope={**dependence, **{v: frozenset([type(v)]) for v in variables}})
                 return
-            needs = frozenset[type[Sort]]().union(*(known[v] for v in unbound(formula)))
-            for one_sort in sorted(needs, key=lambda sort: sort.__name__):
+            needs = frozenset[type[Sort]]().union(*(dependence[v] for v in free_variables(formula)))
+            for universal_sort in sorted(needs, key=lambda sort: sort.__name__):
                 for each in variables:
-                    _add(graph, Edge(one_sort.__name__, type(each).__name__, because))
-            below(body, scope={**known, **dict.fromkeys(variables, needs)})
+                    _add(graph, Edge(universal_sort.__name__, type(each).__name__, because))
+            visit(body, scope={**dependence, **dict.fromkeys(variables, needs)})
         case _:
-            for part in parts_of(formula):
-                below(part)
+            for part in subformulas(formula):
+                visit(part)

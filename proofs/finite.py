@@ -33,7 +33,7 @@ class Structure:
 
     sizes: Mapping[type[Sort], int]
     relations: Mapping[str, Rows]
-    rigid: Mapping[str, Rows]  # but for orders
+    rigid: Mapping[str, Rows]  # except orders
     functions: Mapping[str, Mapping[Row, int]]
     values: Row  # of the parameters
 
@@ -45,11 +45,11 @@ def smallest(
     *,
     limits: SolverLimits = LIMITS,
     elements: int = ELEMENTS,
-    fewest: bool = True,
+    minimize_tuples: bool = True,
 ) -> Structure | None:
     """Find a smallest model with up to ``elements`` per sort; it may be larger if Z3 gives up.
 
-    ``fewest`` also minimises the number of tuples.
+    ``minimize_tuples`` also minimizes the number of tuples.
     """
     search = _ModelFinder(system, formulas, parameters, limits, elements)
     sizes = search.smallest_sizes()
@@ -57,8 +57,10 @@ def smallest(
         return None
     search.pin(sizes)
     atoms = search.atoms(sizes)
-    if fewest:
-        search.thin_out([atom for atoms_of_one in atoms.values() for atom in atoms_of_one.values()])
+    if minimize_tuples:
+        search.minimize_atoms(
+            [atom for relation_atoms in atoms.values() for atom in relation_atoms.values()]
+        )
     return search.structure(sizes, atoms)
 
 
@@ -72,7 +74,7 @@ def possible(
     formulas = tuple(formulas)
     answer = satisfiable(system, formulas, parameters, limits).answer
     if answer is SatResult.UNKNOWN and smallest(
-        system, formulas, parameters, limits=limits, fewest=False
+        system, formulas, parameters, limits=limits, minimize_tuples=False
     ):
         return SatResult.SAT
     return answer
@@ -93,12 +95,12 @@ class _ModelFinder:
     ) -> None:
         self.system = system
         self.lowering = Lowering(system)
-        self.most = elements
+        self.max_size = elements
         self.solver = new_solver(self.lowering, limits)
-        self.known = self.lowering.constants(parameters)
+        self.constants = self.lowering.constants(parameters)
         self.parameters = parameters
         for formula in formulas:
-            self.solver.add(self.lowering.lower(formula, self.known))
+            self.solver.add(self.lowering.lower(formula, self.constants))
         self.elements = {
             sort: [z3.Const(f"{sort.__name__}!!{number}", in_z3) for number in range(elements)]
             for sort, in_z3 in self.lowering.sorts.items()
@@ -108,20 +110,20 @@ class _ModelFinder:
 
     def smallest_sizes(self) -> Sizes | None:
         """Grow all sorts together until there is a model, then shrink each in turn."""
-        for size in range(1, self.most + 1):
+        for size in range(1, self.max_size + 1):
             sizes: Sizes = dict.fromkeys(self.system.sorts, size)
-            if self.fits(sizes):
+            if self.has_model(sizes):
                 break
         else:
             return None
         for sort in self.system.sorts:
-            for fewer in range(1, sizes[sort]):
-                if self.fits({**sizes, sort: fewer}):
-                    sizes[sort] = fewer
+            for smaller in range(1, sizes[sort]):
+                if self.has_model({**sizes, sort: smaller}):
+                    sizes[sort] = smaller
                     break
         return sizes
 
-    def fits(self, sizes: Sizes) -> bool:
+    def has_model(self, sizes: Sizes) -> bool:
         self.solver.push()
         self.at_most(sizes)
         answer = check_sat(self.solver).answer
@@ -130,21 +132,21 @@ class _ModelFinder:
 
     def at_most(self, sizes: Sizes) -> None:
         for sort, size in sizes.items():
-            any_one = z3.Const("any!", self.lowering.sorts[sort])
-            among = z3.Or([any_one == each for each in self.elements[sort][:size]])
-            self.solver.add(z3.ForAll([any_one], among))
+            variable = z3.Const("any!", self.lowering.sorts[sort])
+            is_element = z3.Or([variable == each for each in self.elements[sort][:size]])
+            self.solver.add(z3.ForAll([variable], is_element))
 
     def pin(self, sizes: Sizes) -> None:
         """Make the elements distinct, and put those of an ordered sort in order."""
         self.at_most(sizes)
         for sort, size in sizes.items():
-            own = self.elements[sort][:size]
+            elements = self.elements[sort][:size]
             if size > 1:
-                self.solver.add(z3.Distinct(own))
+                self.solver.add(z3.Distinct(elements))
             if issubclass(sort, Ordered):
                 at_most = self.lowering.symbols[sort.__name__ + LE]
-                for place, each in enumerate(own):
-                    self.solver.add([at_most(each, later) for later in own[place:]])
+                for index, each in enumerate(elements):
+                    self.solver.add([at_most(each, later) for later in elements[index:]])
 
     # --- tuples --------------------------------------------------------------------------------
 
@@ -167,7 +169,7 @@ class _ModelFinder:
             if not each.name.endswith(LE)
         }
 
-    def thin_out(self, atoms: list[Any]) -> None:
+    def minimize_atoms(self, atoms: list[Any]) -> None:
         """Reduce the number of true atoms as long as Z3 finds a model."""
         while atoms and check_sat(self.solver).answer is SatResult.SAT:
             model = self.solver.model()
@@ -192,7 +194,7 @@ class _ModelFinder:
             sort: {str(value(self.elements[sort][at])): at for at in range(size)}
             for sort, size in sizes.items()
         }
-        holding = {
+        true_rows = {
             name: frozenset(row for row, atom in each.items() if z3.is_true(value(atom)))
             for name, each in atoms.items()
         }
@@ -205,8 +207,10 @@ class _ModelFinder:
         }
         return Structure(
             sizes=sizes,
-            relations={name: holding[name] for name in self.system.relations},
-            rigid={name: holding[name] for name in holding if name in self.system.rigid},
+            relations={name: true_rows[name] for name in self.system.relations},
+            rigid={name: true_rows[name] for name in true_rows if name in self.system.rigid},
             functions=functions,
-            values=tuple(numbers[type(v)][str(value(self.known[id(v)]))] for v in self.parameters),
+            values=tuple(
+                numbers[type(v)][str(value(self.constants[id(v)]))] for v in self.parameters
+            ),
         )

@@ -31,7 +31,7 @@ class Lowering:
 
     def __init__(self, system: System, context: z3.Context | None = None) -> None:
         self.context = context or z3.Context()
-        self.sorts = {s: z3.DeclareSort(_own(s.__name__), self.context) for s in system.sorts}
+        self.sorts = {s: z3.DeclareSort(_escaped(s.__name__), self.context) for s in system.sorts}
         self.symbols: dict[str, Any] = {}
         for symbol in (*system.relations.values(), *system.rigid.values()):
             self._declare(symbol.name, symbol.sorts, z3.BoolSort(self.context))
@@ -39,52 +39,54 @@ class Lowering:
             self._declare(function.name, function.sorts, self.sorts[function.result])
 
     def _declare(self, name: str, sorts: tuple[type[Sort], ...], result: z3.SortRef) -> None:
-        self.symbols[name] = z3.Function(_own(name), *(self.sorts[sort] for sort in sorts), result)
+        self.symbols[name] = z3.Function(
+            _escaped(name), *(self.sorts[sort] for sort in sorts), result
+        )
 
     def constants(self, variables: Terms) -> dict[int, Any]:
         """Return a constant for each parameter of an action, for use with ``lower``."""
         return {id(v): z3.Const(f"{v.name}!", self.sorts[type(v)]) for v in variables}
 
-    def lower(self, formula: Formula, known: dict[int, Any] | None = None) -> z3.BoolRef:
+    def lower(self, formula: Formula, bindings: dict[int, Any] | None = None) -> z3.BoolRef:
         """Translate ``formula``, with constants for its free variables."""
-        return self._formula(formula, known or {}, 0)
+        return self._formula(formula, bindings or {}, 0)
 
-    def _term(self, term: Sort, known: dict[int, Any]) -> Any:
+    def _term(self, term: Sort, bindings: dict[int, Any]) -> Any:
         if term.arguments is None:
-            return known[id(term)]
-        return self.symbols[term.name](*(self._term(each, known) for each in term.arguments))
+            return bindings[id(term)]
+        return self.symbols[term.name](*(self._term(each, bindings) for each in term.arguments))
 
-    def _formula(self, formula: Formula, known: dict[int, Any], depth: int) -> Any:
-        def below(part: Formula) -> Any:
-            return self._formula(part, known, depth)
+    def _formula(self, formula: Formula, bindings: dict[int, Any], depth: int) -> Any:
+        def lower_part(part: Formula) -> Any:
+            return self._formula(part, bindings, depth)
 
         match formula:
             case Holds(symbol, terms):
-                return self.symbols[symbol.name](*(self._term(each, known) for each in terms))
-            case Equal(one, other):
-                return self._term(one, known) == self._term(other, known)
+                return self.symbols[symbol.name](*(self._term(each, bindings) for each in terms))
+            case Equal(left, right):
+                return self._term(left, bindings) == self._term(right, bindings)
             case Not(body):
-                return z3.Not(below(body))
+                return z3.Not(lower_part(body))
             case And(parts):
-                return z3.And([z3.BoolVal(val=True, ctx=self.context), *map(below, parts)])
+                return z3.And([z3.BoolVal(val=True, ctx=self.context), *map(lower_part, parts)])
             case Or(parts):
-                return z3.Or([z3.BoolVal(val=False, ctx=self.context), *map(below, parts)])
-            case Implies(one, other):
-                return z3.Implies(below(one), below(other))
-            case Iff(one, other):
-                return below(one) == below(other)
+                return z3.Or([z3.BoolVal(val=False, ctx=self.context), *map(lower_part, parts)])
+            case Implies(left, right):
+                return z3.Implies(lower_part(left), lower_part(right))
+            case Iff(left, right):
+                return lower_part(left) == lower_part(right)
             case ForAll(variables, body) | Exists(variables, body):
                 bound = [
-                    z3.Const(f"{each.name}!{depth + place}", self.sorts[type(each)])
-                    for place, each in enumerate(variables)
+                    z3.Const(f"{each.name}!{depth + index}", self.sorts[type(each)])
+                    for index, each in enumerate(variables)
                 ]
-                inner = {**known, **{id(v): c for v, c in zip(variables, bound, strict=True)}}
+                inner = {**bindings, **{id(v): c for v, c in zip(variables, bound, strict=True)}}
                 quantify = z3.ForAll if isinstance(formula, ForAll) else z3.Exists
                 return quantify(bound, self._formula(body, inner, depth + len(variables)))
             case _:
                 raise LogicError(f"unknown kind of formula: {formula!r}")
 
 
-def _own(name: str) -> str:
+def _escaped(name: str) -> str:
     """Avoid the keywords of SMT-LIB, such as ``match`` and ``exists``."""
     return f"{name}_"

@@ -46,10 +46,10 @@ def obligations(system: System) -> Iterator[Obligation]:
         f"initially {name}": formula
         for name, formula in zip(system.initial, system.initial_formulas, strict=True)
     }
-    begun = {**axioms, **initial_formulas}
+    initial = {**axioms, **initial_formulas}
     for name, formula in system.inductive.items():
         title = f"initially: {name}"
-        yield Obligation(title, (*begun.values(),), formula, (), name, "", (*begun,))
+        yield Obligation(title, (*initial.values(),), formula, (), name, "", (*initial,))
     for action in system.actions.values():
         given = {**axioms, **named("invariant", system.inductive), **guards(action)}
         for name, formula in system.inductive.items():
@@ -71,4 +71,4 @@ def named(kind: str, formulas: Mapping[str, Formula]) -> dict[str, Formula]:
 
 def guards(action: Action) -> dict[str, Formula]:
     """Return the guards of an action, named by position."""
-    return {f"guard {place} of {action.name}": each for place, each in enumerate(action.guards)}
+    return {f"guard {index} of {action.name}": each for index, each in enumerate(action.guards)}

@@ -59,9 +59,9 @@ class Options:
 
 def prove_all(system: System, options: Options | None = None) -> Iterator[Proof]:
     """Prove all obligations, in the order of the spec."""
-    how = options or Options()
+    options = options or Options()
     yield from in_parallel(
-        lambda each: prove(system, each, how), tuple(obligations(system)), how.workers
+        lambda each: prove(system, each, options), tuple(obligations(system)), options.workers
     )
 
 
@@ -85,35 +85,35 @@ def prove(system: System, obligation: Obligation, options: Options | None = None
         >>> all(prove(system, each) for each in obligations(system))
         True
     """
-    how = options or Options()
-    made = _by_z3(system, obligation, how.limits)
-    made = replace(made, cycle=cycle(system, obligation))
-    for seed in range(how.limits.seed + 1, how.limits.seed + how.seeds + 1):
-        if made.outcome is not ProofOutcome.PROVED:
-            return made
-        again = _by_z3(system, obligation, replace(how.limits, seed=seed))
-        if again.outcome is ProofOutcome.PROVED:
-            made = replace(made, seeds=made.seeds + 1)
+    options = options or Options()
+    proof = _by_z3(system, obligation, options.limits)
+    proof = replace(proof, cycle=cycle(system, obligation))
+    for seed in range(options.limits.seed + 1, options.limits.seed + options.seeds + 1):
+        if proof.outcome is not ProofOutcome.PROVED:
+            return proof
+        retry = _by_z3(system, obligation, replace(options.limits, seed=seed))
+        if retry.outcome is ProofOutcome.PROVED:
+            proof = replace(proof, seeds=proof.seeds + 1)
         else:
-            reason = f"with seed {seed}: {again.reason or again.outcome}"
-            return replace(made, outcome=again.outcome, reason=reason)
-    if how.cross_check and made.outcome is ProofOutcome.PROVED:
-        return replace(made, cross_check=prove_with_cvc5(system, obligation, how.limits))
-    return made
+            reason = f"with seed {seed}: {retry.reason or retry.outcome}"
+            return replace(proof, outcome=retry.outcome, reason=reason)
+    if options.cross_check and proof.outcome is ProofOutcome.PROVED:
+        return replace(proof, cross_check=prove_with_cvc5(system, obligation, options.limits))
+    return proof
 
 
 def _by_z3(system: System, obligation: Obligation, limits: SolverLimits) -> Proof:
     formulas = (*obligation.given, ~obligation.goal)
-    checked = satisfiable(system, formulas, obligation.parameters, limits)
+    result = satisfiable(system, formulas, obligation.parameters, limits)
     outcome = {
         SatResult.UNSAT: ProofOutcome.PROVED,
         SatResult.SAT: ProofOutcome.REFUTED,
         SatResult.UNKNOWN: ProofOutcome.UNKNOWN,
-    }[checked.answer]
-    made = Proof(obligation, outcome, checked.seconds, checked.resources, checked.reason)
+    }[result.answer]
+    proof = Proof(obligation, outcome, result.seconds, result.resources, result.reason)
     if outcome is ProofOutcome.PROVED:
-        return made
-    found = counterexample(system, obligation, limits)
-    if found is None:
-        return made
-    return replace(made, outcome=ProofOutcome.REFUTED, reason="", counterexample=found)
+        return proof
+    cti = counterexample(system, obligation, limits)
+    if cti is None:
+        return proof
+    return replace(proof, outcome=ProofOutcome.REFUTED, reason="", counterexample=cti)

@@ -19,7 +19,7 @@ from paxiom.spec.logic.formulas import Formula, Terms
 from paxiom.spec.logic.system import System
 
 Task = TypeVar("Task")
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
 class SatResult(StrEnum):
@@ -66,7 +66,7 @@ def new_solver(lowering: Lowering, limits: SolverLimits) -> Any:
 
 def check_sat(solver: Any, *assumptions: Any) -> SolverResult:
     """Check whether the assertions of the solver are satisfiable."""
-    began, context = time.perf_counter(), solver.ctx
+    start, context = time.perf_counter(), solver.ctx
     _active.add(context)
     try:
         answer = SatResult(str(solver.check(*assumptions)))
@@ -74,7 +74,7 @@ def check_sat(solver: Any, *assumptions: Any) -> SolverResult:
         _active.discard(context)
     counts = {key: value for key, value in solver.statistics() if key == "rlimit count"}
     reason = solver.reason_unknown() if answer is SatResult.UNKNOWN else ""
-    seconds = time.perf_counter() - began
+    seconds = time.perf_counter() - start
     return SolverResult(answer, seconds, int(counts.get("rlimit count", 0)), reason)
 
 
@@ -86,10 +86,10 @@ def satisfiable(
 ) -> SolverResult:
     """Check whether formulas are satisfiable, for any number of elements."""
     lowering = Lowering(system)
-    known = lowering.constants(parameters)
+    constants = lowering.constants(parameters)
     solver = new_solver(lowering, limits)
     for formula in formulas:
-        solver.add(lowering.lower(formula, known))
+        solver.add(lowering.lower(formula, constants))
     return check_sat(solver)
 
 
@@ -99,8 +99,8 @@ def cores() -> int:
 
 
 def in_parallel(
-    work: Callable[[Task], Found], tasks: Iterable[Task], workers: int | None = None
-) -> Iterator[Found]:
+    work: Callable[[Task], Result], tasks: Iterable[Task], workers: int | None = None
+) -> Iterator[Result]:
     """Yield the result of ``work`` for each task, in order."""
     with ThreadPoolExecutor(workers or cores()) as pool:
         futures = [pool.submit(work, task) for task in tasks]

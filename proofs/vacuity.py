@@ -1,17 +1,18 @@
 """Checks that the proofs are not vacuous: inconsistent assumptions imply everything.
 
-The axioms must be satisfiable: in the initial state, with the inductive formulas, and where each
-action changes something. Each safety property must be falsifiable. An action that is enabled
-somewhere need not be reachable, so a spec also has scenarios: sequences of actions for which
-parameters are searched that lead from an initial state to a goal. Each such trace is confirmed by
-executing it.
+The axioms must be consistent with the initial state and with the inductive formulas. Each action
+must be able to change the state, and each safety property must be falsifiable.
+
+An action may be enabled only in unreachable states, so a spec also has scenarios. A scenario is a
+sequence of actions and a goal; the solver finds parameters with which the actions lead from an
+initial state to the goal, and the resulting trace is confirmed by executing it.
 """
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from paxiom.proofs.counterexample import assignment, changes, scope_of, setting
+from paxiom.proofs.counterexample import assignment, changes, scope_of, scope_rows
 from paxiom.proofs.finite import possible, smallest
 from paxiom.proofs.obligations import guards
 from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, in_parallel, satisfiable
@@ -30,14 +31,14 @@ class ScenarioTrace:
 
     def lines(self) -> Iterator[str]:
         """Describe the scope and each step."""
-        for _, line in setting(self.scope):
+        for _, line in scope_rows(self.scope):
             yield line
         state = self.scope.initial
         for name, row in self.steps:
             action = self.scope.actions[name]
             after = action.apply(state, row)
-            done = "; ".join(changes(self.scope, state, after)) or "no change"
-            yield f"{name}({assignment(action.action.parameters, row)}): {done}"
+            effects = "; ".join(changes(self.scope, state, after)) or "no change"
+            yield f"{name}({assignment(action.action.parameters, row)}): {effects}"
             state = after
 
 
@@ -66,24 +67,24 @@ def checks(
         given = (*inductive, *guards(action).values(), _changes(system, action))
         queries.append((f"{action.name} changes something", given, action.parameters))
 
-    def tried(each: tuple[str, tuple[Formula, ...], Terms]) -> Check:
+    def check_query(each: tuple[str, tuple[Formula, ...], Terms]) -> Check:
         name, formulas, parameters = each
         return Check(name, possible(system, formulas, parameters, limits))
 
-    def reached(each: tuple[str, Scenario]) -> Check:
+    def check_scenario(each: tuple[str, Scenario]) -> Check:
         return reach(system, *each, limits)
 
-    yield from in_parallel(tried, queries, workers)
-    yield from in_parallel(reached, system.scenarios.items(), workers)
+    yield from in_parallel(check_query, queries, workers)
+    yield from in_parallel(check_scenario, system.scenarios.items(), workers)
 
 
 def _changes(system: System, action: Action) -> Formula:
     """Return the formula "``action`` changes some relation"."""
-    same = (
+    unchanged = (
         closed(each.variables, iff(each.body, Holds(system.relations[name], each.variables)))
         for name, each in action.updates.items()
     )
-    return ~conjunction(*same)
+    return ~conjunction(*unchanged)
 
 
 # --- scenarios ---------------------------------------------------------------------------------
@@ -94,18 +95,20 @@ def reach(system: System, name: str, scenario: Scenario, limits: SolverLimits = 
     unrolled = _Unrolled(system)
     for step in scenario.steps:
         unrolled.take(system.actions[step])
-    formulas = (*unrolled.formulas, unrolled.now(scenario.goal))
-    wide = replace(system, relations=unrolled.relations)
-    parameters = tuple(each for own in unrolled.parameters for each in own)
-    found = smallest(wide, formulas, parameters, limits=limits, fewest=False)
+    formulas = (*unrolled.formulas, unrolled.current(scenario.goal))
+    unrolled_system = replace(system, relations=unrolled.relations)
+    parameters = tuple(each for step_parameters in unrolled.parameters for each in step_parameters)
+    structure = smallest(
+        unrolled_system, formulas, parameters, limits=limits, minimize_tuples=False
+    )
     title = f"reachable: {name}"
-    if found is None:
-        answer = satisfiable(wide, formulas, parameters, limits).answer
+    if structure is None:
+        answer = satisfiable(unrolled_system, formulas, parameters, limits).answer
         return Check(title, answer)
-    values, rows = iter(found.values), []
-    for step, own in zip(scenario.steps, unrolled.parameters, strict=True):
-        rows.append((step, tuple(next(values) for _ in own)))
-    trace = ScenarioTrace(scope_of(system, found), tuple(rows))
+    values, rows = iter(structure.values), []
+    for step, step_parameters in zip(scenario.steps, unrolled.parameters, strict=True):
+        rows.append((step, tuple(next(values) for _ in step_parameters)))
+    trace = ScenarioTrace(scope_of(system, structure), tuple(rows))
     _confirm(trace, scenario)
     return Check(title, SatResult.SAT, trace)
 
@@ -132,28 +135,28 @@ class _Unrolled:
             self.names[name]: Relation(self.names[name], symbol.sorts)
             for name, symbol in system.relations.items()
         }
-        self.formulas = [*system.axioms.values(), *map(self.now, system.initial_formulas)]
+        self.formulas = [*system.axioms.values(), *map(self.current, system.initial_formulas)]
         self.parameters: list[Terms] = []
 
-    def now(self, formula: Formula) -> Formula:
+    def current(self, formula: Formula) -> Formula:
         """Translate a formula to the state after the steps so far."""
         return rewritten(formula, names=self.names)
 
     def take(self, action: Action) -> None:
         """Add a step."""
         count = len(self.parameters) + 1
-        own = tuple(type(each)(f"{each.name}@{count}") for each in action.parameters)
-        meant: dict[Sort, Sort] = dict(zip(action.parameters, own, strict=True))
-        self.parameters.append(own)
+        step_parameters = tuple(type(each)(f"{each.name}@{count}") for each in action.parameters)
+        substitution: dict[Sort, Sort] = dict(zip(action.parameters, step_parameters, strict=True))
+        self.parameters.append(step_parameters)
         for guard in action.guards:
-            self.formulas.append(rewritten(guard, terms=meant, names=self.names))
+            self.formulas.append(rewritten(guard, terms=substitution, names=self.names))
         after = dict(self.names)
         for name, update in action.updates.items():
             after[name] = f"{name}@{count}"
             symbol: Relation[Any] = Relation(after[name], self.symbols[name].sorts)
             self.relations[symbol.name] = symbol
             fresh = tuple(type(each)(each.name) for each in update.variables)
-            terms = {**meant, **dict(zip(update.variables, fresh, strict=True))}
+            terms = {**substitution, **dict(zip(update.variables, fresh, strict=True))}
             body = rewritten(update.body, terms=terms, names=self.names)
             self.formulas.append(closed(fresh, iff(Holds(symbol, fresh), body)))
         self.names = after

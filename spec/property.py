@@ -101,30 +101,30 @@ class Subject(Enum):
                 return [tuple(range(count))]
 
     def arguments(
-        self, seen: tuple[Hashable, ...], history: Hashable
+        self, observations: tuple[Hashable, ...], history: Hashable
     ) -> Iterator[tuple[Hashable, ...]]:
-        """Yield the arguments of a predicate for one group with the observations ``seen``."""
+        """Yield the arguments of a predicate for one group with the observations ``observations``."""
         match self:
             case Subject.HISTORY:
                 yield (history,)
             case Subject.NODES:
-                yield (tuple(map(visible, seen)),)
+                yield (tuple(map(visible, observations)),)
             case Subject.ALL:
-                yield (tuple(map(visible, seen)), history)
-            case _ if DOWN in seen:
+                yield (tuple(map(visible, observations)), history)
+            case _ if DOWN in observations:
                 return
             case Subject.NODE:
-                yield seen
+                yield observations
             case Subject.NODE_AND_HISTORY:
-                yield (*seen, history)
+                yield (*observations, history)
             case Subject.PAIR:
-                yield seen
-                yield seen[::-1]
+                yield observations
+                yield observations[::-1]
 
 
-def visible(seen: Hashable) -> Hashable:
+def visible(observation: Hashable) -> Hashable:
     """Replace ``DOWN`` by None, as predicates on all nodes and action properties expect."""
-    return None if seen is DOWN else seen
+    return None if observation is DOWN else observation
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,11 +186,13 @@ class Property:
 
     def __post_init__(self) -> None:
         """Validate the kind and the subject."""
-        for given, wanted in ((self.kind, Kind), (self.subject, Subject)):
-            if not isinstance(given, wanted):
-                raise TypeError(f"property {self.name!r} takes a {wanted.__name__}, not {given!r}")
-        of_steps = Subject.NODE, Subject.NODES, Subject.HISTORY
-        if self.kind is Kind.STEP and self.subject not in of_steps:
+        for given, expected in ((self.kind, Kind), (self.subject, Subject)):
+            if not isinstance(given, expected):
+                raise TypeError(
+                    f"property {self.name!r} takes a {expected.__name__}, not {given!r}"
+                )
+        step_subjects = Subject.NODE, Subject.NODES, Subject.HISTORY
+        if self.kind is Kind.STEP and self.subject not in step_subjects:
             raise ValueError(
                 "the subject of a step is Subject.NODE (the node that moved), Subject.NODES or "
                 "Subject.HISTORY"
@@ -221,7 +223,7 @@ def _decorator(
     kind: Kind, subject: Subject, explain: Explain = None, after: Premise = None
 ) -> Callable[[Callable[..., bool]], Property]:
     if not isinstance(subject, Subject):
-        raise TypeError(f"name the subject, for example @{kind.name.lower()}(Subject.NODES)")
+        raise TypeError(f"specify the subject, for example @{kind.name.lower()}(Subject.NODES)")
 
     def decorate(predicate: Callable[..., bool]) -> Property:
         description = (predicate.__doc__ or "").strip().split("\n\n")[0]

@@ -76,18 +76,18 @@ class Combined(Nodes):
 
 
 def members(
-    nodes: Nodes, sets: Mapping[str, frozenset[Element]], everybody: frozenset[Element]
+    nodes: Nodes, sets: Mapping[str, frozenset[Element]], all_nodes: frozenset[Element]
 ) -> frozenset[Element]:
     """Evaluate a set, given the named sets."""
     match nodes:
         case NamedSet(name):
             return sets[name]
         case Combined(operation, one, other):
-            left, right = (members(each, sets, everybody) for each in (one, other))
-            found: frozenset[Element] = OPERATIONS[operation](left, right)
-            return found
+            left, right = (members(each, sets, all_nodes) for each in (one, other))
+            result: frozenset[Element] = OPERATIONS[operation](left, right)
+            return result
         case _:
-            return everybody
+            return all_nodes
 
 
 def names_in(nodes: Nodes) -> Iterator[str]:
@@ -98,7 +98,7 @@ def names_in(nodes: Nodes) -> Iterator[str]:
         case Combined(_, one, other):
             yield from names_in(one)
             yield from names_in(other)
-        case _:  # everybody
+        case _:  # all nodes
             return
 
 
@@ -126,8 +126,8 @@ class Amount:
     constant: int = 0
 
     def __add__(self, other: "Amount | int") -> "Amount":
-        more = other if isinstance(other, Amount) else Amount((), other)
-        return Amount(self.terms + more.terms, self.constant + more.constant)
+        addend = other if isinstance(other, Amount) else Amount((), other)
+        return Amount(self.terms + addend.terms, self.constant + addend.constant)
 
     def __sub__(self, other: "Amount | int") -> "Amount":
         return self + other * -1
@@ -151,15 +151,15 @@ class Amount:
         return reduce(lambda sum_, term: sum_ + term[1] * of(term[0]), self.terms, self.constant)
 
     def __str__(self) -> str:
-        shown = ""
+        text = ""
         for atom, times in self.terms:
-            sign = ("-" if not shown else " - ") if times < 0 else (" + " if shown else "")
-            shown += f"{sign}{abs(times) if abs(times) != 1 else ''}{atom}"
-        if not shown:
+            sign = ("-" if not text else " - ") if times < 0 else (" + " if text else "")
+            text += f"{sign}{abs(times) if abs(times) != 1 else ''}{atom}"
+        if not text:
             return str(self.constant)
         if self.constant:
-            shown += f" {'-' if self.constant < 0 else '+'} {abs(self.constant)}"
-        return shown
+            text += f" {'-' if self.constant < 0 else '+'} {abs(self.constant)}"
+        return text
 
 
 N: Final = AllNodes().size
@@ -207,9 +207,7 @@ class Statement:
     hypotheses: tuple[Hypothesis, ...]
     goals: tuple[Comparison, ...]
     source: str
-    nontrivial: tuple[
-        Comparison, ...
-    ] = ()  # extra conditions that rule out degenerate counterexamples
+    nontrivial: tuple[Comparison, ...] = ()  # rules out degenerate counterexamples
 
     @property
     def given(self) -> tuple[Comparison, ...]:
@@ -239,18 +237,18 @@ class Statement:
         """Whether the statement is about weights."""
         return any(isinstance(each, Measure) and each.kind == "weight" for each in self.atoms)
 
-    def loosened(self, place: int) -> "Statement":
-        """Return the statement with the hypothesis at ``place`` weakened by one."""
+    def loosened(self, index: int) -> "Statement":
+        """Return the statement with the hypothesis at ``index`` weakened by one."""
         rules = list(self.hypotheses)
-        rules[place] = tuple(each.loosened() for each in rules[place])
-        name = f"{self.name}, with {shown(rules[place])} instead of {shown(self.hypotheses[place])}"
+        rules[index] = tuple(each.loosened() for each in rules[index])
+        name = f"{self.name}, with {format_conjunction(rules[index])} instead of {format_conjunction(self.hypotheses[index])}"
         return replace(self, name=name, hypotheses=tuple(rules))
 
     def __str__(self) -> str:
-        return f"{shown(self.given)} → {shown(self.goals)}"
+        return f"{format_conjunction(self.given)} → {format_conjunction(self.goals)}"
 
 
-def shown(comparisons: tuple[Comparison, ...]) -> str:
+def format_conjunction(comparisons: tuple[Comparison, ...]) -> str:
     """Format a conjunction."""
     return " ∧ ".join(map(str, comparisons)) or "true"
 
@@ -268,8 +266,8 @@ class Instance:
         """Evaluate a number, a size or a weight."""
         if isinstance(atom, str):
             return self.numbers[atom]
-        found = members(atom.nodes, self.sets, frozenset(range(1, self.n + 1)))
-        return len(found) if atom.kind == "size" else sum(self.weights[each] for each in found)
+        nodes = members(atom.nodes, self.sets, frozenset(range(1, self.n + 1)))
+        return len(nodes) if atom.kind == "size" else sum(self.weights[each] for each in nodes)
 
     def satisfies(self, comparisons: tuple[Comparison, ...]) -> bool:
         """Whether all comparisons hold."""

@@ -57,11 +57,11 @@ class Regions:
     def within(self, atom: Measure) -> Sequence[Region]:
         """Return the regions that make up a set."""
         sets = {
-            name: frozenset(each for each in self.all if each[place])
-            for place, name in enumerate(self.statement.sets)
+            name: frozenset(each for each in self.all if each[index])
+            for index, name in enumerate(self.statement.sets)
         }
-        found = members(atom.nodes, sets, frozenset(self.all))
-        return [each for each in self.all if each in found]
+        regions = members(atom.nodes, sets, frozenset(self.all))
+        return [each for each in self.all if each in regions]
 
     def measure(self, atom: Atom) -> Any:
         """Return a number, a size or a weight as a term."""
@@ -76,13 +76,13 @@ class Regions:
         weightless = [
             z3.Implies(self.sizes[each] == 0, weight == 0) for each, weight in self.weights.items()
         ]
-        least = self.measure(Measure("size", AllNodes())) >= 1
-        return [least, *(each >= 0 for each in numbers), *weightless]
+        nonempty = self.measure(Measure("size", AllNodes())) >= 1
+        return [nonempty, *(each >= 0 for each in numbers), *weightless]
 
     def counterexample(self) -> list[Any]:
         """Return the constraints on a counterexample."""
-        missed = [z3.Not(self.holds(each)) for each in self.statement.goals]
-        return [*self.natural(), *map(self.holds, self.statement.given), z3.Or(missed)]
+        negated_goals = [z3.Not(self.holds(each)) for each in self.statement.goals]
+        return [*self.natural(), *map(self.holds, self.statement.given), z3.Or(negated_goals)]
 
     def holds(self, comparison: Comparison) -> Any:
         """Return a comparison as a formula."""
@@ -134,16 +134,16 @@ class Attempt:
 
 def prove(statement: Statement, *, cross_check: bool = False) -> Attempt:
     """Search for a counterexample, and verify the one found on its finite sets."""
-    began = time.perf_counter()
+    start = time.perf_counter()
     regions = Regions(statement, z3.Context())
     formulas = regions.counterexample()
     answer = answer_of(formulas, regions.context)
     instance = smallest(regions) if answer is SatResult.SAT else None
     if instance and not instance.refutes(statement):
         raise AssertionError(f"Z3 and finite sets disagree on {instance}: {statement}")
-    by_both = cross_check and answer is SatResult.UNSAT
-    other = by_cvc5(smt_lib(formulas, regions.context)) if by_both else None
-    return Attempt(statement, OUTCOMES[answer], time.perf_counter() - began, instance, other)
+    needs_cvc5 = cross_check and answer is SatResult.UNSAT
+    cvc5_result = by_cvc5(smt_lib(formulas, regions.context)) if needs_cvc5 else None
+    return Attempt(statement, OUTCOMES[answer], time.perf_counter() - start, instance, cvc5_result)
 
 
 OUTCOMES: Final = {

@@ -14,7 +14,7 @@ from paxiom.spec.abstract.paxos import FlexiblePaxos, Round
 from paxiom.spec.abstract.pbft import Node, Pbft, Slot, View
 from paxiom.spec.abstract.pbft import Value as Request
 from paxiom.spec.abstract.raft import Raft
-from paxiom.spec.abstract.view_change import Index as Place
+from paxiom.spec.abstract.view_change import Index as ViewIndex
 from paxiom.spec.abstract.view_change import Value as Entry
 from paxiom.spec.abstract.view_change import ViewChange
 from paxiom.spec.logic.abstraction import Abstraction
@@ -23,12 +23,12 @@ from paxiom.spec.logic.formulas import Formula, Relation, exists
 
 def consensus(paxos: FlexiblePaxos) -> Abstraction:
     """A value is proposed or chosen if it is proposed or decided in some round."""
-    one = Consensus()
+    abstract = Consensus()
     return Abstraction(
-        one.system,
+        abstract.system,
         (
-            one.proposed.becomes(lambda v: exists(Round, lambda r: paxos.proposal(r, v))),
-            one.chosen.becomes(lambda v: exists(Round, lambda r: paxos.decision(r, v))),
+            abstract.proposed.becomes(lambda v: exists(Round, lambda r: paxos.proposal(r, v))),
+            abstract.chosen.becomes(lambda v: exists(Round, lambda r: paxos.decision(r, v))),
         ),
         {
             "propose": lambda _r, _q, _highest, v: ("propose", (v,)),
@@ -42,13 +42,13 @@ def consensus_of_votes(paxos: LamportPaxos) -> Abstraction:
 
     In Lamport's TLA+ specifications, this is how Voting implements Consensus.
     """
-    one = Consensus()
-    chosen = one.chosen.becomes(
+    abstract = Consensus()
+    chosen = abstract.chosen.becomes(
         lambda v: exists(Quorum, Round, lambda q, r: paxos.is_chosen(q, r, v))
     )
-    proposed = one.proposed.becomes(lambda v: exists(Round, lambda r: paxos.proposal(r, v)))
+    proposed = abstract.proposed.becomes(lambda v: exists(Round, lambda r: paxos.proposal(r, v)))
     return Abstraction(
-        one.system,
+        abstract.system,
         (proposed, chosen),
         {
             "propose": lambda _r, v, _q, _highest: ("propose", (v,)),
@@ -60,10 +60,10 @@ def consensus_of_votes(paxos: LamportPaxos) -> Abstraction:
 
 def log(paxos: FlexibleMultiPaxos) -> Abstraction:
     """A value is chosen at an index if it is decided there in some round."""
-    one = ReplicatedLog()
+    abstract = ReplicatedLog()
     return Abstraction(
-        one.system,
-        (one.chosen.becomes(lambda i, v: exists(Round, lambda r: paxos.decision(i, r, v))),),
+        abstract.system,
+        (abstract.chosen.becomes(lambda i, v: exists(Round, lambda r: paxos.decision(i, r, v))),),
         {"decide": lambda i, _r, v, _q: ("choose", (i, v))},
     )
 
@@ -91,11 +91,11 @@ def log_committed(views: ViewChange) -> Abstraction:
 
     Entries are committed in order, so each commit chooses at most one value.
     """
-    chosen: Relation[Place, Entry] = Relation("chosen", (Place, Entry))
+    chosen: Relation[ViewIndex, Entry] = Relation("chosen", (ViewIndex, Entry))
 
-    def committed(i: Place, x: Entry) -> Formula:
+    def committed(i: ViewIndex, x: Entry) -> Formula:
         return exists(
-            *(view_change.View, Place),
+            *(view_change.View, ViewIndex),
             lambda v, k: views.committed(v, k) & (i <= k) & views.entry(v, i, x),
         )
 
@@ -103,7 +103,7 @@ def log_committed(views: ViewChange) -> Abstraction:
         ReplicatedLog().system,
         (chosen.becomes(committed),),
         {"commit": lambda _v, i, x, _q: ("choose", (i, x))},
-        sorts={Index: Place, Value: Entry},
+        sorts={Index: ViewIndex, Value: Entry},
     )
 
 

@@ -39,54 +39,70 @@ class Abstraction:
 
     def __post_init__(self) -> None:
         """Reject a mapping that does not define every relation."""
-        given, wanted = {each.relation for each in self.relations}, set(self.abstract.relations)
-        if given != wanted:
+        given, required = {each.relation for each in self.relations}, set(self.abstract.relations)
+        if given != required:
             raise LogicError(
-                f"{self.abstract.name}: define the relations {sorted(wanted)}, not {sorted(given)}"
+                f"{self.abstract.name}: define the relations {sorted(required)}, not {sorted(given)}"
             )
 
-    def translate(self, formula: Formula, meant: Mapping[Sort, Sort] | None = None) -> Formula:
+    def translate(
+        self, formula: Formula, substitution: Mapping[Sort, Sort] | None = None
+    ) -> Formula:
         """Translate a formula on ``abstract`` into the concrete spec."""
         updates = {each.relation: each for each in self.relations}
-        return rewritten(formula, terms=meant, updates=updates, sorts=self.sorts)
+        return rewritten(formula, terms=substitution, updates=updates, sorts=self.sorts)
 
-    def begins(self) -> Formula:
+    def initiation(self) -> Formula:
         """Return the formula "the initial state maps to the initial state of ``abstract``"."""
         return conjunction(
             *(
-                closed(at, iff(now, self._after(self.abstract.initial[name], {}, at)))
-                for name, at, now in self._relations()
+                closed(
+                    variables,
+                    iff(definition, self._after(self.abstract.initial[name], {}, variables)),
+                )
+                for name, variables, definition in self._relations()
             )
         )
 
-    def explains(self, action: Action) -> Formula:
+    def simulation(self, action: Action) -> Formula:
         """Return the formula "``action`` maps to a step of ``abstract``, or stutters"."""
         relations = list(self._relations())
-        kept = {name: closed(at, iff(action.after(now), now)) for name, at, now in relations}
-        nothing = conjunction(*kept.values())
+        unchanged = {
+            name: closed(variables, iff(action.after(definition), definition))
+            for name, variables, definition in relations
+        }
+        stutters = conjunction(*unchanged.values())
         if action.name not in self.steps:
-            return nothing
+            return stutters
         name, terms = self.steps[action.name](*action.parameters)
-        taken = self.abstract.actions[name]
-        meant = dict(zip(taken.parameters, terms, strict=True))
-        guards = (self.translate(guard, meant) for guard in taken.guards)
+        abstract_action = self.abstract.actions[name]
+        substitution = dict(zip(abstract_action.parameters, terms, strict=True))
+        guards = (self.translate(guard, substitution) for guard in abstract_action.guards)
         changes = (
-            closed(at, iff(action.after(now), self._after(taken.updates[name], meant, at)))
-            if name in taken.updates
-            else kept[name]
-            for name, at, now in relations
+            closed(
+                variables,
+                iff(
+                    action.after(definition),
+                    self._after(abstract_action.updates[name], substitution, variables),
+                ),
+            )
+            if name in abstract_action.updates
+            else unchanged[name]
+            for name, variables, definition in relations
         )
-        return disjunction(nothing, conjunction(*guards, *changes))
+        return disjunction(stutters, conjunction(*guards, *changes))
 
     def _relations(self) -> Iterator[tuple[str, Terms, Formula]]:
         """Yield each relation of ``abstract`` with the formula that defines it."""
         for each in self.relations:
-            at = tuple(type(variable)(variable.name) for variable in each.variables)
-            terms = dict(zip(each.variables, at, strict=True))
-            yield each.relation, at, rewritten(each.body, terms=terms)
+            variables = tuple(type(variable)(variable.name) for variable in each.variables)
+            terms = dict(zip(each.variables, variables, strict=True))
+            yield each.relation, variables, rewritten(each.body, terms=terms)
 
-    def _after(self, update: Update, meant: Mapping[Sort, Sort], at: Terms) -> Formula:
-        """Translate an update of ``abstract``, applied to ``at``."""
+    def _after(
+        self, update: Update, substitution: Mapping[Sort, Sort], variables: Terms
+    ) -> Formula:
+        """Translate an update of ``abstract``, applied to ``variables``."""
         return self.translate(
-            update.body, {**meant, **dict(zip(update.variables, at, strict=True))}
+            update.body, {**substitution, **dict(zip(update.variables, variables, strict=True))}
         )

@@ -24,7 +24,7 @@ from paxiom.spec.logic.formulas import (
     Symbol,
     Terms,
 )
-from paxiom.spec.logic.rewriting import unbound
+from paxiom.spec.logic.rewriting import free_variables
 
 Row = tuple[int, ...]
 Rows = frozenset[Row]
@@ -32,22 +32,22 @@ Compiled = Callable[..., Any]
 Unknown = dict[int, Sort]  # variables that a loop has yet to bind, by identity
 
 
-class Code:
+class Compiler:
     """Compiles formulas to functions of a state, ``S``, and of the values of parameters."""
 
     def __init__(
         self,
-        places: Mapping[str, int],
+        indices: Mapping[str, int],
         sizes: Mapping[type[Sort], int],
         rigid: Mapping[str, Rows],
         functions: Mapping[str, Mapping[Row, int]],
     ) -> None:
-        """``places`` maps each mutable relation to its index in a state."""
-        self.places, self.sizes, self.rigid, self.functions = places, sizes, rigid, functions
+        """``indices`` maps each mutable relation to its index in a state."""
+        self.indices, self.sizes, self.rigid, self.functions = indices, sizes, rigid, functions
         self.names: dict[int, str] = {}
-        self.known: dict[str, Any] = {}
+        self.namespace: dict[str, Any] = {}
 
-    def truth(self, parameters: Terms, formula: Formula) -> Compiled:
+    def predicate(self, parameters: Terms, formula: Formula) -> Compiled:
         """Compile a formula to a function that evaluates it."""
         return self._function(parameters, lambda: self._formula(formula))
 
@@ -56,9 +56,9 @@ class Code:
         return self._function(parameters, lambda: self._rows(variables, formula))
 
     def _function(self, parameters: Terms, body: Callable[[], str]) -> Compiled:
-        heading = ", ".join(["S", *map(self._bind, parameters)])
-        source = f"lambda {heading}: {body()}"
-        return eval(source, self.known)  # type: ignore[no-any-return]  # noqa: S307 - written here
+        signature = ", ".join(["S", *map(self._bind, parameters)])
+        source = f"lambda {signature}: {body()}"
+        return eval(source, self.namespace)  # type: ignore[no-any-return]  # noqa: S307 - own code
 
     # --- terms ---------------------------------------------------------------------------------
 
@@ -69,7 +69,7 @@ class Code:
         if term.arguments is None:
             return self.names[id(term)]
         name = f"F_{term.name}"
-        self.known[name] = self.functions[term.name]
+        self.namespace[name] = self.functions[term.name]
         return f"{name}[{self._row(term.arguments)}]"
 
     def _row(self, terms: Terms) -> str:
@@ -77,31 +77,31 @@ class Code:
 
     def _rows_of(self, symbol: Symbol) -> str:
         """Return the code for the tuples of a relation."""
-        if symbol.name in self.places:
-            return f"S[{self.places[symbol.name]}]"
-        self.known[f"R_{symbol.name}"] = self.rigid[symbol.name]
+        if symbol.name in self.indices:
+            return f"S[{self.indices[symbol.name]}]"
+        self.namespace[f"R_{symbol.name}"] = self.rigid[symbol.name]
         return f"R_{symbol.name}"
 
     # --- formulas ------------------------------------------------------------------------------
 
     def _formula(self, formula: Formula) -> str:
         match formula:
-            case Holds(symbol, (one, other)) if symbol.name.endswith(LE):
-                return f"({self._term(one)} <= {self._term(other)})"
+            case Holds(symbol, (left, right)) if symbol.name.endswith(LE):
+                return f"({self._term(left)} <= {self._term(right)})"
             case Holds(symbol, terms):
                 return f"({self._row(terms)} in {self._rows_of(symbol)})"
-            case Equal(one, other):
-                return f"({self._term(one)} == {self._term(other)})"
+            case Equal(left, right):
+                return f"({self._term(left)} == {self._term(right)})"
             case Not(body):
                 return f"(not {self._formula(body)})"
             case And(parts):
                 return f"({' and '.join(map(self._formula, parts)) or 'True'})"
             case Or(parts):
                 return f"({' or '.join(map(self._formula, parts)) or 'False'})"
-            case Implies(one, other):
-                return f"(not {self._formula(one)} or {self._formula(other)})"
-            case Iff(one, other):
-                return f"({self._formula(one)} == {self._formula(other)})"
+            case Implies(left, right):
+                return f"(not {self._formula(left)} or {self._formula(right)})"
+            case Iff(left, right):
+                return f"({self._formula(left)} == {self._formula(right)})"
             case ForAll(variables, body):
                 return f"(not any(True{self._loops(variables, _conjuncts(~body))}))"
             case Exists(variables, body):
@@ -121,18 +121,24 @@ class Code:
 
     def _loops(self, variables: Terms, parts: Sequence[Formula]) -> str:
         """Loop over the values of ``variables`` that satisfy all ``parts``."""
-        code, left = " for _ in (0,)", list(parts)
+        code, remaining = " for _ in (0,)", list(parts)
         unknown: Unknown = {id(each): each for each in variables}
         while True:
-            ready = [each for each in left if not _open(unbound(each), unknown)]
+            ready = [
+                each for each in remaining if not _unknown_among(free_variables(each), unknown)
+            ]
             code += "".join(f" if {self._formula(each)}" for each in ready)
-            left = [each for each in left if _open(unbound(each), unknown)]
+            remaining = [
+                each for each in remaining if _unknown_among(free_variables(each), unknown)
+            ]
             if not unknown:
                 return code
-            found = [each for each in left if _determines(each, unknown)]
-            if found:
-                part = min(found, key=lambda each: len(_open(unbound(each), unknown)))
-                left = [each for each in left if each is not part]
+            candidates = [each for each in remaining if _determines(each, unknown)]
+            if candidates:
+                part = min(
+                    candidates, key=lambda each: len(_unknown_among(free_variables(each), unknown))
+                )
+                remaining = [each for each in remaining if each is not part]
                 code += self._bind_by(part, unknown)
             else:
                 variable = unknown.pop(next(iter(unknown)))
@@ -141,38 +147,39 @@ class Code:
     def _bind_by(self, part: Formula, unknown: Unknown) -> str:
         """Bind the unknown variables of a conjunct that determines them."""
         if isinstance(part, Equal):
-            one, other = (
-                (part.one, part.other) if id(part.one) in unknown else (part.other, part.one)
+            left, right = (
+                (part.left, part.right) if id(part.left) in unknown else (part.right, part.left)
             )
-            del unknown[id(one)]
-            return f" for {self._bind(one)} in ({self._term(other)},)"
+            del unknown[id(left)]
+            return f" for {self._bind(left)} in ({self._term(right)},)"
         assert isinstance(part, Holds)
         names, conditions = "", ""
-        for place, term in enumerate(part.terms):
+        for index, term in enumerate(part.terms):
             if unknown.pop(id(term), None) is None:
-                names += f"x{place}, "
-                conditions += f" if x{place} == {self._term(term)}"
+                names += f"x{index}, "
+                conditions += f" if x{index} == {self._term(term)}"
             else:
                 names += f"{self._bind(term)}, "
         return f" for ({names}) in {self._rows_of(part.symbol)}{conditions}"
 
 
-def _open(variables: Terms, unknown: Unknown) -> set[int]:
-    """Return which of these variables are unknown."""
+def _unknown_among(variables: Terms, unknown: Unknown) -> set[int]:
+    """Return the identities of the variables that are not yet bound."""
     return {id(each) for each in variables} & set(unknown)
 
 
 def _determines(part: Formula, unknown: Unknown) -> bool:
     """Whether a conjunct determines the possible values of its unknown variables."""
     match part:
-        case Equal(one, other):
+        case Equal(left, right):
             return any(
-                id(a) in unknown and not _open(unbound(Equal(b, b)), unknown)
-                for a, b in ((one, other), (other, one))
+                id(a) in unknown and not _unknown_among(free_variables(Equal(b, b)), unknown)
+                for a, b in ((left, right), (right, left))
             )
         case Holds(symbol, terms):
             return not symbol.name.endswith(LE) and all(
-                id(each) in unknown or not _open(unbound(Equal(each, each)), unknown)
+                id(each) in unknown
+                or not _unknown_among(free_variables(Equal(each, each)), unknown)
                 for each in terms
             )
         case _:
@@ -186,8 +193,8 @@ def _conjuncts(formula: Formula) -> list[Formula]:
             return [each for part in parts for each in _conjuncts(part)]
         case Not(Or(parts)):
             return [each for part in parts for each in _conjuncts(~part)]
-        case Not(Implies(one, other)):
-            return [*_conjuncts(one), *_conjuncts(~other)]
+        case Not(Implies(left, right)):
+            return [*_conjuncts(left), *_conjuncts(~right)]
         case _:
             return [formula]
 

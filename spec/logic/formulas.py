@@ -114,7 +114,7 @@ class Symbol:
     """A relation symbol with its sorts."""
 
     def __init__(self, name: str, sorts: tuple[type[Sort], ...]) -> None:
-        """Declare it. In a spec, use an annotation: ``vote: Relation[Node, Round]``."""
+        """Declare the symbol. In a spec, use an annotation: ``vote: Relation[Node, Round]``."""
         self.name = name
         self.sorts = sorts
 
@@ -193,7 +193,7 @@ class Relation(Symbol, Generic[*Ts]):
         return Update(self.name, variables, Holds(self, variables) & ~same)
 
     def _at(self, terms: tuple[object, ...]) -> "tuple[Terms, Formula]":
-        """Return fresh variables, named with a prime, and that they equal the terms."""
+        """Return fresh primed variables, and a formula that equates them with the terms."""
         at = _terms(self.name, self.sorts, terms)
         variables = tuple(type(each)(f"{each.name}'") for each in at)
         return variables, conjunction(*map(Equal, variables, at))
@@ -222,13 +222,13 @@ class Function(Generic[*Ts, R]):
     """
 
     def __init__(self, name: str, sorts: tuple[type[Sort], ...], result: type[R]) -> None:
-        """Declare it. In a spec, use an annotation."""
+        """Declare the symbol. In a spec, use an annotation."""
         self.name = name
         self.sorts = sorts
         self.result = result
 
     def __call__(self, *terms: *Ts) -> R:
-        """Apply it."""
+        """Apply the function to terms."""
         return self.result(self.name, _terms(self.name, self.sorts, terms))
 
 
@@ -287,7 +287,7 @@ class Formula:
 
     def __eq__(self, other: object) -> NoReturn:
         """Raise LogicError: use ``iff`` for equivalence, or ``is`` for identity."""
-        raise LogicError("formulas are compared by iff(a, b), or by 'is'")
+        raise LogicError("cannot compare formulas with ==: use iff(a, b) for equivalence, or 'is'")
 
     __hash__ = object.__hash__
 
@@ -311,8 +311,8 @@ class Holds(Formula):
 class Equal(Formula):
     """Equality of two terms."""
 
-    one: Sort
-    other: Sort
+    left: Sort
+    right: Sort
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -340,16 +340,16 @@ class Or(Formula):
 class Implies(Formula):
     """Implication."""
 
-    one: Formula
-    other: Formula
+    left: Formula
+    right: Formula
 
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Iff(Formula):
     """Equivalence."""
 
-    one: Formula
-    other: Formula
+    left: Formula
+    right: Formula
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -380,15 +380,15 @@ def disjunction(*parts: Formula) -> Formula:
     return flat[0] if len(flat) == 1 else Or(tuple(map(_formula, flat)))
 
 
-def implies(one: Formula, other: Formula) -> Formula:
-    """Build the implication from ``one`` to ``other``.
+def implies(premise: Formula, conclusion: Formula) -> Formula:
+    """Build the implication from ``premise`` to ``conclusion``.
 
     Args:
-        one: The premise.
-        other: The conclusion.
+        premise: The left side.
+        conclusion: The right side.
 
     Returns:
-        The formula ``one → other``.
+        The formula ``premise → conclusion``.
 
     Raises:
         LogicError: If an argument is not a formula.
@@ -400,18 +400,18 @@ def implies(one: Formula, other: Formula) -> Formula:
         >>> a, b = Node("a"), Node("b")
         >>> symmetry = implies(a == b, b == a)
     """
-    return Implies(_formula(one), _formula(other))
+    return Implies(_formula(premise), _formula(conclusion))
 
 
-def iff(one: Formula, other: Formula) -> Formula:
+def iff(left: Formula, right: Formula) -> Formula:
     """Build the equivalence of two formulas.
 
     Args:
-        one: The left side.
-        other: The right side.
+        left: The left side.
+        right: The right side.
 
     Returns:
-        The formula ``one ↔ other``.
+        The formula ``left ↔ right``.
 
     Raises:
         LogicError: If an argument is not a formula.
@@ -423,12 +423,12 @@ def iff(one: Formula, other: Formula) -> Formula:
         >>> a, b = Node("a"), Node("b")
         >>> symmetry = iff(a == b, b == a)
     """
-    return Iff(_formula(one), _formula(other))
+    return Iff(_formula(left), _formula(right))
 
 
-def either(condition: Formula, one: Formula, other: Formula) -> Formula:
-    """Return ``one`` where ``condition`` holds, and ``other`` elsewhere."""
-    return (condition & one) | (~condition & other)
+def either(condition: Formula, if_true: Formula, if_false: Formula) -> Formula:
+    """Return ``if_true`` where ``condition`` holds, and ``if_false`` elsewhere."""
+    return (condition & if_true) | (~condition & if_false)
 
 
 S1 = TypeVar("S1", bound=Sort)

@@ -1,14 +1,14 @@
-"""Why a formula is true or false in a state: a small set of facts that imply it."""
+"""Why a formula is true or false in a state: a small set of subformulas that imply it."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from paxiom.spec.logic.formulas import And, Exists, ForAll, Formula, Iff, Implies, Not, Or, Sort
-from paxiom.spec.logic.rewriting import parts_of, rewritten
+from paxiom.spec.logic.rewriting import rewritten, subformulas
 from paxiom.spec.logic.structure import Scope, State
 from paxiom.spec.logic.text import text
 
-Meaning = Mapping[Sort, int]  # an assignment of elements to variables
+Assignment = Mapping[Sort, int]  # an assignment of elements to variables
 
 
 @dataclass(frozen=True, eq=False)
@@ -16,7 +16,7 @@ class Reason:
     """A formula that is true for these values of its variables."""
 
     formula: Formula
-    at: Meaning
+    at: Assignment
 
     def describe(self, name: Callable[[type[Sort], int], str]) -> str:
         """Return the formula with the names of the elements."""
@@ -26,7 +26,7 @@ class Reason:
 
 def is_literal(formula: Formula) -> bool:
     """Whether a formula is an atom or a negated atom."""
-    return not parts_of(formula.body if isinstance(formula, Not) else formula)
+    return not subformulas(formula.body if isinstance(formula, Not) else formula)
 
 
 @dataclass(frozen=True, eq=False)
@@ -36,37 +36,41 @@ class Reasons:
     scope: Scope
     state: State
 
-    def holds(self, formula: Formula, at: Meaning) -> bool:
+    def holds(self, formula: Formula, assignment: Assignment) -> bool:
         """Evaluate a formula."""
-        return bool(self.scope.compiled(formula, tuple(at))(self.state, *at.values()))
+        return bool(
+            self.scope.compiled(formula, tuple(assignment))(self.state, *assignment.values())
+        )
 
-    def of(self, formula: Formula, at: Meaning) -> tuple[Reason, ...]:
+    def of(self, formula: Formula, assignment: Assignment) -> tuple[Reason, ...]:
         """Return why a formula is true or false.
 
         If all elements of a sort matter, as in "nobody voted", the reason is the formula itself.
         """
         match formula:
-            case Not(body) if parts_of(body):
-                return self.of(body, at)
+            case Not(body) if subformulas(body):
+                return self.of(body, assignment)
             case And(parts) | Or(parts):
-                values = [self.holds(part, at) for part in parts]
+                values = [self.holds(part, assignment) for part in parts]
                 deciding = isinstance(formula, Or)  # one part with this value decides the result
                 if deciding in values:
-                    found = (
-                        self.of(p, at) for p, v in zip(parts, values, strict=True) if v == deciding
+                    candidates = (
+                        self.of(p, assignment)
+                        for p, v in zip(parts, values, strict=True)
+                        if v == deciding
                     )
-                    return min(found, key=len)
-                return tuple(each for part in parts for each in self.of(part, at))
-            case Implies(one, other):
-                return self.of(Or((Not(one), other)), at)
-            case Iff(one, other):
-                return (*self.of(one, at), *self.of(other, at))
+                    return min(candidates, key=len)
+                return tuple(each for part in parts for each in self.of(part, assignment))
+            case Implies(left, right):
+                return self.of(Or((Not(left), right)), assignment)
+            case Iff(left, right):
+                return (*self.of(left, assignment), *self.of(right, assignment))
             case ForAll(variables, body) | Exists(variables, body):
                 deciding = isinstance(formula, Exists)
                 for row in self.scope.elements(variables):
-                    below = {**at, **dict(zip(variables, row, strict=True))}
-                    if self.holds(body, below) == deciding:
-                        return self.of(body, below)
+                    extended = {**assignment, **dict(zip(variables, row, strict=True))}
+                    if self.holds(body, extended) == deciding:
+                        return self.of(body, extended)
             case _:  # an atom
                 pass
-        return (Reason(formula if self.holds(formula, at) else ~formula, at),)
+        return (Reason(formula if self.holds(formula, assignment) else ~formula, assignment),)

@@ -24,15 +24,15 @@ from paxiom.spec.logic.formulas import (
 )
 
 
-def parts_of(formula: Formula) -> tuple[Formula, ...]:
+def subformulas(formula: Formula) -> tuple[Formula, ...]:
     """Return the direct subformulas of ``formula``, in order."""
     match formula:
         case And(parts) | Or(parts):
             return parts
         case Not(body) | ForAll(_, body) | Exists(_, body):
             return (body,)
-        case Implies(one, other) | Iff(one, other):
-            return (one, other)
+        case Implies(left, right) | Iff(left, right):
+            return (left, right)
         case _:
             return ()
 
@@ -40,38 +40,38 @@ def parts_of(formula: Formula) -> tuple[Formula, ...]:
 def walk(formula: Formula) -> Iterator[Formula]:
     """Yield ``formula`` and all its subformulas."""
     yield formula
-    for part in parts_of(formula):
+    for part in subformulas(formula):
         yield from walk(part)
 
 
-def unbound(formula: Formula, bound: Terms = ()) -> Terms:
+def free_variables(formula: Formula, bound: Terms = ()) -> Terms:
     """Return the free variables of ``formula``, except those in ``bound``."""
-    known = {id(each) for each in bound}
+    bound_ids = {id(each) for each in bound}
     match formula:
         case Holds(_, terms):
-            return tuple(v for term in terms for v in _variables_in(term) if id(v) not in known)
-        case Equal(one, other):
-            pair = (*_variables_in(one), *_variables_in(other))
-            return tuple(v for v in pair if id(v) not in known)
+            return tuple(v for term in terms for v in _variables_in(term) if id(v) not in bound_ids)
+        case Equal(left, right):
+            pair = (*_variables_in(left), *_variables_in(right))
+            return tuple(v for v in pair if id(v) not in bound_ids)
         case ForAll(variables, body) | Exists(variables, body):
-            return unbound(body, (*bound, *variables))
+            return free_variables(body, (*bound, *variables))
         case _:
-            return tuple(v for part in parts_of(formula) for v in unbound(part, bound))
+            return tuple(v for part in subformulas(formula) for v in free_variables(part, bound))
 
 
 # A symbol: its name, the sorts of its terms and, of a function, that of its result.
 Signature = tuple[str, tuple[type[Sort], ...]]
 
 
-def mentioned(formula: Formula) -> Iterator[type[Sort] | Signature]:
+def vocabulary(formula: Formula) -> Iterator[type[Sort] | Signature]:
     """Yield the sorts that ``formula`` quantifies over, and its symbols."""
     for part in walk(formula):
         match part:
             case Holds(symbol, terms):
                 yield symbol.name, tuple(map(type, terms))
                 yield from _functions_in(terms)
-            case Equal(one, other):
-                yield from _functions_in((one, other))
+            case Equal(left, right):
+                yield from _functions_in((left, right))
             case ForAll(variables) | Exists(variables):
                 yield from map(type, variables)
             case _:
@@ -126,19 +126,19 @@ class _Rewriting:
         match formula:
             case Holds(symbol, terms):
                 return self.atom(symbol, tuple(map(self.term, terms)))
-            case Equal(one, other):
-                return Equal(self.term(one), self.term(other))
+            case Equal(left, right):
+                return Equal(self.term(left), self.term(right))
             case ForAll(variables, body) | Exists(variables, body):
                 fresh = tuple(self.sort(type(each))(each.name) for each in variables)
-                below = dict(zip(variables, fresh, strict=True))
-                inner = replace(self, terms={**self.terms, **below})
+                renaming = dict(zip(variables, fresh, strict=True))
+                inner = replace(self, terms={**self.terms, **renaming})
                 return type(formula)(fresh, inner.formula(body))
             case And(parts) | Or(parts):
                 return type(formula)(tuple(map(self.formula, parts)))
             case Not(body):
                 return Not(self.formula(body))
-            case Implies(one, other) | Iff(one, other):
-                return type(formula)(self.formula(one), self.formula(other))
+            case Implies(left, right) | Iff(left, right):
+                return type(formula)(self.formula(left), self.formula(right))
             case _:
                 raise LogicError(f"unknown kind of formula: {formula!r}")
 

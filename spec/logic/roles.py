@@ -44,9 +44,9 @@ def methods(spec: type, role: str) -> list[str]:
 def require_no_loss(spec: type) -> None:
     """Reject a spec in which a marked method is replaced, hidden or given another role."""
     for each in spec.__mro__:
-        kept = [unwrap(value) for value in vars(each).values() if hasattr(value, ROLE)]
+        surviving = [unwrap(value) for value in vars(each).values() if hasattr(value, ROLE)]
         for method in vars(each).get(BODY, ()):
-            if not any(method is other for other in kept):
+            if not any(method is other for other in surviving):
                 raise LogicError(
                     f"{each.__name__}.{method.__name__} is marked @{getattr(method, ROLE)} and "
                     "then replaced, by another method of this name or by a decorator: rename one, "
@@ -81,5 +81,5 @@ def _attributes(spec: type) -> Iterable[str]:
 
 def _roles(spec: type, name: str) -> list[str]:
     """List the roles that a method has in a spec and its bases, that of the original first."""
-    found = (getattr(vars(each).get(name), ROLE, None) for each in reversed(spec.__mro__))
-    return list(dict.fromkeys(role for role in found if role))
+    roles = (getattr(vars(each).get(name), ROLE, None) for each in reversed(spec.__mro__))
+    return list(dict.fromkeys(role for role in roles if role))

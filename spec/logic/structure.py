@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import product
 
-from paxiom.spec.logic.compiling import Code, Compiled, Row, Rows
+from paxiom.spec.logic.compiling import Compiled, Compiler, Row, Rows
 from paxiom.spec.logic.formulas import (
     LE,
     Formula,
@@ -52,14 +52,14 @@ class Scope:
     def __post_init__(self) -> None:
         """Reject a scope that does not fit the spec or violates an axiom."""
         orders = {name for name in self.system.rigid if name.endswith(LE)}
-        for what, given, wanted in (
+        for what, given, required in (
             ("sizes", {s.__name__ for s in self.sizes}, {s.__name__ for s in self.system.sorts}),
             ("rigid relations", set(self.rigid), set(self.system.rigid) - orders),
             ("functions", set(self.functions), set(self.system.functions)),
         ):
-            if given != wanted:
+            if given != required:
                 raise LogicError(
-                    f"{self.system.name}: {what} for {sorted(wanted)}, not {sorted(given)}"
+                    f"{self.system.name}: {what} for {sorted(required)}, not {sorted(given)}"
                 )
         for name, axiom in self.system.axioms.items():
             if not self.compiled(axiom)(()):
@@ -87,7 +87,7 @@ class Scope:
 
     def compiled(self, formula: Formula, parameters: Terms = ()) -> Compiled:
         """Compile a formula to a function of a state and of the values of ``parameters``."""
-        return self._code().truth(parameters, formula)
+        return self._compiler().predicate(parameters, formula)
 
     def updated(self, update: Update, parameters: Terms = ()) -> Compiled:
         """Compile an update to a function that returns the new tuples of the relation."""
@@ -95,11 +95,11 @@ class Scope:
 
     def rows_where(self, variables: Terms, formula: Formula, parameters: Terms = ()) -> Compiled:
         """Compile to a function that returns the values of ``variables`` that satisfy a formula."""
-        return self._code().rows(parameters, variables, formula)
+        return self._compiler().rows(parameters, variables, formula)
 
-    def _code(self) -> Code:
-        places = {name: place for place, name in enumerate(self.system.relations)}
-        return Code(places, self.sizes, self.rigid, self.functions)
+    def _compiler(self) -> Compiler:
+        indices = {name: index for index, name in enumerate(self.system.relations)}
+        return Compiler(indices, self.sizes, self.rigid, self.functions)
 
 
 class GroundAction:
@@ -110,9 +110,9 @@ class GroundAction:
         self.guards = [scope.compiled(guard, action.parameters) for guard in action.guards]
         self.enabled = scope.compiled(conjunction(*action.guards), action.parameters)
         self._enabled = scope.rows_where(action.parameters, conjunction(*action.guards))
-        places = {name: place for place, name in enumerate(scope.system.relations)}
+        indices = {name: index for index, name in enumerate(scope.system.relations)}
         self._updates = [
-            (places[name], scope.updated(update, action.parameters))
+            (indices[name], scope.updated(update, action.parameters))
             for name, update in action.updates.items()
         ]
 
@@ -123,10 +123,10 @@ class GroundAction:
     def apply(self, state: State, row: Row) -> State:
         """Return the next state; the guards are not checked."""
         after = list(state)
-        for place, rows in self._updates:
-            after[place] = frozenset(rows(state, *row))
+        for index, rows in self._updates:
+            after[index] = frozenset(rows(state, *row))
         return tuple(after)
 
     def failing(self, state: State, row: Row) -> list[int]:
         """Return the positions of the guards that do not hold."""
-        return [place for place, guard in enumerate(self.guards) if not guard(state, *row)]
+        return [index for index, guard in enumerate(self.guards) if not guard(state, *row)]

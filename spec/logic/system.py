@@ -53,7 +53,7 @@ from paxiom.spec.logic.formulas import (
     implies,
     order_of,
 )
-from paxiom.spec.logic.rewriting import rewritten, unbound
+from paxiom.spec.logic.rewriting import free_variables, rewritten
 from paxiom.spec.logic.roles import Method, SpecType, marked, methods, require_no_loss
 from paxiom.spec.logic.wellformed import require_once, require_well_formed
 
@@ -379,14 +379,14 @@ class Spec(metaclass=SpecType):
             name.replace("_", " "): getattr(getattr(self, name), THEOREM, "")
             for name in methods(type(self), "axiom")
         }
-        own = type(self).__name__
-        require_once(own, "sorts called", [sort.__name__ for sort in sorts])
+        spec_name = type(self).__name__
+        require_once(spec_name, "sorts called", [sort.__name__ for sort in sorts])
         require_once(
-            own, "symbols called", [*(n.name for n in named), *(f.name for f in functions)]
+            spec_name, "symbols called", [*(n.name for n in named), *(f.name for f in functions)]
         )
-        require_once(own, "axioms called", [*orders, *axioms])
+        require_once(spec_name, "axioms called", [*orders, *axioms])
         system = System(
-            name=own,
+            name=spec_name,
             doc=cleandoc(type(self).__doc__ or ""),
             sorts=tuple(sorts),
             relations={each.name: each for each in named if isinstance(each, Relation)},
@@ -408,74 +408,74 @@ class Spec(metaclass=SpecType):
         """Return a variable for each parameter of a method."""
         method = getattr(type(self), name)
         hints = get_type_hints(method)
-        own = list(signature(method).parameters)[1:]
-        for each in own:
+        names = list(signature(method).parameters)[1:]
+        for each in names:
             if not (isinstance(hints.get(each), type) and issubclass(hints[each], Sort)):
                 raise LogicError(
-                    f"{type(self).__name__}.{name}: parameter {each} must be of a sort"
+                    f"{type(self).__name__}.{name}: parameter {each} must be annotated with a sort"
                 )
-        return tuple(hints[each](each) for each in own)
+        return tuple(hints[each](each) for each in names)
 
     def _formulas(
         self, role: str, kind: type[ForAll] | type[Exists] = ForAll
     ) -> dict[str, Formula]:
-        found: dict[str, Formula] = {}
+        formulas: dict[str, Formula] = {}
         for name in methods(type(self), role):
             variables = self._parameters(name)
             body = self._checked(name, getattr(self, name)(*variables), variables)
-            found[name.replace("_", " ")] = kind(variables, body) if variables else body
-            used = {id(each) for each in unbound(body)}
+            formulas[name.replace("_", " ")] = kind(variables, body) if variables else body
+            used = {id(each) for each in free_variables(body)}
             if unused := [each for each in variables if id(each) not in used]:
                 raise LogicError(
                     f"{type(self).__name__}.{name} does not use its parameter {unused[0]}"
                 )
-        return found
+        return formulas
 
     def _scenarios(self) -> dict[str, Scenario]:
         goals, actions = self._formulas("reachable", Exists), methods(type(self), "action")
-        found: dict[str, Scenario] = {}
-        marked_so = methods(type(self), "reachable")
-        for method, (name, goal) in zip(marked_so, goals.items(), strict=True):
+        scenarios: dict[str, Scenario] = {}
+        goal_methods = methods(type(self), "reachable")
+        for method, (name, goal) in zip(goal_methods, goals.items(), strict=True):
             steps = getattr(getattr(self, method), STEPS)
             if unknown := [step for step in steps if step not in actions]:
                 raise LogicError(f"{type(self).__name__}.{method}: there is no action {unknown[0]}")
-            found[name] = Scenario(steps, goal)
-        return found
+            scenarios[name] = Scenario(steps, goal)
+        return scenarios
 
     def _checked(self, name: str, formula: object, free: Terms = ()) -> Formula:
         """Reject a result that is not a formula, or has free variables other than ``free``."""
         where = f"{type(self).__name__}.{name}"
         if not isinstance(formula, Formula):
             raise LogicError(f"{where} returns {formula!r}, which is not a formula")
-        if loose := unbound(formula, free):
-            raise LogicError(f"{where}: nothing binds the variable {loose[0]!r}")
+        if stray := free_variables(formula, free):
+            raise LogicError(f"{where}: nothing binds the variable {stray[0]!r}")
         return formula
 
     def _actions(self) -> dict[str, Action]:
-        found = {name: self._action(name) for name in methods(type(self), "action")}
-        for name, places in vars(type(self)).get("unneeded", {}).items():  # not what is inherited
-            count = len(found[name].guards) if name in found else 0
-            if absent := [place for place in places if place not in range(count)]:
-                reason = f"which has {count}" if name in found else "which is not an action"
+        actions = {name: self._action(name) for name in methods(type(self), "action")}
+        for name, indices in vars(type(self)).get("unneeded", {}).items():  # not what is inherited
+            count = len(actions[name].guards) if name in actions else 0
+            if absent := [index for index in indices if index not in range(count)]:
+                reason = f"which has {count}" if name in actions else "which is not an action"
                 raise LogicError(
                     f"{type(self).__name__}: unneeded names guard {absent[0]} of {name}, {reason}"
                 )
-        return found
+        return actions
 
     def _action(self, name: str) -> Action:
         variables = self._parameters(name)
-        made = getattr(self, name)(*variables)
-        if not isinstance(made, Action):
+        result = getattr(self, name)(*variables)
+        if not isinstance(result, Action):
             raise LogicError(
-                f"{type(self).__name__}.{name} must return when(...).then(...), not {made!r}"
+                f"{type(self).__name__}.{name} must return when(...).then(...), not {result!r}"
             )
-        for update in made.updates.values():
+        for update in result.updates.values():
             self._checked(name, update.body, (*variables, *update.variables))
         return replace(
-            made,
+            result,
             name=name,
             parameters=variables,
-            guards=tuple(self._checked(name, guard, variables) for guard in made.guards),
+            guards=tuple(self._checked(name, guard, variables) for guard in result.guards),
             unneeded=frozenset(self.unneeded.get(name, ())),
         )
 
@@ -500,7 +500,7 @@ def _symbol(name: str, declared: Any) -> Symbol | Function[Any] | Sort | None:
     if kind in (Relation, Rigid, Function):
         for each in sorts:
             if not (isinstance(each, type) and issubclass(each, Sort)):
-                raise LogicError(f"{name} is declared of {each}, which is not a sort")
+                raise LogicError(f"{name} is declared with {each}, which is not a sort")
     if kind in (Relation, Rigid):
         return cast("Symbol", kind(name, sorts))
     if kind is Function:
@@ -520,7 +520,7 @@ def closed(variables: Terms, body: Formula) -> Formula:
 def total_order(sort: type[Ordered]) -> Formula:
     """Return the axioms of a total order on ``sort``."""
     return conjunction(
-        forall(sort, lambda x: x <= x),  # noqa: PLR0124 - that is what it says
+        forall(sort, lambda x: x <= x),  # noqa: PLR0124 - reflexivity
         forall(sort, sort, sort, lambda x, y, z: implies((x <= y) & (y <= z), x <= z)),
         forall(sort, sort, lambda x, y: implies((x <= y) & (y <= x), x == y)),
         forall(sort, sort, lambda x, y: (x <= y) | (y <= x)),

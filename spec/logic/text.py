@@ -18,7 +18,7 @@ from paxiom.spec.logic.formulas import (
     Terms,
     Update,
 )
-from paxiom.spec.logic.rewriting import rewritten, unbound
+from paxiom.spec.logic.rewriting import free_variables, rewritten
 from paxiom.spec.logic.system import Action, System
 
 # Precedence; a subformula of lower precedence is put in parentheses.
@@ -31,45 +31,45 @@ def text(formula: Formula) -> str:
     return _text(formula, QUANTIFIER)
 
 
-def _text(formula: Formula, place: int) -> str:
-    strength, shown = _shown(formula)
-    return f"({shown})" if strength < place else shown
+def _text(formula: Formula, context: int) -> str:
+    precedence, string = _format(formula)
+    return f"({string})" if precedence < context else string
 
 
-def _shown(formula: Formula) -> tuple[int, str]:
+def _format(formula: Formula) -> tuple[int, str]:
     match formula:
-        case Holds(symbol, (one, other)) if symbol.name.endswith(LE):
-            return ATOM, f"{one!r} ≤ {other!r}"
-        case Not(Holds(symbol, (one, other))) if symbol.name.endswith(LE):
-            return ATOM, f"{other!r} < {one!r}"
+        case Holds(symbol, (left, right)) if symbol.name.endswith(LE):
+            return ATOM, f"{left!r} ≤ {right!r}"
+        case Not(Holds(symbol, (left, right))) if symbol.name.endswith(LE):
+            return ATOM, f"{right!r} < {left!r}"
         case Holds(symbol, terms):
-            listed = ", ".join(map(repr, terms))
-            return ATOM, f"{symbol.name}({listed})" if terms else symbol.name
-        case Equal(one, other):
-            return ATOM, f"{one!r} = {other!r}"
-        case Not(Equal(one, other)):
-            return ATOM, f"{one!r} ≠ {other!r}"
+            arguments = ", ".join(map(repr, terms))
+            return ATOM, f"{symbol.name}({arguments})" if terms else symbol.name
+        case Equal(left, right):
+            return ATOM, f"{left!r} = {right!r}"
+        case Not(Equal(left, right)):
+            return ATOM, f"{left!r} ≠ {right!r}"
         case Not(body):
             return ATOM, f"¬{_text(body, ATOM)}"
         case And(parts):
             return AND, " ∧ ".join(_text(part, ATOM) for part in parts) or "true"
         case Or(parts):
             return OR, OR_SIGN.join(_text(part, AND) for part in parts) or "false"
-        case Implies(one, other):
-            return IMPLIES, f"{_text(one, OR)} → {_text(other, IMPLIES)}"
-        case Iff(one, other):
-            return IFF, f"{_text(one, OR)} ↔ {_text(other, OR)}"
+        case Implies(left, right):
+            return IMPLIES, f"{_text(left, OR)} → {_text(right, IMPLIES)}"
+        case Iff(left, right):
+            return IFF, f"{_text(left, OR)} ↔ {_text(right, OR)}"
         case ForAll(variables, body) | Exists(variables, body):
-            own, said = _named_apart(variables, body)
+            renamed, renamed_body = _named_apart(variables, body)
             sign = "∀" if isinstance(formula, ForAll) else "∃"
-            return QUANTIFIER, f"{sign} {_declared(own)}. {_text(said, QUANTIFIER)}"
+            return QUANTIFIER, f"{sign} {_declared(renamed)}. {_text(renamed_body, QUANTIFIER)}"
         case _:
             return ATOM, repr(formula)
 
 
 def _named_apart(variables: Terms, body: Formula) -> tuple[Terms, Formula]:
     """Add primes to variables whose names are free in ``body``."""
-    taken = {each.name for each in unbound(body, variables)}
+    taken = {each.name for each in free_variables(body, variables)}
     primed: dict[Sort, Sort] = {}
     for each in variables:
         name = each.name

@@ -37,9 +37,9 @@ class ConsensusHistory:
 
 
 def _decided(decisions: Iterable[Decision]) -> Explanation:
-    found = sorted(decisions, key=str)
-    sentences = (f"{each.node} decided {each.value}" for each in found)
-    return Explanation(f"{'; '.join(sentences)}.", (*found,))
+    ordered = sorted(decisions, key=str)
+    sentences = (f"{each.node} decided {each.value}" for each in ordered)
+    return Explanation(f"{'; '.join(sentences)}.", (*ordered,))
 
 
 def _disagreement(history: ConsensusHistory) -> Explanation:

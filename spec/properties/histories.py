@@ -74,15 +74,16 @@ def check_linearizability(
         by_key[call.key].append(call)
     shortest_first = sorted(by_key.items(), key=lambda each: len(each[1]))
     searches = {
-        key: _KeySearch(own, specification, specification.initial) for key, own in shortest_first
+        key: _KeySearch(key_calls, specification, specification.initial)
+        for key, key_calls in shortest_first
     }
     budget = INITIAL_BUDGET
     while searches and budget <= max_configurations:
         for key, search in list(searches.items()):
-            found = search.run(budget)
-            if found is False:
+            verdict = search.run(budget)
+            if verdict is False:
                 return LinearizabilityResult(search.explain())
-            if found:
+            if verdict:
                 del searches[key]
         budget *= 10
     return LinearizabilityResult(undecided=tuple(searches))
@@ -143,7 +144,7 @@ class _KeySearch:
     def restart(self) -> None:
         """Restart from the initial state."""
         self.stack: list[tuple[int, int, Hashable]] = [(0, 0, self.initial)]
-        self.seen = defaultdict[tuple[int, int, Hashable], list[int]](list)
+        self.visited = defaultdict[tuple[int, int, Hashable], list[int]](list)
         self.reads = set[tuple[Any, Returned | None]]()
 
     def run(self, budget: int) -> bool | None:
@@ -196,7 +197,7 @@ class _KeySearch:
 
     def misclassified_read(self) -> bool:
         """Whether a call presumed read-only changes some visited state."""
-        states = {state for _, _, state in self.seen}
+        states = {state for _, _, state in self.visited}
         for operation, result in self.reads:
             for state in states:
                 after, value = self.specification.apply(state, operation)
@@ -206,7 +207,7 @@ class _KeySearch:
 
     def is_new(self, at: int, done: int, spent: int, state: Hashable) -> bool:
         """Record a configuration, unless an equal one was reached with fewer ``lost`` calls."""
-        tried = self.seen[at, done, state]
+        tried = self.visited[at, done, state]
         if any(each & spent == each for each in tried):
             return False
         tried.append(spent)
@@ -214,33 +215,33 @@ class _KeySearch:
 
     def explain(self) -> NonLinearizable:
         """Return a short window of calls, up to the violation, that is itself not linearizable."""
-        entered = self.entered()
-        last = max(entered)
+        configurations = self.configurations()
+        last = max(configurations)
         impossible = self.returns[last].pending[0][1]
         for first in range(last, 0, -1):
-            dones = [done for done, _ in entered[first]]
+            dones = [done for done, _ in configurations[first]]
             in_all, in_any = reduce(and_, dones), reduce(or_, dones)
             if (in_all ^ in_any) & ~self.returns[first].lost:
                 continue  # the orders disagree on which pending calls are linearized
-            states = tuple({state for _, state in entered[first]})
-            calls = self.between(first, last, over=in_all)
+            states = tuple({state for _, state in configurations[first]})
+            calls = self.between(first, last, exclude=in_all)
             searches = (_KeySearch(calls, self.specification, state) for state in states)
             if all(search.run(INITIAL_BUDGET) is False for search in searches):
                 return NonLinearizable(states, calls, impossible)
         return NonLinearizable((self.initial,), self.between(0, last), impossible)
 
-    def entered(self) -> dict[int, set[tuple[int, Hashable]]]:
+    def configurations(self) -> dict[int, set[tuple[int, Hashable]]]:
         """Map each number of returns to the possible (linearized calls, state) pairs."""
-        found = defaultdict[int, set[tuple[int, Hashable]]](set)
-        found[0] = {(0, self.initial)}
-        for (at, done, state), tried in self.seen.items():
+        by_return = defaultdict[int, set[tuple[int, Hashable]]](set)
+        by_return[0] = {(0, self.initial)}
+        for (at, done, state), tried in self.visited.items():
             due = self.returns[at].pending[0][0]
             if done & due:
-                found[at + 1] |= {((done | spent) ^ due, state) for spent in tried}
-        return found
+                by_return[at + 1] |= {((done | spent) ^ due, state) for spent in tried}
+        return by_return
 
-    def between(self, first: int, last: int, over: int = 0) -> tuple[Recorded, ...]:
-        """Return the calls pending from return ``first`` to ``last``, except the mask ``over``."""
-        gone = {call for bit, call in self.returns[first].pending if over & bit}
+    def between(self, first: int, last: int, exclude: int = 0) -> tuple[Recorded, ...]:
+        """Return the calls pending from return ``first`` to ``last``, except the mask ``exclude``."""
+        excluded = {call for bit, call in self.returns[first].pending if exclude & bit}
         calls = {call for each in self.returns[first : last + 1] for _, call in each.pending}
-        return tuple(sorted(calls - gone, key=lambda call: call.called))
+        return tuple(sorted(calls - excluded, key=lambda call: call.called))

@@ -45,25 +45,27 @@ class Calls:
     def invoke(self, client: Hashable, operation: Hashable) -> "Calls":
         """Record that ``client`` calls ``operation``."""
         calls = dict(self.of)
-        own = calls.get(client, ())
-        if own and own[-1].result is None:
-            raise ValueError(f"{client} calls {operation} before {own[-1].operation} has returned")
+        client_calls = calls.get(client, ())
+        if client_calls and client_calls[-1].result is None:
+            raise ValueError(
+                f"{client} calls {operation} before {client_calls[-1].operation} has returned"
+            )
         returned = {
-            (other, sum(call.result is not None for call in theirs))
-            for other, theirs in calls.items()
+            (other, sum(call.result is not None for call in other_calls))
+            for other, other_calls in calls.items()
             if other != client
         }
         before = frozenset((other, count) for other, count in returned if count)
-        calls[client] = (*own, ClientCall(operation, before))
+        calls[client] = (*client_calls, ClientCall(operation, before))
         return replace(self, of=frozenset(calls.items()))
 
     def respond(self, client: Hashable, value: Hashable) -> "Calls":
         """Record that the pending call of ``client`` returns ``value``."""
         calls = dict(self.of)
-        own = calls.get(client, ())
-        if not own or own[-1].result is not None:
+        client_calls = calls.get(client, ())
+        if not client_calls or client_calls[-1].result is not None:
             raise ValueError(f"{value} is returned to {client}, which has no pending call")
-        calls[client] = (*own[:-1], replace(own[-1], result=Returned(value)))
+        calls[client] = (*client_calls[:-1], replace(client_calls[-1], result=Returned(value)))
         return replace(self, of=frozenset(calls.items()))
 
 
@@ -115,18 +117,20 @@ def linearization(calls: Calls, specification: SequentialObject) -> tuple[Client
     ``done`` counts, per client, the calls linearized so far.
     """
     clients = sorted(calls.of, key=lambda client: str(client[0]))
-    returned = [sum(call.result is not None for call in own) for _, own in clients]
+    returned = [
+        sum(call.result is not None for call in client_calls) for _, client_calls in clients
+    ]
     pending: list[tuple[tuple[ClientCall, ...], tuple[int, ...], Hashable]] = [
         ((), (0,) * len(clients), specification.initial)
     ]
-    seen: set[Hashable] = set()
+    visited: set[Hashable] = set()
     while pending:
         order, done, state = pending.pop()
         if all(map(ge, done, returned)):
             return order
-        if (done, state) in seen:
+        if (done, state) in visited:
             continue
-        seen.add((done, state))
+        visited.add((done, state))
         for position, call in _allowed_next(clients, done):
             after, value = specification.apply(state, call.operation)
             if call.result is None or call.result.value == value:
@@ -141,9 +145,10 @@ def _allowed_next(
     """Return the calls that real-time order allows next, pending calls first."""
     taken = {client: count for (client, _), count in zip(clients, done, strict=True)}
     following = [
-        (position, own[count])
-        for position, ((_, own), count) in enumerate(zip(clients, done, strict=True))
-        if count < len(own) and all(taken[other] >= least for other, least in own[count].before)
+        (position, client_calls[count])
+        for position, ((_, client_calls), count) in enumerate(zip(clients, done, strict=True))
+        if count < len(client_calls)
+        and all(taken[other] >= least for other, least in client_calls[count].before)
     ]
     return sorted(following, key=lambda each: each[1].result is not None)
 
@@ -160,11 +165,11 @@ def _not_linearizable(calls: Calls) -> Explanation:
     """List all calls, ordered by how many had returned before them."""
     each = [
         (at + sum(number for _, number in call.before), str(client), _describe(client, call))
-        for client, own in calls.of
-        for at, call in enumerate(own)
+        for client, client_calls in calls.of
+        for at, call in enumerate(client_calls)
     ]
-    listed = "; ".join(description for *_, description in sorted(each))
-    return Explanation(f"The history is not linearizable: {listed}.")
+    summary = "; ".join(description for *_, description in sorted(each))
+    return Explanation(f"The history is not linearizable: {summary}.")
 
 
 def linearizable(specification: SequentialObject) -> Property:
@@ -197,29 +202,29 @@ def linearizable(specification: SequentialObject) -> Property:
     return linearizability
 
 
-def _read(own: Sequence[ClientCall]) -> set[Hashable]:
-    found = [call.result for call in own if call.operation == Read()]
-    return {result.value for result in found if result and result.value is not None}
+def _read(client_calls: Sequence[ClientCall]) -> set[Hashable]:
+    results = [call.result for call in client_calls if call.operation == Read()]
+    return {result.value for result in results if result and result.value is not None}
 
 
-def _written(own: Sequence[ClientCall]) -> set[Hashable]:
-    return {call.operation.value for call in own if isinstance(call.operation, Write)}
+def _written(client_calls: Sequence[ClientCall]) -> set[Hashable]:
+    return {call.operation.value for call in client_calls if isinstance(call.operation, Write)}
 
 
 @reachable(Subject.HISTORY)
 def some_value_is_read(calls: Calls) -> bool:
     """A read returns a value that was written."""
-    return any(_read(own) for _, own in calls.of)
+    return any(_read(client_calls) for _, client_calls in calls.of)
 
 
 @reachable(Subject.HISTORY)
 def some_value_is_returned(calls: Calls) -> bool:
     """Some call returns a value other than None."""
-    returned = [call.result for _, own in calls.of for call in own if call.result]
+    returned = [call.result for _, client_calls in calls.of for call in client_calls if call.result]
     return any(result.value is not None for result in returned)
 
 
 @reachable(Subject.HISTORY)
 def some_value_of_another_is_read(calls: Calls) -> bool:
     """A client reads a value that it has not written itself."""
-    return any(_read(own) - _written(own) for _, own in calls.of)
+    return any(_read(client_calls) - _written(client_calls) for _, client_calls in calls.of)

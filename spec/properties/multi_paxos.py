@@ -46,21 +46,21 @@ def in_slot(slot: int, command: Hashable) -> str:
 
 
 def _disagreement(names: Names, one: MultiPaxosReplica, other: MultiPaxosReplica) -> Explanation:
-    theirs = dict(other.decided)
+    other_decided = dict(other.decided)
     slot, command = min(
-        ((s, c) for s, c in one.decided if theirs.get(s, c) != c), key=lambda each: each[0]
+        ((s, c) for s, c in one.decided if other_decided.get(s, c) != c), key=lambda each: each[0]
     )
     return Explanation(
         f"{names[0]} knows {in_slot(slot, command)} to be decided, and {names[1]} "
-        f"{in_slot(slot, theirs[slot])}."
+        f"{in_slot(slot, other_decided[slot])}."
     )
 
 
 @always(Subject.PAIR, explain=_disagreement)
 def agreement_in_a_slot(one: MultiPaxosReplica, other: MultiPaxosReplica) -> bool:
     """No two nodes learn different commands for the same slot."""
-    theirs = dict(other.decided)
-    return all(theirs.get(slot, command) == command for slot, command in one.decided)
+    other_decided = dict(other.decided)
+    return all(other_decided.get(slot, command) == command for slot, command in one.decided)
 
 
 def _skipped(names: Names, replica: MultiPaxosReplica) -> Explanation:
@@ -146,9 +146,9 @@ def _forgotten(names: Names, before: MultiPaxosReplica, after: MultiPaxosReplica
         return Explanation(
             f"{names[0]} had applied up to slot {before.applied}, and now up to {after.applied}."
         )
-    gone = sorted((before.decided - after.decided), key=str)
+    forgotten = sorted((before.decided - after.decided), key=str)
     return Explanation(
-        f"{names[0]} knew {', '.join(in_slot(*each) for each in gone)} to be decided."
+        f"{names[0]} knew {', '.join(in_slot(*each) for each in forgotten)} to be decided."
     )
 
 

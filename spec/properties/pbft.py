@@ -20,7 +20,7 @@ Executed = tuple[Hashable, ...]
 
 @always(Subject.PAIR)
 def same_order(one: Executed, other: Executed) -> bool:
-    """Of the requests executed by two honest replicas, one sequence is a prefix of the other."""
+    """For any two honest replicas, one's executed requests are a prefix of the other's."""
     common = min(len(one), len(other))
     return one[:common] == other[:common]
 

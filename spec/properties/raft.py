@@ -111,12 +111,14 @@ def log_validity(history: LogHistory) -> bool:
 
 
 def _match_shrank(names: Names, before: RaftReplica, after: RaftReplica) -> Explanation:
-    now = {each.node: each.match for each in after.progress or ()}
-    shrunk = (each for each in before.progress or () if now.get(each.node, each.match) < each.match)
-    found = (f"{each.node} up to index {each.match}, now {now[each.node]}" for each in shrunk)
-    listed = "; ".join(sorted(found))
+    current = {each.node: each.match for each in after.progress or ()}
+    shrunk = (
+        each for each in before.progress or () if current.get(each.node, each.match) < each.match
+    )
+    descriptions = (f"{each.node} from {each.match} to {current[each.node]}" for each in shrunk)
+    summary = "; ".join(sorted(descriptions))
     return Explanation(
-        f"{names[0]}, leader of term {after.term}, believed to be stored by {listed}."
+        f"{names[0]}, leader of term {after.term}, decreased a match index: {summary}."
     )
 
 
@@ -125,8 +127,8 @@ def monotone_match(before: RaftReplica | None, after: RaftReplica | None) -> boo
     """A leader's match index for a peer never decreases within a term."""
     if before is None or after is None or before.term != after.term:
         return True
-    now = {each.node: each.match for each in after.progress or ()}
-    return all(each.match <= now.get(each.node, each.match) for each in before.progress or ())
+    current = {each.node: each.match for each in after.progress or ()}
+    return all(each.match <= current.get(each.node, each.match) for each in before.progress or ())
 
 
 # --- indices ----------------------------------------------------------------------------------
@@ -134,8 +136,8 @@ def monotone_match(before: RaftReplica | None, after: RaftReplica | None) -> boo
 
 def _resends(names: Names, replica: RaftReplica) -> Explanation:
     wrong = (each for each in replica.progress or () if each.next <= each.match)
-    found = (f"{p.node} from index {p.next} on, which stores up to {p.match}" for p in wrong)
-    return Explanation(f"{names[0]} would send to {'; to '.join(sorted(found))}.")
+    descriptions = (f"next index {p.next} and match index {p.match} for {p.node}" for p in wrong)
+    return Explanation(f"{names[0]} has {'; '.join(sorted(descriptions))}.")
 
 
 @always(Subject.NODE, explain=_resends)
@@ -195,8 +197,8 @@ def _lags(names: Names, one: Transferring, other: Transferring) -> Explanation:
 @always(Subject.PAIR, explain=_lags)
 def transferee_has_the_log(one: Transferring, other: Transferring) -> bool:
     """A transferee has the leader's entire log while it is in the leader's term."""
-    told = one.transferee == other.name and one.term == other.term
-    return not told or other.log[: len(one.log)] == one.log
+    is_transferee = one.transferee == other.name and one.term == other.term
+    return not is_transferee or other.log[: len(one.log)] == one.log
 
 
 @step(Subject.NODE)

@@ -46,7 +46,11 @@ def _could_lead(
     """Yield the nodes that could win an election although they lack the entry ``lost``."""
     up = [each for each in replicas if each]
     for candidate in up:
-        behind = {each.node for each in up if _end(each) <= _end(candidate)}
+        behind = {
+            each.node
+            for each in up
+            if _last_term_and_index(each) <= _last_term_and_index(candidate)
+        }
         if _majorities(behind, candidate.voters) and not has(candidate, lost):
             yield candidate
 
@@ -66,7 +70,7 @@ def _majorities(nodes: set[Hashable], voters: Voters) -> bool:
     return all(2 * len(nodes & each) > len(each) for each in voters)
 
 
-def _end(replica: MemberReplica) -> tuple[int, int]:
+def _last_term_and_index(replica: MemberReplica) -> tuple[int, int]:
     return (replica.log[-1].term if replica.log else 0), len(replica.log)
 
 
@@ -111,12 +115,12 @@ def no_disruptive_server(
 ) -> bool:
     """No node starts a new term while a majority of a leader's voters are in its term."""
     latest = max((each.term for each in before if each), default=0)
-    there = {each.node for each in before if each and each.term == latest}
-    led = any(
-        each and each.leads and each.term == latest and _majorities(there, each.voters)
+    in_latest_term = {each.node for each in before if each and each.term == latest}
+    has_leader = any(
+        each and each.leads and each.term == latest and _majorities(in_latest_term, each.voters)
         for each in before
     )
-    return not led or all(each.term <= latest for each in after if each)
+    return not has_leader or all(each.term <= latest for each in after if each)
 
 
 AFTER_GST = a_change_ends, no_disruptive_server

@@ -43,13 +43,13 @@ def majority_side_commits(replicas: Replicas) -> bool:
 @reachable(Subject.NODES)
 def one_history(replicas: Replicas) -> bool:
     """One node leads, and all have committed its log."""
-    having = [each for each in replicas if each]
-    logs = {each.log[: each.commit] for each in having}
-    return sum(each.leads for each in having) == 1 and len(logs) == 1 and () not in logs
+    data_nodes = [each for each in replicas if each]
+    logs = {each.log[: each.commit] for each in data_nodes}
+    return sum(each.leads for each in data_nodes) == 1 and len(logs) == 1 and () not in logs
 
 
 @always(Subject.PAIR)
 def commits_agree(one: RaftReplica, other: RaftReplica) -> bool:
     """The committed prefixes of any two logs agree."""
-    both = min(one.commit, other.commit)
-    return one.log[:both] == other.log[:both]
+    common = min(one.commit, other.commit)
+    return one.log[:common] == other.log[:common]

@@ -189,8 +189,8 @@ def no_leader_is_disrupted(
     """No node starts a new term while a majority is in a leader's term."""
     terms = [replica.term for replica in before if replica]
     latest = max(terms, default=0)
-    led = any(replica and replica.leads and replica.term == latest for replica in before)
-    if not led or 2 * terms.count(latest) <= len(before):
+    has_leader = any(replica and replica.leads and replica.term == latest for replica in before)
+    if not has_leader or 2 * terms.count(latest) <= len(before):
         return True
     return all(replica.term <= latest for replica in after if replica)
 
@@ -202,9 +202,9 @@ def a_leader_keeps_its_term(
     """A leader stays in its term while a majority is in that term."""
     terms = [replica.term for replica in before if replica]
     return all(
-        now is None or now.term == was.term
-        for was, now in zip(before, after, strict=True)
-        if was and was.leads and 2 * terms.count(was.term) > len(before)
+        new is None or new.term == old.term
+        for old, new in zip(before, after, strict=True)
+        if old and old.leads and 2 * terms.count(old.term) > len(before)
     )
 
 
@@ -287,16 +287,16 @@ def _not_stored(
     def holders(each: CommittedEntry) -> list[str]:
         return [str(n) for n, r in zip(names, replicas, strict=True) if r and has(r, each)]
 
-    def kept(each: CommittedEntry) -> int:
+    def replica_count(each: CommittedEntry) -> int:
         return len(holders(each)) + replicas.count(None)
 
-    lost = (each for each in history.committed if 2 * kept(each) <= len(replicas))
+    lost = (each for each in history.committed if 2 * replica_count(each) <= len(replicas))
     first = min(lost, key=lambda each: (each.index, each.term))
-    having = " and ".join(holders(first))
+    holder_names = " and ".join(holders(first))
     down = f", and {replicas.count(None)} may" if None in replicas else ""
     return Explanation(
         f"At index {first.index} {first.entry} is committed, but of {len(names)} nodes "
-        f"{f'only {having} has' if having else 'none has'} it there{down}.",
+        f"{f'only {holder_names} has' if having else 'none has'} it there{down}.",
         (first,),
     )
 
@@ -313,12 +313,14 @@ def durability(replicas: tuple[LogReplica | None, ...], history: LogHistory) -> 
 # --- monotonicity ---------------------------------------------------------------------------------
 
 
-def _decreased(what: str, called: str) -> Callable[[Names, LogReplica, LogReplica], Explanation]:
+def _decreased(
+    attribute: str, label: str
+) -> Callable[[Names, LogReplica, LogReplica], Explanation]:
     """Return a function that explains a decrease of an attribute."""
 
     def explain(names: Names, before: LogReplica, after: LogReplica) -> Explanation:
-        values = getattr(before, what), getattr(after, what)
-        return Explanation(f"The {called} of {names[0]} went from {values[0]} back to {values[1]}.")
+        values = getattr(before, attribute), getattr(after, attribute)
+        return Explanation(f"The {label} of {names[0]} went from {values[0]} back to {values[1]}.")
 
     return explain
 
@@ -368,11 +370,13 @@ def commit_within_log(replica: LogReplica) -> bool:
 
 
 def _commits_another(names: Names, replica: LogReplica, history: LogHistory) -> Explanation:
-    own = replica.log[: replica.commit]
-    wrong = (c for c in history.committed if c.index <= len(own) and own[c.index - 1] != c.entry)
+    prefix = replica.log[: replica.commit]
+    wrong = (
+        c for c in history.committed if c.index <= len(prefix) and prefix[c.index - 1] != c.entry
+    )
     first = min(wrong, key=lambda each: (each.index, each.term))
     return Explanation(
-        f"{names[0]} has committed {entry_at(own, first.index)} at index {first.index}, where "
+        f"{names[0]} has committed {entry_at(prefix, first.index)} at index {first.index}, where "
         f"{first.entry} was applied.",
         (first,),
     )
@@ -381,5 +385,5 @@ def _commits_another(names: Names, replica: LogReplica, history: LogHistory) -> 
 @always(Subject.NODE_AND_HISTORY, explain=_commits_another)
 def commit_is_committed(replica: LogReplica, history: LogHistory) -> bool:
     """Up to its commit index, a node's log has exactly the committed entries."""
-    own = replica.log[: replica.commit]
-    return all(own[c.index - 1] == c.entry for c in history.committed if c.index <= len(own))
+    prefix = replica.log[: replica.commit]
+    return all(prefix[c.index - 1] == c.entry for c in history.committed if c.index <= len(prefix))

@@ -47,12 +47,14 @@ class ServiceReplica:
     requests: tuple[Sent, ...]
 
 
-def _twice(names: Names, replica: ServiceReplica) -> Explanation:
-    again = next(each for at, each in enumerate(replica.queue) if each in replica.queue[:at])
-    return Explanation(f"{again} took effect {replica.queue.count(again)} times at {names[0]}.")
+def _applied_twice(names: Names, replica: ServiceReplica) -> Explanation:
+    duplicate = next(each for at, each in enumerate(replica.queue) if each in replica.queue[:at])
+    return Explanation(
+        f"{duplicate} took effect {replica.queue.count(duplicate)} times at {names[0]}."
+    )
 
 
-@always(Subject.NODE, explain=_twice)
+@always(Subject.NODE, explain=_applied_twice)
 def at_most_once(replica: ServiceReplica) -> bool:
     """No request takes effect twice."""
     return len(set(replica.queue)) == len(replica.queue)
@@ -60,8 +62,10 @@ def at_most_once(replica: ServiceReplica) -> bool:
 
 def latest(replica: ServiceReplica) -> set[Sent]:
     """Return the request of each client with the highest number."""
-    found = {each.client: each for each in sorted(replica.requests, key=lambda each: each.number)}
-    return set(found.values())
+    by_client = {
+        each.client: each for each in sorted(replica.requests, key=lambda each: each.number)
+    }
+    return set(by_client.values())
 
 
 def _without_effect(names: Names, replica: ServiceReplica) -> Explanation:
@@ -89,8 +93,8 @@ def replicas_agree(one: ServiceReplica, other: ServiceReplica) -> bool:
 
 
 def _responses_differ(calls: Calls) -> Explanation:
-    request, own = min((each for each in calls.of if len(each[1]) > 1), key=str)
-    values = [str(call.result.value) for call in own if call.result]
+    request, attempts = min((each for each in calls.of if len(each[1]) > 1), key=str)
+    values = [str(call.result.value) for call in attempts if call.result]
     return Explanation(f"{request} was answered {' and then '.join(values)}.")
 
 
@@ -100,7 +104,7 @@ def retry_gets_same_response(calls: Calls) -> bool:
 
     The history records an extra call for each response that differs from the first.
     """
-    return all(len(own) == 1 for _, own in calls.of)
+    return all(len(attempts) == 1 for _, attempts in calls.of)
 
 
 @reachable(Subject.NODE)

@@ -57,19 +57,25 @@ def _logs_diverge(names: Names, one: VrReplica, other: VrReplica) -> Explanation
 
 @always(Subject.PAIR, explain=_logs_diverge)
 def one_log_in_a_view(one: VrReplica, other: VrReplica) -> bool:
-    """Of two logs of the same view, one is a prefix of the other."""
+    """For any two logs of the same view, one is a prefix of the other."""
     common = min(len(one.log), len(other.log))
     return one.normal != other.normal or one.log[:common] == other.log[:common]
 
 
-def _executed_again(history: LogHistory) -> Explanation:
+def _executed_twice(history: LogHistory) -> Explanation:
     entries = [each.entry for each in history.committed]
-    again = sorted((each for each in history.committed if entries.count(each.entry) > 1), key=str)
-    indexes = " and ".join(str(each.index) for each in again if each.entry == again[0].entry)
-    return Explanation(f"{again[0].entry} was executed at the indexes {indexes}.", (*again,))
+    duplicates = sorted(
+        (each for each in history.committed if entries.count(each.entry) > 1), key=str
+    )
+    indexes = " and ".join(
+        str(each.index) for each in duplicates if each.entry == duplicates[0].entry
+    )
+    return Explanation(
+        f"{duplicates[0].entry} was executed at the indexes {indexes}.", (*duplicates,)
+    )
 
 
-@always(Subject.HISTORY, explain=_executed_again)
+@always(Subject.HISTORY, explain=_executed_twice)
 def executed_once(history: LogHistory) -> bool:
     """No request is executed at two indexes, however often its client sends it."""
     entries = [each.entry for each in history.committed]

@@ -90,13 +90,13 @@ def _transaction(committed: CommittedEntry) -> Transaction:
 def _not_broadcast(past: Past) -> Explanation:
     unexpected = [each for each in past.committed if not _was_broadcast(past, each)]
     names = ", ".join(f"{each.entry} at index {each.index}" for each in sorted(unexpected, key=str))
-    return Explanation(f"Delivered, and broadcast by no primary: {names}.", (*unexpected,))
+    return Explanation(f"Delivered, but never broadcast by a primary: {names}.", (*unexpected,))
 
 
 def _was_broadcast(past: Past, committed: CommittedEntry) -> bool:
     transaction = _transaction(committed)
-    led = {epoch for epoch, _ in past.leaders}
-    return transaction.command in past.proposed and transaction.epoch in led
+    led_epochs = {epoch for epoch, _ in past.leaders}
+    return transaction.command in past.proposed and transaction.epoch in led_epochs
 
 
 @always(Subject.HISTORY, explain=_not_broadcast)
@@ -107,10 +107,10 @@ def integrity(past: Past) -> bool:
 
 def _counters(replica: ZabReplica) -> dict[int, list[int]]:
     """Map each epoch to the counters of its delivered transactions, in order."""
-    found: dict[int, list[int]] = {}
+    by_epoch: dict[int, list[int]] = {}
     for each in replica.delivery:
-        found.setdefault(each.epoch, []).append(each.counter)
-    return found
+        by_epoch.setdefault(each.epoch, []).append(each.counter)
+    return by_epoch
 
 
 def _in_order(counters: list[int]) -> bool:
@@ -118,10 +118,10 @@ def _in_order(counters: list[int]) -> bool:
 
 
 def _out_of_order(names: Names, replica: ZabReplica) -> Explanation:
-    found = _counters(replica)
-    epoch = min(each for each, counters in found.items() if not _in_order(counters))
-    listed = ", ".join(f"{epoch}.{counter}" for counter in found[epoch])
-    return Explanation(f"Of epoch {epoch} {names[0]} has delivered {listed}, in this order.")
+    by_epoch = _counters(replica)
+    epoch = min(each for each, counters in by_epoch.items() if not _in_order(counters))
+    zxids = ", ".join(f"{epoch}.{counter}" for counter in by_epoch[epoch])
+    return Explanation(f"From epoch {epoch}, {names[0]} has delivered {zxids}, in this order.")
 
 
 @always(Subject.NODE, explain=_out_of_order)
@@ -130,13 +130,13 @@ def local_primary_order(replica: ZabReplica) -> bool:
     return all(map(_in_order, _counters(replica).values()))
 
 
-def _epochs_back(names: Names, replica: ZabReplica) -> Explanation:
+def _epochs_out_of_order(names: Names, replica: ZabReplica) -> Explanation:
     pairs = zip(replica.delivery, replica.delivery[1:], strict=False)
     first, second = next(pair for pair in pairs if pair[0].epoch > pair[1].epoch)
     return Explanation(f"{names[0]} has delivered {first} before {second}.")
 
 
-@always(Subject.NODE, explain=_epochs_back)
+@always(Subject.NODE, explain=_epochs_out_of_order)
 def global_primary_order(replica: ZabReplica) -> bool:
     """A node delivers the transactions of earlier primaries first."""
     epochs = [each.epoch for each in replica.delivery]
@@ -145,8 +145,8 @@ def global_primary_order(replica: ZabReplica) -> bool:
 
 def _inherited(replica: ZabReplica) -> int:
     """Return the length of the history that precedes the replica's own epoch."""
-    own = (at for at, each in enumerate(replica.log) if each.epoch == replica.term)
-    return next(own, len(replica.log))
+    own_positions = (at for at, each in enumerate(replica.log) if each.epoch == replica.term)
+    return next(own_positions, len(replica.log))
 
 
 def _has_broadcast(replica: ZabReplica) -> bool:
@@ -155,12 +155,12 @@ def _has_broadcast(replica: ZabReplica) -> bool:
 
 def _missed(replica: ZabReplica, past: Past) -> list[CommittedEntry]:
     """Return the deliveries of earlier epochs that this primary missed before it broadcast."""
-    begun = replica.log[: min(_inherited(replica), replica.applied)]
+    delivered = replica.log[: min(_inherited(replica), replica.applied)]
     return [
         each
         for each in past.committed
         if _transaction(each).epoch < replica.term
-        and begun[each.index - 1 : each.index] != (each.entry,)
+        and delivered[each.index - 1 : each.index] != (each.entry,)
     ]
 
 
@@ -169,8 +169,8 @@ def _broadcast_too_early(names: Names, replica: ZabReplica, past: Past) -> Expla
         first = min(missed, key=lambda each: each.index)
         what = f"{first.entry} was delivered at index {first.index}"
         return Explanation(
-            f"{names[0]}, primary of epoch {replica.term}, has broadcast; {what}, and not by "
-            f"{names[0]} before.",
+            f"{names[0]}, primary of epoch {replica.term}, has broadcast; {what}, but "
+            f"{names[0]} had not delivered it first.",
             (first,),
         )
     return Explanation(
@@ -213,13 +213,13 @@ def one_history_for_a_zxid(one: ZabReplica, other: ZabReplica) -> bool:
     return one.log[:last] == other.log[:last]
 
 
-def _joined_more(names: Names, replica: ZabReplica) -> Explanation:
+def _joined_without_promise(names: Names, replica: ZabReplica) -> Explanation:
     return Explanation(
         f"{names[0]} has joined epoch {replica.term}, and promised {replica.promised}."
     )
 
 
-@always(Subject.NODE, explain=_joined_more)
+@always(Subject.NODE, explain=_joined_without_promise)
 def joined_was_promised(replica: ZabReplica) -> bool:
     """A node joins no epoch that it has not promised."""
     return replica.term <= replica.promised

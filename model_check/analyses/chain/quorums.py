@@ -13,7 +13,7 @@ from paxiom.model_check.analyses.chain.records import (
 )
 from paxiom.model_check.analyses.chain.specs import CROSS_CHECK
 from paxiom.proofs.quorum import THEOREMS, prove
-from paxiom.proofs.quorum.counting import Statement, shown
+from paxiom.proofs.quorum.counting import Statement, format_conjunction
 from paxiom.proofs.solving import in_parallel
 
 QUORUM: Final = "quorum"  # the name of the theorems on the command line
@@ -77,8 +77,8 @@ def _loosened(statement: Statement, index: int) -> LooserRule:
     looser = statement.loosened(index)
     proof = prove(looser)
     return LooserRule(
-        rule=shown(statement.hypotheses[index]),
-        loosened=shown(looser.hypotheses[index]),
+        rule=format_conjunction(statement.hypotheses[index]),
+        loosened=format_conjunction(looser.hypotheses[index]),
         outcome=ProofVerdict(proof.outcome),
         counterexample=str(proof.counterexample or ""),
     )

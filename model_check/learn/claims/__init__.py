@@ -14,8 +14,8 @@ from msgspec import Struct
 
 from paxiom.model_check.model.model import UserError
 
-EVERY = "every case within its bounds"
-SCOPES = {"prove": "any number of nodes", "quorums": EVERY, "compare": "measured"}
+EXHAUSTIVE = "every case within its bounds"
+SCOPES = {"prove": "any number of nodes", "quorums": EXHAUSTIVE, "compare": "measured"}
 
 
 class ClaimVerdict(StrEnum):
@@ -52,7 +52,7 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     def scope(self) -> str:
         """The cases that the evidence covers."""
         if self.shows.startswith(("HOLDS", "UNREACHED")):
-            return EVERY
+            return EXHAUSTIVE
         return SCOPES.get(self.run.removeprefix("learn ").split()[0], "a run")
 
     @property
@@ -84,24 +84,24 @@ def read(path: Path) -> Topic:
 @cache
 def topics() -> tuple[Topic, ...]:
     """Return all claims, by topic, in the order of their numbers."""
-    found = (read(path) for path in Path(__file__).parent.glob("*.toml"))
-    return tuple(sorted(found, key=lambda topic: topic.claims[0].number))
+    unsorted = (read(path) for path in Path(__file__).parent.glob("*.toml"))
+    return tuple(sorted(unsorted, key=lambda topic: topic.claims[0].number))
 
 
-def find(words: str) -> tuple[Topic, ...]:
-    """Return the claims whose statement, reason or tutorial reference contains ``words``."""
-    wanted = words.casefold()
-    found = []
+def find(query: str) -> tuple[Topic, ...]:
+    """Return the claims whose statement, reason or tutorial reference contains ``query``."""
+    needle = query.casefold()
+    matches = []
     for topic in topics():
         texts = {each: f"{each.statement} {each.why} {each.tutorial}" for each in topic.claims}
-        claims = tuple(each for each, text in texts.items() if wanted in text.casefold())
+        claims = tuple(each for each, text in texts.items() if needle in text.casefold())
         if claims:
-            found.append(Topic(topic.title, claims))
-    if not found:
+            matches.append(Topic(topic.title, claims))
+    if not matches:
         raise ClaimError(
-            f"no claim mentions {words!r}: try another word; paxiom learn claims lists all"
+            f"no claim mentions {query!r}: try another word; paxiom learn claims lists all"
         )
-    return tuple(found)
+    return tuple(matches)
 
 
 def claim(number: int) -> Claim:

@@ -22,13 +22,13 @@ def claim_lines(claim: Claim, width: int) -> Iterator[Text]:
     """Show a claim and its evidence."""
     yield from _statement_lines(claim, width)
     yield Text()
-    facts = {
+    fields = {
         "tutorial": claim.tutorial,
         "source": claim.source,
         "shown by": f"paxiom {claim.run} ({claim.scope})",
         "compare with": f"paxiom {claim.control}" if claim.control else "",
     }
-    for label, text in facts.items():
+    for label, text in fields.items():
         if text:
             yield from row(label, text, width)
 

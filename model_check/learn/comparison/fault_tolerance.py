@@ -58,31 +58,35 @@ def explore_tolerance(
     protocols: Sequence[ProtocolRecord],
     faults: int,
     rounds: int,
-    how: SearchOptions,
+    options: SearchOptions,
     watch: ProgressCallback,
 ) -> dict[str, list[ToleranceRecord]]:
     """Check each protocol's tolerance of 1 to ``faults`` failures; stop early on Ctrl-C.
 
     ``rounds`` is the number of ballots, terms or views.
     """
-    explored: dict[str, list[ToleranceRecord]] = {}
+    records: dict[str, list[ToleranceRecord]] = {}
     for name, model in _models(protocols, faults, rounds):
-        found = check_tolerance(PROTOCOLS[name], model, how, watch)
-        explored.setdefault(name, []).append(found)
-        if found.stopped == INTERRUPTED:
+        record = check_tolerance(PROTOCOLS[name], model, options, watch)
+        records.setdefault(name, []).append(record)
+        if record.stopped == INTERRUPTED:
             break
-    return explored
+    return records
 
 
 def _models(
     protocols: Sequence[ProtocolRecord], faults: int, rounds: int
 ) -> Iterator[tuple[str, Model]]:
-    """Yield, for each f, the minimal cluster, one with f + 1 faults, and one a node short."""
+    """Yield three models per f: the minimal cluster, one more fault, and one node fewer."""
     for protocol in protocols:
         make = PROTOCOLS[protocol.name].model
-        for most, fewest in enumerate(protocol.nodes_for_faults[:faults], 1):
-            if make and fewest:
-                for nodes, failures in ((fewest, most), (fewest, most + 1), (fewest - 1, most)):
+        for tolerated, min_nodes in enumerate(protocol.nodes_for_faults[:faults], 1):
+            if make and min_nodes:
+                for nodes, failures in (
+                    (min_nodes, tolerated),
+                    (min_nodes, tolerated + 1),
+                    (min_nodes - 1, tolerated),
+                ):
                     yield (
                         protocol.name,
                         make(nodes, rounds, PROTOCOLS[protocol.name].faults(failures)),
@@ -92,7 +96,7 @@ def _models(
 def check_tolerance(
     entry: ComparedProtocol,
     model: Model,
-    how: SearchOptions = SearchOptions(),
+    options: SearchOptions = SearchOptions(),
     watch: ProgressCallback = lambda _: None,
 ) -> ToleranceRecord:
     """Search ``model`` for a state from which the running nodes cannot decide.
@@ -102,7 +106,7 @@ def check_tolerance(
     nodes, failures = len(model.nodes), model.faults.crash_stops or model.faults.byzantine
     if not entry.is_byzantine:
         model = _with_decision_property(entry, model)
-    result = search(model, how, watch)
+    result = search(model, options, watch)
     verdict, stopped = result.verdict, result.stopped
     if (
         result.violation
@@ -137,8 +141,10 @@ def _with_decision_property(entry: ComparedProtocol, model: Model) -> Model:
 def _is_stuck(entry: ComparedProtocol, model: Model, trace: Trace) -> bool:
     """Whether no decision is reachable from the end of ``trace``, within bounds."""
     last = trace.steps[-1].target if trace.steps else trace.initial
-    assert last is not None, "a state is violated, not a step"
-    undecided = replace(model, monitor=Decisions(entry.done), properties=(nothing_is_decided,))
+    assert last is not None, "an invariant is violated in a state"
+    undecided = replace(
+        model, monitor=Decisions(entry.decision_effect), properties=(nothing_is_decided,)
+    )
     start = replace(last, history=False)
     return explore(undecided, start=start, max_states=MAX_STATES).verdict is Verdict.HOLDS
 
@@ -147,15 +153,15 @@ def _is_stuck(entry: ComparedProtocol, model: Model, trace: Trace) -> bool:
 class Decisions(Monitor):
     """Records whether a node has emitted the effect that announces a decision."""
 
-    announces: type[Effect]
+    decision_effect: type[Effect]
 
     def initial(self) -> bool:
-        """Begin without a decision."""
+        """Start without a decision."""
         return False
 
     def watches(self, event: MonitorEvent) -> bool:
         """Watch announcements of decisions."""
-        return isinstance(event, Emitted) and isinstance(event.effect, self.announces)
+        return isinstance(event, Emitted) and isinstance(event.effect, self.decision_effect)
 
     def record(self, history: Hashable, event: MonitorEvent) -> bool:
         """Record a decision."""
@@ -169,13 +175,13 @@ def nothing_is_decided(decided: bool) -> bool:  # noqa: FBT001
 
 
 def _can_decide(entry: ComparedProtocol, nodes: Nodes) -> Property:
-    """Make the property that the running nodes can decide a value."""
+    """Return the property that the running nodes can decide a value."""
     protocol = entry.make(nodes)
 
     @always(Subject.NODES)
-    def a_decision_can_follow(seen: tuple[Any, ...]) -> bool:
+    def a_decision_can_follow(states: tuple[Any, ...]) -> bool:
         """The running nodes can decide a value."""
-        up = {node: state for node, state in zip(nodes, seen, strict=True) if state is not None}
+        up = {node: state for node, state in zip(nodes, states, strict=True) if state is not None}
         decided = any(getattr(state, "decided", None) for state in up.values())
         return decided or _decides(entry, Lockstep(protocol, up))
 
@@ -187,14 +193,17 @@ def _decides(entry: ComparedProtocol, rounds: Lockstep) -> bool:
     up = tuple(rounds.states)
 
     def request() -> bool:
-        return any(rounds.request(node, entry.ask(1), entry.done).delays is not None for node in up)
+        return any(
+            rounds.request(node, entry.command(1), entry.decision_effect).delays is not None
+            for node in up
+        )
 
     def fire(timers: Timers) -> bool:
         running = {n: t for n, t in timers.items() if t in rounds.protocol.timers(rounds.states[n])}
-        return rounds.fire(running, None, entry.done).delays is not None or request()
+        return rounds.fire(running, None, entry.decision_effect).delays is not None or request()
 
     return request() or any(
-        (entry.leading is not None and fire(entry.leading(node, up)))
+        (entry.election_timers is not None and fire(entry.election_timers(node, up)))
         or any(fire({node: timer}) for timer in rounds.protocol.timers(rounds.states[node]))
         for _ in range(TURNS)
         for node in up

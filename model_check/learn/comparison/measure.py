@@ -13,7 +13,7 @@ SIZES = range(3, 16)  # cluster sizes to measure
 MAX_FAULTS = 3
 
 
-class Cost(Struct, frozen=True):
+class MeasuredCost(Struct, frozen=True):
     """All delays that were measured, and the number of messages as a polynomial in n."""
 
     delays: list[int | None]
@@ -21,57 +21,57 @@ class Cost(Struct, frozen=True):
 
 
 class ProtocolRecord(Struct, frozen=True, kw_only=True):
-    """What ``paxiom learn compare`` measures of a protocol."""
+    """The measurements of one protocol, for ``paxiom learn compare``."""
 
     name: str
     fault: str
     nodes_for_faults: list[int | None]  # the fewest nodes for 1, 2 and 3 faults
-    value: Cost
-    leader: Cost | None  # an election, if the protocol has leaders
-    change: Cost | None  # failover: from a leader's crash to the next decision
+    value: MeasuredCost
+    leader: MeasuredCost | None  # an election, if the protocol has leaders
+    change: MeasuredCost | None  # failover: from a leader's crash to the next decision
     concepts: Mapping[str, str]
 
 
 def polynomial(points: Mapping[int, int]) -> str:
     """Format the quadratic through all points, as in "n²+3n-7", or return "irregular"."""
-    numbers, counts = list(points), list(points.values())
-    factors = np.polyfit(numbers, counts, 2).round(6)
-    if not np.allclose(np.polyval(factors, numbers), counts):
+    sizes, counts = list(points), list(points.values())
+    coefficients = np.polyfit(sizes, counts, 2).round(6)
+    if not np.allclose(np.polyval(coefficients, sizes), counts):
         return "irregular"
-    terms = zip(factors, ("n²", "n", ""), strict=True)
-    text = "".join(f"{factor:+g}{power}" for factor, power in terms if factor)
+    terms = zip(coefficients, ("n²", "n", ""), strict=True)
+    text = "".join(f"{coefficient:+g}{power}" for coefficient, power in terms if coefficient)
     return re.sub(r"(?<![\d.])1n", "n", text.removeprefix("+")) or "0"
 
 
 def measure_all() -> list[ProtocolRecord]:
     """Measure every protocol."""
-    return [_measured(name, entry) for name, entry in PROTOCOLS.items()]
+    return [_measure(name, entry) for name, entry in PROTOCOLS.items()]
 
 
-def _measured(name: str, entry: ComparedProtocol) -> ProtocolRecord:
-    survives = {count: entry.tolerated_faults(count) for count in range(2, 3 * MAX_FAULTS + 2)}
-    leads = entry.leading is not None
+def _measure(name: str, entry: ComparedProtocol) -> ProtocolRecord:
+    tolerance = {count: entry.tolerated_faults(count) for count in range(2, 3 * MAX_FAULTS + 2)}
+    has_leader = entry.election_timers is not None
     sizes = [count for count in SIZES if not entry.is_byzantine or entry.tolerated_faults(count)]
     return ProtocolRecord(
         name=name,
         fault=entry.fault,
         nodes_for_faults=[
-            next((count for count, most in survives.items() if most >= faults), None)
+            next((count for count, tolerated in tolerance.items() if tolerated >= faults), None)
             for faults in range(1, MAX_FAULTS + 1)
         ],
-        value=cost(entry.value, sizes),
-        leader=cost(lambda count: entry.led(count)[1], sizes) if leads else None,
-        change=cost(entry.change, sizes) if leads else None,
+        value=cost(entry.decide, sizes),
+        leader=cost(lambda count: entry.elect(count)[1], sizes) if has_leader else None,
+        change=cost(entry.failover, sizes) if has_leader else None,
         concepts=entry.concepts,
     )
 
 
-def cost(measure: Callable[[int], Measurement], sizes: Iterable[int]) -> Cost:
+def cost(measure: Callable[[int], Measurement], sizes: Iterable[int]) -> MeasuredCost:
     """Measure a cost for several numbers of nodes."""
     measurements = {count: measure(count) for count in sizes}
     messages = polynomial(
         {count: measurement.messages for count, measurement in measurements.items()}
     )
-    return Cost(
+    return MeasuredCost(
         sorted({measurement.delays for measurement in measurements.values()}, key=str), messages
     )

@@ -32,7 +32,7 @@ from paxiom.model_check.protocols.zab.model import zab as zab_model
 Nodes = tuple[NodeId, ...]
 Timers = Mapping[NodeId, Any]
 # FIFO connections that lose their messages when they are reopened.
-CLOSING = Network(delivery=Delivery.FIFO, lossy=True)
+RECONNECTING_FIFO = Network(delivery=Delivery.FIFO, lossy=True)
 
 
 BYZANTINE = "Byzantine"
@@ -42,61 +42,61 @@ BYZANTINE = "Byzantine"
 class ComparedProtocol:
     """A protocol to be measured, and to be explored if it has a ``model``.
 
-    ``leading`` returns the timers that running nodes must fire for one of them to become leader.
-    ``first_leads`` is set if the first node leads from the start, and ``unasked`` if it proposes a
-    value without a client request.
+    ``election_timers`` returns the timers that running nodes must fire to elect a given node.
+    ``starts_with_leader`` is set if the first node leads from the start, and ``proposes_itself`` if
+    it proposes a value without a client request.
     """
 
     make: Callable[[Nodes], Protocol[Any, Any]]
-    done: type[Effect]  # announces a decision where the request arrived
-    ask: Callable[[int], Any] = lambda number: Value(f"v{number}")  # the request of a client
-    leading: Callable[[NodeId, Nodes], Timers] | None = None
-    first_leads: bool = False
-    unasked: bool = False
+    decision_effect: type[Effect]  # emitted by the node that received the request
+    command: Callable[[int], Any] = lambda number: Value(f"v{number}")  # the request of a client
+    election_timers: Callable[[NodeId, Nodes], Timers] | None = None
+    starts_with_leader: bool = False
+    proposes_itself: bool = False
     model: Callable[[int, int, Faults], Model] | None = None  # (nodes, rounds, faults)
     fault: str = "crash"
     concepts: Mapping[str, str]
 
-    def led(self, count: int, stopped: int = 0) -> tuple[Lockstep, Measurement]:
-        """Run ``count`` nodes, the last ``stopped`` of them down, until the first leads."""
+    def elect(self, count: int, stopped: int = 0) -> tuple[Lockstep, Measurement]:
+        """Elect the first of ``count`` nodes, with the last ``stopped`` nodes down."""
         names = node_ids(count)
         rounds = Lockstep.booted(self.make(names), names[count - stopped :])
-        if self.leading is None or self.first_leads:
+        if self.election_timers is None or self.starts_with_leader:
             return rounds, Measurement(0, 0)
-        return rounds, rounds.fire(self.leading(names[0], names), names[0], Lead)
+        return rounds, rounds.fire(self.election_timers(names[0], names), names[0], Lead)
 
-    def value(self, count: int, stopped: int = 0) -> Measurement:
+    def decide(self, count: int, stopped: int = 0) -> Measurement:
         """Decide one value, under a leader if the protocol has one."""
-        rounds, _ = self.led(count, stopped)
-        if self.unasked:
-            return rounds.boot(node_ids(count)[0], self.done)
-        return rounds.request(node_ids(count)[0], self.ask(1), self.done)
+        rounds, _ = self.elect(count, stopped)
+        if self.proposes_itself:
+            return rounds.boot(node_ids(count)[0], self.decision_effect)
+        return rounds.request(node_ids(count)[0], self.command(1), self.decision_effect)
 
-    def change(self, count: int) -> Measurement:
+    def failover(self, count: int) -> Measurement:
         """Measure failover: crash the leader, elect the second node, and decide another value.
 
         Counting starts when the failure is detected. The request arrives as soon as the new leader
         is elected.
         """
-        assert self.leading is not None, "there is no leader to be lost"
-        first, second, *_ = names = node_ids(count)
-        rounds, _ = self.led(count)
-        rounds.request(first, self.ask(1), self.done)
-        rounds.stop(first)
-        led = rounds.fire(self.leading(second, names), second, Lead)
-        return led + rounds.request(second, self.ask(2), self.done)
+        assert self.election_timers is not None, "the protocol has no leader"
+        old_leader, new_leader, *_ = names = node_ids(count)
+        rounds, _ = self.elect(count)
+        rounds.request(old_leader, self.command(1), self.decision_effect)
+        rounds.stop(old_leader)
+        election = rounds.fire(self.election_timers(new_leader, names), new_leader, Lead)
+        return election + rounds.request(new_leader, self.command(2), self.decision_effect)
 
     def tolerated_faults(self, count: int) -> int:
         """Return the largest number of nodes that may be down while the others still decide.
 
         For a Byzantine protocol, the result is capped at the number it is designed to tolerate.
         """
-        decided = [self.value(count, down).delays is not None for down in range(count)]
-        most = decided.index(False) - 1 if False in decided else count - 1
+        decided = [self.decide(count, down).delays is not None for down in range(count)]
+        tolerated = decided.index(False) - 1 if False in decided else count - 1
         protocol = self.make(node_ids(count))
         if isinstance(protocol, ByzantineProtocol):
-            return min(most, protocol.tolerates or 0)
-        return most
+            return min(tolerated, protocol.tolerates or 0)
+        return tolerated
 
     @property
     def is_byzantine(self) -> bool:
@@ -109,24 +109,24 @@ class ComparedProtocol:
 
 
 def _flexible(nodes: Nodes) -> MultiPaxos:
-    """Two votes decide, so all nodes but one must promise."""
-    first, second = Threshold(nodes, len(nodes) - 1), Threshold(nodes, 2)
-    return MultiPaxos(nodes=nodes, phase1=first, phase2=second)
+    """Use phase 2 quorums of two nodes, and so phase 1 quorums of all nodes but one."""
+    phase1, phase2 = Threshold(nodes, len(nodes) - 1), Threshold(nodes, 2)
+    return MultiPaxos(nodes=nodes, phase1=phase1, phase2=phase2)
 
 
-def _concepts(number: str, leader: str, place: str, quorums: str) -> Mapping[str, str]:
+def _concepts(number: str, leader: str, position: str, quorums: str) -> Mapping[str, str]:
     return {
-        "a leader's number": number,
+        "round number": number,
         "leader": leader,
-        "place in the log": place,
-        "quorums: to lead, to decide": quorums,
+        "log position": position,
+        "quorums (election, decision)": quorums,
     }
 
 
 PROTOCOLS: Mapping[str, ComparedProtocol] = {
     "Paxos": ComparedProtocol(
         make=lambda nodes: Paxos(nodes=nodes, phase1=majority(nodes), phase2=majority(nodes)),
-        done=Decide,
+        decision_effect=Decide,
         model=lambda count, ballots, faults: paxos(
             nodes=count, ballots=ballots, value_count=1, faults=faults
         ),
@@ -134,8 +134,8 @@ PROTOCOLS: Mapping[str, ComparedProtocol] = {
     ),
     "Multi-Paxos": ComparedProtocol(
         make=lambda nodes: MultiPaxos(nodes=nodes, phase1=majority(nodes), phase2=majority(nodes)),
-        done=Apply,
-        leading=lambda leader, _: {leader: MultiPaxosTimer.ELECTION},
+        decision_effect=Apply,
+        election_timers=lambda leader, _: {leader: MultiPaxosTimer.ELECTION},
         model=lambda count, ballots, faults: multi_paxos(
             nodes=count, ballots=ballots, slots=1, faults=faults
         ),
@@ -143,32 +143,32 @@ PROTOCOLS: Mapping[str, ComparedProtocol] = {
     ),
     "Flexible Multi-Paxos, n-1 and 2": ComparedProtocol(
         make=_flexible,
-        done=Apply,
-        leading=lambda leader, _: {leader: MultiPaxosTimer.ELECTION},
+        decision_effect=Apply,
+        election_timers=lambda leader, _: {leader: MultiPaxosTimer.ELECTION},
         concepts=_concepts("ballot", "distinguished proposer", "slot", "phase 1, phase 2"),
     ),
     "Raft": ComparedProtocol(
         make=lambda nodes: Raft(nodes=nodes, quorum=majority(nodes)),
-        done=Apply,
-        leading=lambda leader, _: {leader: RaftTimer.ELECTION},
+        decision_effect=Apply,
+        election_timers=lambda leader, _: {leader: RaftTimer.ELECTION},
         model=lambda count, terms, faults: raft(nodes=count, terms=terms, max_log=1, faults=faults),
         concepts=_concepts("term", "leader", "index", "election, commitment"),
     ),
     "Viewstamped Replication": ComparedProtocol(
         make=lambda nodes: ViewstampedReplication(nodes=nodes, quorum=majority(nodes)),
-        done=Apply,
-        ask=lambda number: Request(Client("c"), number),
-        leading=lambda leader, _: {leader: VrTimer.VIEW_CHANGE},
-        first_leads=True,
+        decision_effect=Apply,
+        command=lambda number: Request(Client("c"), number),
+        election_timers=lambda leader, _: {leader: VrTimer.VIEW_CHANGE},
+        starts_with_leader=True,
         model=lambda count, views, faults: vr(nodes=count, views=views, faults=faults),
         concepts=_concepts("view-number", "primary", "op-number", "view change, commit"),
     ),
     "Zab": ComparedProtocol(
         make=lambda nodes: zab.Zab(nodes=nodes, quorum=majority(nodes)),
-        done=Apply,
-        leading=lambda leader, nodes: dict.fromkeys(nodes, zab.Trust(leader)),
+        decision_effect=Apply,
+        election_timers=lambda leader, nodes: dict.fromkeys(nodes, zab.Trust(leader)),
         model=lambda count, epochs, faults: zab_model(
-            nodes=count, epochs=epochs, elections=epochs, network=CLOSING, faults=faults
+            nodes=count, epochs=epochs, elections=epochs, network=RECONNECTING_FIFO, faults=faults
         ),
         concepts=_concepts("epoch", "leader (primary)", "zxid", "discovery, broadcast"),
     ),
@@ -176,8 +176,8 @@ PROTOCOLS: Mapping[str, ComparedProtocol] = {
         make=lambda nodes: Pbft(
             nodes=nodes, quorum=byzantine(nodes).first, weak=byzantine(nodes).shared
         ),
-        done=Apply,
-        ask=lambda number: Request(Client("c"), number),
+        decision_effect=Apply,
+        command=lambda number: Request(Client("c"), number),
         model=lambda count, views, faults: pbft(nodes=count, views=views, faults=faults),
         fault=BYZANTINE,
         concepts=_concepts("view number", "primary", "sequence number", "prepared, committed"),
@@ -186,8 +186,8 @@ PROTOCOLS: Mapping[str, ComparedProtocol] = {
         make=lambda nodes: HotStuff(
             nodes=nodes, quorum=byzantine(nodes).first, leaders=nodes[:1], commands=values(1)
         ),
-        done=Apply,
-        unasked=True,
+        decision_effect=Apply,
+        proposes_itself=True,
         model=lambda count, views, faults: hotstuff(
             nodes=count, views=views, value_count=2, faults=faults
         ),

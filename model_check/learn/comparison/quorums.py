@@ -38,7 +38,7 @@ SYSTEMS: Mapping[str, Callable[[Nodes], QuorumPair | None]] = {
     "majorities": majorities,
     "read one, write all": lambda nodes: flexible(nodes, 1, len(nodes)),
     "read all, write one": lambda nodes: flexible(nodes, len(nodes), 1),
-    "read a majority, write the rest and one": lambda nodes: flexible(
+    "read a majority r, write n-r+1": lambda nodes: flexible(
         nodes, len(nodes) // 2 + 1, (len(nodes) + 1) // 2
     ),
     "half, rounded up": lambda nodes: flexible(nodes, (len(nodes) + 1) // 2, (len(nodes) + 1) // 2),
@@ -61,25 +61,25 @@ SYSTEMS: Mapping[str, Callable[[Nodes], QuorumPair | None]] = {
 class QuorumRecord(Struct, frozen=True):
     """A quorum system for some number of nodes."""
 
-    reads_survive: int  # stops
-    writes_survive: int
-    apart: tuple[list[str], list[str]] | None  # two quorums that do not intersect as required
+    read_tolerance: int  # crashes tolerated in the worst case
+    write_tolerance: int
+    counterexample: tuple[list[str], list[str]] | None  # quorums that fail to intersect
 
 
-def quorum_systems(most: int) -> dict[str, list[QuorumRecord | None]]:
-    """Describe each system for 1 to ``most`` nodes; None where there is none."""
+def quorum_systems(max_nodes: int) -> dict[str, list[QuorumRecord | None]]:
+    """Describe each system for 1 to ``max_nodes`` nodes; None where there is none."""
     return {
-        name: [_facts(make(node_ids(count))) for count in range(1, most + 1)]
+        name: [_record(make(node_ids(count))) for count in range(1, max_nodes + 1)]
         for name, make in SYSTEMS.items()
     }
 
 
-def _facts(pair: QuorumPair | None) -> QuorumRecord | None:
+def _record(pair: QuorumPair | None) -> QuorumRecord | None:
     if pair is None:
         return None
-    apart = [sorted(map(str, quorum)) for quorum in pair.mismatch() or ()]
+    counterexample = [sorted(map(str, quorum)) for quorum in pair.mismatch() or ()]
     return QuorumRecord(
-        reads_survive=tolerates(pair.first),
-        writes_survive=tolerates(pair.second),
-        apart=(apart[0], apart[1]) if apart else None,
+        read_tolerance=tolerates(pair.first),
+        write_tolerance=tolerates(pair.second),
+        counterexample=(counterexample[0], counterexample[1]) if counterexample else None,
     )

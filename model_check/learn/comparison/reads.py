@@ -1,4 +1,4 @@
-"""What a read costs in Raft: through the log, by ReadIndex, and under a lease."""
+"""The cost of a read in Raft: through the log, by ReadIndex, and under a lease."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Raft, Timer
 from paxiom.impl.raft.lease import LeaseRaft
 from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndexRaft
-from paxiom.model_check.learn.comparison.measure import SIZES, Cost, cost, polynomial
+from paxiom.model_check.learn.comparison.measure import SIZES, MeasuredCost, cost, polynomial
 from paxiom.model_check.learn.comparison.rounds import Lockstep, Measurement
 
 READ = "read"
@@ -24,7 +24,7 @@ class ReadMethod:
     """A way to serve reads; ``at`` is the index of the serving node, and node 0 leads."""
 
     make: Callable[..., Raft]
-    done: type[Effect] = Reply
+    response_effect: type[Effect] = Reply
     at: int = 0
 
     def measure(self, count: int) -> tuple[Measurement, int]:
@@ -32,15 +32,15 @@ class ReadMethod:
         names = node_ids(count)
         rounds = Lockstep.booted(self.make(nodes=names, quorum=majority(names)))
         rounds.fire({names[0]: Timer.ELECTION}, names[0], Lead)
-        rounds.read(names[self.at], READ, self.done)
+        rounds.read(names[self.at], READ, self.response_effect)
         rounds.fire({names[0]: Timer.HEARTBEAT}, None, Apply)  # spreads the commit index
         before = _disks(rounds)
-        measurement = rounds.read(names[self.at], READ, self.done)
+        measurement = rounds.read(names[self.at], READ, self.response_effect)
         return measurement, sum(before[node] != disk for node, disk in _disks(rounds).items())
 
 
 READ_METHODS = {
-    "through the log": ReadMethod(make=Raft, done=Apply),
+    "through the log": ReadMethod(make=Raft, response_effect=Apply),
     "ReadIndex, from the leader": ReadMethod(make=ReadIndexRaft),
     "ReadIndex, from a follower": ReadMethod(make=FollowerReadRaft, at=1),
     "from the leader, under a lease": ReadMethod(make=partial(LeaseRaft, lease_ticks=10, margin=2)),
@@ -51,21 +51,22 @@ class ReadRecord(Struct, frozen=True, kw_only=True):
     """The measured cost of a read method; ``disks`` is a polynomial in n."""
 
     name: str
-    read: Cost
+    read: MeasuredCost
     disks: str
 
 
 def measure_reads() -> list[ReadRecord]:
-    """Measure every way to read."""
-    found = []
-    for name, way in READ_METHODS.items():
-        measured = {count: way.measure(count) for count in SIZES}
-        disks = polynomial({count: written for count, (_, written) in measured.items()})
+    """Measure every read method."""
+    records = []
+    for name, method in READ_METHODS.items():
+        measurements = {count: method.measure(count) for count in SIZES}
+        disks = polynomial({count: writers for count, (_, writers) in measurements.items()})
         read = cost(
-            {count: measurement for count, (measurement, _) in measured.items()}.__getitem__, SIZES
+            {count: measurement for count, (measurement, _) in measurements.items()}.__getitem__,
+            SIZES,
         )
-        found.append(ReadRecord(name=name, read=read, disks=disks))
-    return found
+        records.append(ReadRecord(name=name, read=read, disks=disks))
+    return records
 
 
 def _disks(rounds: Lockstep) -> dict[NodeId, Any]:

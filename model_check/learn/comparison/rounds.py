@@ -44,8 +44,8 @@ class Lockstep:
 
     def boot(self, at: NodeId, awaited: type[Effect]) -> Measurement:
         """Execute every node's first step, and run until no message is in flight."""
-        begun = [(node, self.protocol.start(node)) for node in self.states]
-        return self._run(begun, at, awaited)
+        steps = [(node, self.protocol.start(node)) for node in self.states]
+        return self._run(steps, at, awaited)
 
     def stop(self, node: NodeId) -> None:
         """Crash a node permanently."""
@@ -58,12 +58,12 @@ class Lockstep:
 
         If ``at`` is None, the awaited effect may happen at any node.
         """
-        begun = [
+        steps = [
             (node, self.protocol.fire(self.states[node], timer))
             for node, timer in timers.items()
             if node in self.states
         ]
-        return self._run(begun, at, awaited)
+        return self._run(steps, at, awaited)
 
     def request(
         self, node: NodeId, command: Hashable, awaited: type[Effect], at: NodeId | None = None
@@ -82,23 +82,28 @@ class Lockstep:
         return self._run([(node, step)], node, awaited) if step else Measurement(None, 0)
 
     def _run(
-        self, begun: list[tuple[NodeId, Step[Any]]], at: NodeId | None, awaited: type[Effect]
+        self, steps: list[tuple[NodeId, Step[Any]]], at: NodeId | None, awaited: type[Effect]
     ) -> Measurement:
         """Count rounds until the awaited effect happens at ``at``, or at any node."""
-        flight: list[tuple[NodeId, NodeId, Hashable]] = []
-        seen: list[tuple[NodeId, Effect]] = []
-        for node, step in begun:
-            sent, done = self._execute(node, step)
-            flight, seen = flight + sent, seen + done
-        delays = 0 if self._shows(seen, at, awaited) else None
+        in_flight: list[tuple[NodeId, NodeId, Hashable]] = []
+        effects: list[tuple[NodeId, Effect]] = []
+        for node, step in steps:
+            sent, new_effects = self._execute(node, step)
+            in_flight, effects = in_flight + sent, effects + new_effects
+        delays = 0 if self._includes(effects, at, awaited) else None
         rounds = messages = 0
-        while flight:
-            rounds, messages, arriving, flight = rounds + 1, messages + len(flight), flight, []
+        while in_flight:
+            rounds, messages, arriving, in_flight = (
+                rounds + 1,
+                messages + len(in_flight),
+                in_flight,
+                [],
+            )
             for source, to, message in arriving:
-                answer = self._receive(source, to, message)
-                more, seen = self._execute(to, answer) if answer else ([], [])
-                flight += more
-                if delays is None and self._shows(seen, at, awaited):
+                result = self._receive(source, to, message)
+                sent, effects = self._execute(to, result) if result else ([], [])
+                in_flight += sent
+                if delays is None and self._includes(effects, at, awaited):
                     delays = rounds
         return Measurement(delays, messages)
 
@@ -111,19 +116,21 @@ class Lockstep:
         self, node: NodeId, step: Step[Any]
     ) -> tuple[list[tuple[NodeId, NodeId, Hashable]], list[tuple[NodeId, Effect]]]:
         """Execute a step and its messages to self; return outgoing messages and all effects."""
-        waiting, flight, seen = [step], [], []
-        while waiting:
-            step = waiting.pop(0)
+        queue, in_flight, effects = [step], [], []
+        while queue:
+            step = queue.pop(0)
             self.states[node] = step.state
             for effect in step.effects:
-                seen.append((node, effect))
+                effects.append((node, effect))
                 if isinstance(effect, Send) and effect.to == node:
-                    own = self.protocol.receive(self.states[node], node, effect.message)
-                    waiting += [own] if own else []
+                    reply = self.protocol.receive(self.states[node], node, effect.message)
+                    queue += [reply] if reply else []
                 elif isinstance(effect, Send):
-                    flight.append((node, effect.to, effect.message))
-        return flight, seen
+                    in_flight.append((node, effect.to, effect.message))
+        return in_flight, effects
 
     @staticmethod
-    def _shows(seen: list[tuple[NodeId, Effect]], at: NodeId | None, awaited: type[Effect]) -> bool:
-        return any(at in (None, node) and isinstance(effect, awaited) for node, effect in seen)
+    def _includes(
+        effects: list[tuple[NodeId, Effect]], at: NodeId | None, awaited: type[Effect]
+    ) -> bool:
+        return any(at in (None, node) and isinstance(effect, awaited) for node, effect in effects)

@@ -1,4 +1,4 @@
-"""What ``paxiom learn compare`` and ``paxiom learn quorums`` print."""
+"""The output of ``paxiom learn compare`` and ``paxiom learn quorums``."""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -6,37 +6,39 @@ from rich.text import Text
 
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.learn.comparison.fault_tolerance import ToleranceRecord
-from paxiom.model_check.learn.comparison.measure import SIZES, Cost, ProtocolRecord
+from paxiom.model_check.learn.comparison.measure import SIZES, MeasuredCost, ProtocolRecord
 from paxiom.model_check.learn.comparison.quorums import QuorumRecord
 from paxiom.model_check.learn.comparison.reads import ReadRecord
 from paxiom.model_check.view.text.layout import HEAD, count, hang, table
 
-MEASURED = (
-    f"Measured with {SIZES[0]} to {SIZES[-1]} nodes. Delays: message delays until the node that "
-    "took the request learns the decision; a client waits two more, for its request and the "
-    "reply. Messages: all that are sent. Nodes: the smallest cluster that decides a value with 1, "
-    "2 or 3 nodes down from the start; use paxiom check for safety. For Byzantine faults: the "
-    "smallest cluster that the protocol is designed for and that decides with those nodes down."
+DECISION_LEGEND = (
+    f"Measured with {SIZES[0]} to {SIZES[-1]} nodes. Message delays are counted until the node "
+    "that received the request learns the decision; the client's request and the reply add two "
+    "more. Every message between nodes is counted. The cluster sizes are the smallest that decide "
+    "a value with 1, 2 or 3 nodes down from the start; a Byzantine protocol must also be designed "
+    "to tolerate that many faults. Safety is not checked here: use paxiom check."
 )
-LEADERS = (
-    "Counted from when a node campaigns or the leader's failure is detected, so timeouts are not "
-    "included. Viewstamped Replication begins with a leader."
+ELECTION_LEGEND = (
+    "Counting starts when a node campaigns or detects the leader's failure, so timeouts are not "
+    "included. Viewstamped Replication starts with a leader and needs no initial election."
 )
-READS = (
-    "Delays: until the node that took the request can respond; a follower may also have to wait "
-    "for a heartbeat to learn the commit index. Disks: the nodes that write. Leases assume "
-    "bounded clock drift."
+READ_LEGEND = (
+    "Message delays are counted until the node that received the request can respond; a follower "
+    "may also have to wait for a heartbeat to learn the commit index. The last column is the "
+    "number of nodes that write to disk. Leases assume bounded clock drift."
 )
-EXPLORED = (
-    "From every state visited, with at most that many crash-stop failures, an execution that "
-    "decides was sought. No message is lost, except when one of Zab's connections closes. For "
-    "Byzantine faults, the protocol's safety properties were checked instead. Bounds: {}."
+TOLERANCE_LEGEND = (
+    "Each search checks that a decision is reachable from every visited state, with up to the "
+    "given number of crash-stop failures. Messages are not lost, except when one of Zab's "
+    "connections closes. For Byzantine faults, the search checks the protocol's safety properties "
+    "instead. Bounds: {}."
 )
-QUORUMS = (
-    "1/2: reads tolerate one crash, writes two. x: some quorums do not intersect as required. "
-    "-: no such system. Byzantine: f of 3f+1 nodes may be faulty, and two quorums share over f. "
-    "Read quorums are compared only with write quorums, as the two phases of Paxos require; "
-    "Raft's election quorums must also intersect each other."
+QUORUM_LEGEND = (
+    "An entry such as 1/2 means that reads tolerate one crash and writes tolerate two. An x means "
+    "that some quorums do not intersect as required, and a dash that the system does not exist at "
+    "that size. In the Byzantine system, f of 3f+1 nodes may be faulty, and any two quorums must "
+    "share more than f nodes. Read quorums are checked only against write quorums, which suffices "
+    "for the two phases of Paxos; Raft's election quorums must also intersect each other."
 )
 
 
@@ -55,10 +57,10 @@ def protocols_lines(protocols: Sequence[ProtocolRecord], width: int) -> Iterator
         ],
     )
     yield Text()
-    yield from hang("", MEASURED, width)
+    yield from hang("", DECISION_LEGEND, width)
     yield Text()
     yield from table(
-        ("a new leader", "delays", "messages", "leader lost to next value", "messages"),
+        ("election", "delays", "messages", "failover delays", "messages"),
         [
             (each.name, *_cells(each.leader), *_cells(each.change))
             for each in protocols
@@ -66,13 +68,13 @@ def protocols_lines(protocols: Sequence[ProtocolRecord], width: int) -> Iterator
         ],
     )
     yield Text()
-    yield from hang("", LEADERS, width)
+    yield from hang("", ELECTION_LEGEND, width)
     yield Text()
-    heads = ("protocol", *protocols[0].concepts)
-    yield from table(heads, [(each.name, *each.concepts.values()) for each in protocols])
+    headers = ("protocol", *protocols[0].concepts)
+    yield from table(headers, [(each.name, *each.concepts.values()) for each in protocols])
 
 
-def _cells(cost: Cost) -> tuple[str, str]:
+def _cells(cost: MeasuredCost) -> tuple[str, str]:
     return ", ".join(map(str, cost.delays)), cost.messages
 
 
@@ -83,22 +85,22 @@ def reads_lines(reads: Sequence[ReadRecord], width: int) -> Iterator[Text]:
         [(each.name, *_cells(each.read), each.disks) for each in reads],
     )
     yield Text()
-    yield from hang("", READS, width)
+    yield from hang("", READ_LEGEND, width)
 
 
 def tolerance_lines(
     explored: Mapping[str, Sequence[ToleranceRecord]], width: int
 ) -> Iterator[Text]:
     """Yield a line for each search, in red if it contradicts the measurements."""
-    found = [(name, each) for name, searches in explored.items() for each in searches]
+    rows = [(name, each) for name, searches in explored.items() for each in searches]
     yield from table(
-        ("explored", "nodes", "faults", "found"),
-        [(name, f"{each.nodes}", f"{each.faults}", _outcome(each)) for name, each in found],
-        [each.verdict is each.expected for _, each in found],
+        ("explored", "nodes", "faults", "result"),
+        [(name, f"{each.nodes}", f"{each.faults}", _outcome(each)) for name, each in rows],
+        [each.verdict is each.expected for _, each in rows],
     )
     yield Text()
     bounds = "; ".join(f"{name} {', '.join(each[0].bounds)}" for name, each in explored.items())
-    yield from hang("", EXPLORED.format(bounds), width)
+    yield from hang("", TOLERANCE_LEGEND.format(bounds), width)
 
 
 def _outcome(search: ToleranceRecord) -> str:
@@ -106,10 +108,10 @@ def _outcome(search: ToleranceRecord) -> str:
     if search.verdict is Verdict.INCOMPLETE:
         return f"unknown: {search.stopped} ({visited})"
     if search.steps is None:
-        found = "safe in" if search.is_byzantine else "a decision can follow from"
-        return f"{found} each of {visited}"
-    found = "unsafe" if search.is_byzantine else "no deciding execution was found"
-    return f"{found} after {count(search.steps, 'step')}"
+        verdict = "safe in" if search.is_byzantine else "a decision can follow from"
+        return f"{verdict} each of {visited}"
+    verdict = "unsafe" if search.is_byzantine else "no deciding execution was found"
+    return f"{verdict} after {count(search.steps, 'step')}"
 
 
 def quorums_lines(
@@ -118,22 +120,24 @@ def quorums_lines(
     """Yield a table of quorum systems by cluster size, and quorums that do not intersect."""
     sizes = range(1, max(map(len, systems.values())) + 1)
     yield Text("Crashes tolerated, in the worst case", HEAD)
-    heads = ("nodes", *map(str, sizes))
-    yield from table(heads, [(name, *map(_survived, facts)) for name, facts in systems.items()])
+    headers = ("nodes", *map(str, sizes))
+    yield from table(
+        headers, [(name, *map(_tolerance_cell, records)) for name, records in systems.items()]
+    )
     yield Text()
-    yield from hang("", QUORUMS, width)
-    for name, facts in systems.items():
-        for size, each in zip(sizes, facts, strict=True):
-            if each and each.apart:
-                one, other = ("{" + ", ".join(quorum) + "}" for quorum in each.apart)
-                yield from hang("", f"{name}, {size} nodes: {one} and {other}.", width)
+    yield from hang("", QUORUM_LEGEND, width)
+    for name, records in systems.items():
+        for size, each in zip(sizes, records, strict=True):
+            if each and each.counterexample:
+                first, second = ("{" + ", ".join(quorum) + "}" for quorum in each.counterexample)
+                yield from hang("", f"{name}, {size} nodes: {first} and {second}.", width)
                 break
 
 
-def _survived(facts: QuorumRecord | None) -> str:
-    if facts is None:
+def _tolerance_cell(record: QuorumRecord | None) -> str:
+    if record is None:
         return "-"
-    if facts.apart:
+    if record.counterexample:
         return "x"
-    reads, writes = facts.reads_survive, facts.writes_survive
+    reads, writes = record.read_tolerance, record.write_tolerance
     return f"{reads}" if reads == writes else f"{reads}/{writes}"

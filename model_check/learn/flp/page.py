@@ -1,12 +1,12 @@
-"""All states of a protocol, coloured by what can still be decided, as a page to walk through.
+"""An interactive HTML page of a protocol's state graph, coloured by valency.
 
-The data for flp.js, where the last two states stand for all in which 0 or 1 is decided::
+In the data for flp.js, the last two states represent all states that have decided 0 or 1::
 
     {"nodes": ["n1", ...],
      "states": [{"can": "0 or 1", "depth", "nodes": ["round 1: reports 0", ...],
-                 "steps": [{"to": state, "text"}, ...], "next": place among the steps}, ...]}
+                 "steps": [{"to": state, "text"}, ...], "next": index into steps}, ...]}
 
-``next`` leads along the run that never decides, or back to it; where that is impossible, it leads
+``next`` leads along the lasso that never decides, or back to it; where that is impossible, it leads
 to a decision.
 """
 
@@ -18,51 +18,54 @@ from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.view.page.page import page
 
 
-def page_of_map(found: ValencyMap) -> str:
-    """Return the page of the states that follow one choice of inputs."""
-    return page(map_data(found), start="flp.js")
+def valency_page(valency: ValencyMap) -> str:
+    """Return the page for the states reachable from one choice of inputs."""
+    return page(map_data(valency), start="flp.js")
 
 
-def map_data(found: ValencyMap) -> dict[str, Json]:
+def map_data(valency: ValencyMap) -> dict[str, Json]:
     """Return the data of the page."""
-    ahead = _ahead(found)
-    places = {state: place for place, state in enumerate(sorted(found.undecided))}
-    for state in found.decided:
-        (value,) = found.decisions[state]
-        places[state] = len(found.undecided) + VALUES.index(value)
+    suggested = _suggested_steps(valency)
+    indices = {state: index for index, state in enumerate(sorted(valency.undecided))}
+    for state in valency.decided:
+        (value,) = valency.decisions[state]
+        indices[state] = len(valency.undecided) + VALUES.index(value)
     states: list[Json] = [
         {
-            "can": " or ".join(found.possible[state]),
-            "depth": len(path(found.graph.reached, state)),
+            "can": " or ".join(valency.possible[state]),
+            "depth": len(path(valency.graph.reached, state)),
             "nodes": [
                 f"round {each.state.round}: {last_sent(each.state)}"
-                for each in found.global_states[state].locals
+                for each in valency.global_states[state].locals
             ],
             "steps": [
-                {"to": places[to], "text": description(found, state, kind, to)}
-                for to, kind in found.graph.steps[state]
+                {"to": indices[to], "text": description(valency, state, kind, to)}
+                for to, kind in valency.graph.steps[state]
             ],
-            "next": ahead[state],
+            "next": suggested[state],
         }
-        for state in sorted(found.undecided)
+        for state in sorted(valency.undecided)
     ]
-    ends: list[Json] = [{"can": str(each), "steps": []} for each in VALUES]
-    return {"nodes": [str(node) for node in found.nodes], "states": states + ends}
+    decided_states: list[Json] = [{"can": str(each), "steps": []} for each in VALUES]
+    return {"nodes": [str(node) for node in valency.nodes], "states": states + decided_states}
 
 
-def _ahead(found: ValencyMap) -> dict[int, int]:
+def _suggested_steps(valency: ValencyMap) -> dict[int, int]:
     """Return the index of the suggested next step in each state."""
-    steps, run = found.graph.steps, found.nondeciding_lasso()
-    loop = run.cycle if run and run.cycle else ()
-    ahead = {state: [each for _, each in steps[state]].index(kind) for state, kind in loop}
-    for region, goal in ((found.bivalent, ahead.keys()), (found.undecided, found.decided)):
-        near = set(goal)
-        while nearer := {
-            state: place
-            for state in region - ahead.keys()
-            for place, (to, _) in enumerate(steps[state])
-            if to in near
+    steps, lasso = valency.graph.steps, valency.nondeciding_lasso()
+    loop = lasso.cycle if lasso and lasso.cycle else ()
+    suggested = {state: [each for _, each in steps[state]].index(kind) for state, kind in loop}
+    for region, goal in (
+        (valency.bivalent, suggested.keys()),
+        (valency.undecided, valency.decided),
+    ):
+        frontier = set(goal)
+        while layer := {
+            state: index
+            for state in region - suggested.keys()
+            for index, (to, _) in enumerate(steps[state])
+            if to in frontier
         }:
-            ahead |= nearer
-            near = set(nearer)
-    return ahead
+            suggested |= layer
+            frontier = set(layer)
+    return suggested

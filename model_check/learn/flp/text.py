@@ -7,7 +7,7 @@ from rich.text import Text
 
 from paxiom.impl.ben_or import Awaited, Node, Proposal, Report
 from paxiom.model_check.explore.liveness.graph import Behaviour
-from paxiom.model_check.learn.flp.valency import ValencyMap, mover
+from paxiom.model_check.learn.flp.valency import ValencyMap, acting_node
 from paxiom.model_check.semantics.global_state import link_of
 from paxiom.model_check.view.text.layout import HEAD, row, rows, table
 
@@ -16,22 +16,24 @@ VERBS = {Awaited.REPORTS: "reports", Awaited.PROPOSALS: "proposes"}
 
 def last_sent(node: Node) -> str:
     """Describe the last message that a node sent."""
-    (own,) = (value for sender, value in node.heard if sender == node.id)
-    return f"{VERBS[node.awaits]} {own or 'nothing'}"
+    (sent_value,) = (value for sender, value in node.heard if sender == node.id)
+    return f"{VERBS[node.awaits]} {sent_value or 'nothing'}"
 
 
-def description(found: ValencyMap, state: int, kind: Any, to: int) -> str:
+def description(valency: ValencyMap, state: int, kind: Any, to: int) -> str:
     """Describe the delivery that leads from one state to another."""
     messages = [
-        each.message for each, _ in found.global_states[state].flight if link_of(each) == kind
+        each.message for each, _ in valency.global_states[state].flight if link_of(each) == kind
     ]
     message: Report | Proposal = min(messages, key=lambda each: each.round)
     verb = VERBS[Awaited.REPORTS if isinstance(message, Report) else Awaited.PROPOSALS]
     (node,) = (
-        each.state for each in found.global_states[to].locals if each.state.id == mover(kind)
+        each.state
+        for each in valency.global_states[to].locals
+        if each.state.id == acting_node(kind)
     )
-    does = f"decides {node.decided}" if node.decided else last_sent(node)
-    return f"{node.id} hears that {kind[0]} {verb} {message.value or 'nothing'}, and {does}"
+    response = f"decides {node.decided}" if node.decided else last_sent(node)
+    return f"{node.id} hears that {kind[0]} {verb} {message.value or 'nothing'}, and {response}"
 
 
 def flp_lines(maps: list[ValencyMap], with_coin: ValencyMap, width: int) -> Iterator[Text]:
@@ -46,39 +48,41 @@ def flp_lines(maps: list[ValencyMap], with_coin: ValencyMap, width: int) -> Iter
         ],
     )
     for each in maps:
-        if run := each.nondeciding_lasso():
-            yield from _lasso_lines(each, run, width)
+        if lasso := each.nondeciding_lasso():
+            yield from _lasso_lines(each, lasso, width)
     yield Text()
     yield Text("With the coin", HEAD)
-    facts = {
+    fields = {
         "states": f"{len(with_coin.undecided):,}, with no node more than a round ahead",
         "can decide": f"{len(with_coin.can_decide):,} of them",
         "will decide": f"{len(with_coin.will_decide):,} of them, with probability 1, whatever the "
         "order of messages",
     }
-    yield from rows(facts.items(), width)
+    yield from rows(fields.items(), width)
 
 
-def _lasso_lines(found: ValencyMap, run: Behaviour, width: int) -> Iterator[Text]:
+def _lasso_lines(valency: ValencyMap, lasso: Behaviour, width: int) -> Iterator[Text]:
     """Yield a fair behaviour that never decides, and the reason why one always exists."""
-    steps = run.stem + (run.cycle or ())
-    ends = [*(state for state, _ in steps[1:]), run.end]
+    steps = lasso.stem + (lasso.cycle or ())
+    targets = [*(state for state, _ in steps[1:]), lasso.end]
     yield Text()
     yield Text("Every message is delivered, and no node ever decides", HEAD)
-    begins = (f"{each.state.id} {last_sent(each.state)}" for each in found.global_states[0].locals)
-    yield from row("start", ", ".join(begins), width)
-    for number, ((state, kind), to) in enumerate(zip(steps, ends, strict=True), start=1):
-        yield from row(str(number), description(found, state, kind, to), width)
-    yield from row("cycle", f"from step {len(run.stem) + 1} on, a round later", width)
+    initial = (
+        f"{each.state.id} {last_sent(each.state)}" for each in valency.global_states[0].locals
+    )
+    yield from row("start", ", ".join(initial), width)
+    for number, ((state, kind), to) in enumerate(zip(steps, targets, strict=True), start=1):
+        yield from row(str(number), description(valency, state, kind, to), width)
+    yield from row("cycle", f"from step {len(lasso.stem) + 1} on, a round later", width)
     yield Text()
     yield Text("Why such a behaviour always exists", HEAD)
-    kept = found.bivalent.intersection(*map(found.stays_bivalent, found.nodes))
-    stuck = frozenset[int]().union(*map(found.stuck_without, found.nodes))
-    facts = {
-        "two suffice": f"in {len(found.undecided - stuck):,} of {len(found.undecided):,} states: "
-        "if one node is silent, the others can decide, so no node may wait for all",
-        "bivalent": f"{len(found.bivalent):,} states, from which either value can be decided",
-        "stay bivalent": f"{len(kept):,} of them: whichever node must move next, others can go "
-        "first, so that either value can still be decided after its step",
+    preserved = valency.bivalent.intersection(*map(valency.stays_bivalent, valency.nodes))
+    stuck = frozenset[int]().union(*map(valency.stuck_without, valency.nodes))
+    fields = {
+        "two suffice": f"in {len(valency.undecided - stuck):,} of {len(valency.undecided):,} "
+        "states: if one node is silent, the others can decide, so no node may wait for all",
+        "bivalent": f"{len(valency.bivalent):,} states, from which either value can be decided",
+        "stay bivalent": f"{len(preserved):,} of them: whichever node must move next, others can "
+        "go first, so that either value can still be decided after its step",
     }
-    yield from rows(facts.items(), width)
+    yield from rows(fields.items(), width)

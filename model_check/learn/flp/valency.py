@@ -52,8 +52,10 @@ class ValencyMap:
     @cached_property
     def decisions(self) -> list[set[Value]]:
         """The values decided in each state."""
-        found = [{local.state.decided for local in state.locals} for state in self.global_states]
-        return [{value for value in VALUES if value in decided} for decided in found]
+        per_state = [
+            {local.state.decided for local in state.locals} for state in self.global_states
+        ]
+        return [{value for value in VALUES if value in decided} for decided in per_state]
 
     @cached_property
     def decided(self) -> frozenset[int]:
@@ -73,14 +75,14 @@ class ValencyMap:
     @cached_property
     def possible(self) -> list[tuple[Value, ...]]:
         """The valency of each state: the values that can still be decided."""
-        leading = {
+        can_reach = {
             value: graphs.leading_to(
                 self.graph, {state for state in self.decided if value in self.decisions[state]}
             )
             for value in VALUES
         }
         return [
-            tuple(value for value in VALUES if state in leading[value])
+            tuple(value for value in VALUES if state in can_reach[value])
             for state in range(len(self.global_states))
         ]
 
@@ -98,7 +100,7 @@ class ValencyMap:
         before = {
             state
             for state, steps in enumerate(self.graph.steps)
-            if any(mover(kind) == node and to in self.bivalent for to, kind in steps)
+            if any(acting_node(kind) == node and to in self.bivalent for to, kind in steps)
         }
         return self.bivalent & graphs.leading_to(self._without(node), before)
 
@@ -108,7 +110,9 @@ class ValencyMap:
 
     def _without(self, node: NodeId) -> Graph:
         """Return the steps of the other nodes, from every state."""
-        steps = [[step for step in steps if mover(step[1]) != node] for steps in self.graph.steps]
+        steps = [
+            [step for step in steps if acting_node(step[1]) != node] for steps in self.graph.steps
+        ]
         return replace(self.graph, steps=steps, initial=tuple(range(len(steps))))
 
     def nondeciding_lasso(self) -> Behaviour | None:
@@ -123,14 +127,14 @@ class ValencyMap:
     @cached_property
     def will_decide(self) -> frozenset[int]:
         """The undecided states from which every fair scheduler decides with probability 1."""
-        endless = set[int]().union(*fair_end_components(self.graph, self.undecided))
-        return self.undecided - graphs.leading_to(self.graph, endless)
+        trapped = set[int]().union(*fair_end_components(self.graph, self.undecided))
+        return self.undecided - graphs.leading_to(self.graph, trapped)
 
 
-def mover(kind: Any) -> NodeId:
+def acting_node(kind: Any) -> NodeId:
     """Return the node that takes a step of this kind: (source, node, message) or (node, event)."""
-    found: NodeId = kind[1] if isinstance(kind[1], NodeId) else kind[0]
-    return found
+    node: NodeId = kind[1] if isinstance(kind[1], NodeId) else kind[0]
+    return node
 
 
 def fair_end_components(graph: Graph, region: AbstractSet[int]) -> list[set[int]]:
@@ -142,22 +146,22 @@ def fair_end_components(graph: Graph, region: AbstractSet[int]) -> list[set[int]
     """
     outside = len(graph.steps)
     while True:
-        found = list(graphs.fair_sccs(graph, region))
-        place = {state: number for number, states in enumerate(found) for state in states}
+        sccs = list(graphs.fair_sccs(graph, region))
+        scc_of = {state: number for number, states in enumerate(sccs) for state in states}
         steps = list(graph.steps)
-        for state, number in place.items():
-            risky = {
-                mover(kind)
+        for state, number in scc_of.items():
+            escaping = {
+                acting_node(kind)
                 for to, kind in steps[state]
-                if is_toss(kind) and place.get(to) != number
+                if is_toss(kind) and scc_of.get(to) != number
             }
             steps[state] = [
-                (outside if is_toss(kind) and mover(kind) in risky else to, kind)
+                (outside if is_toss(kind) and acting_node(kind) in escaping else to, kind)
                 for to, kind in steps[state]
             ]
         if steps == graph.steps:
-            return found
-        graph, region = replace(graph, steps=steps), place.keys()
+            return sccs
+        graph, region = replace(graph, steps=steps), scc_of.keys()
 
 
 def is_toss(kind: Any) -> bool:
@@ -168,9 +172,9 @@ def is_toss(kind: Any) -> bool:
 # --- exploring ---------------------------------------------------------------------------------
 
 
-def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, apart: int = 2) -> ValencyMap:
-    """Explore up to the first decision, with nodes at most ``apart`` rounds apart."""
-    model = until_decided(protocol, apart=apart)
+def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, max_gap: int = 2) -> ValencyMap:
+    """Explore up to the first decision, with nodes at most ``max_gap`` rounds apart."""
+    model = until_decided(protocol, max_gap=max_gap)
     start = initial_state(model)
     for position, value in enumerate(inputs):
         steps = steps_at(model, start, position)
@@ -182,17 +186,17 @@ def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, apart: int =
     return ValencyMap(inputs, global_states, graph_of(states, global_states))
 
 
-def until_decided(protocol: type[BenOr], *, apart: int) -> Model:
+def until_decided(protocol: type[BenOr], *, max_gap: int) -> Model:
     """Return a model of three nodes with unbounded rounds that ends at the first decision."""
     return replace(
         ben_or(protocol=protocol),
         symmetry=(),
-        rounds=UnboundedRounds(current=lambda node: node.round, max_gap=apart, is_stale=is_late),
+        rounds=UnboundedRounds(current=lambda node: node.round, max_gap=max_gap, is_stale=is_stale),
         bounds=(Bound("no decision yet", lambda node: node.decided is None),),
     )
 
 
-def is_late(node: Node, message: Report | Proposal) -> bool:
+def is_stale(node: Node, message: Report | Proposal) -> bool:
     """Whether ``message`` is stale: ``node`` is past the phase that awaits it."""
     return message.round < node.round or (
         message.round == node.round and node.awaits is not Awaited.REPORTS

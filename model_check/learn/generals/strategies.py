@@ -17,10 +17,10 @@ from paxiom.impl.names import NodeId, node_ids
 MAX_GENERALS = 10  # with three traitors, this takes half a minute
 Relay = tuple[Generals, NodeId, Order]  # relay chain, recipient, order
 Outcome = tuple[Order, ...]  # the order that each loyal lieutenant obeys
-Lies = tuple[Any, ...]  # a tree of Relay, flattened only for a counterexample
+MessageTree = tuple[Any, ...]  # a tree of Relay, flattened only for a counterexample
 
 
-class Lie(Struct, frozen=True):
+class TraitorMessage(Struct, frozen=True):
     """A traitor's message: an order and its claimed relay chain, latest first."""
 
     by: str
@@ -29,133 +29,142 @@ class Lie(Struct, frozen=True):
     sources: list[str]
 
 
-class Betrayal(Struct, frozen=True):
+class TraitorStrategy(Struct, frozen=True):
     """A strategy of the traitors that violates an interactive consistency condition."""
 
     traitors: list[str]
     order: Order | None  # of a loyal commander
-    lies: list[Lie]
+    messages: list[TraitorMessage]
     obeyed: dict[str, Order]  # by loyal lieutenants
 
     @property
-    def breaks(self) -> str:
+    def violation(self) -> str:
         """The violated condition."""
         if self.order:
             return "a loyal lieutenant does not obey the loyal commander (IC2)"
         return "loyal lieutenants obey different orders (IC1)"
 
 
-def betrayal(count: int, traitors: int, rounds: int, *, letters: bool) -> Betrayal | None:
-    """Return a way for ``traitors`` among ``count`` generals to succeed, if there is any.
+def winning_strategy(
+    count: int, traitors: int, rounds: int, *, signed_messages: bool
+) -> TraitorStrategy | None:
+    """Return a strategy with which ``traitors`` of ``count`` generals succeed, or None.
 
     Lieutenants are symmetric, so there are only two cases: a loyal commander and a traitorous one.
     """
     generals = node_ids(count)
     commander, lieutenants = generals[0], generals[1:]
-    for treacherous in (False, True):
-        others = traitors - treacherous
+    for traitorous_commander in (False, True):
+        others = traitors - traitorous_commander
         if not 0 <= others <= len(lieutenants):
             continue
-        bad = (commander,) * treacherous + lieutenants[len(lieutenants) - others :]
-        loyal = tuple(each for each in lieutenants if each not in bad)
+        faulty = (commander,) * traitorous_commander + lieutenants[len(lieutenants) - others :]
+        loyal = tuple(each for each in lieutenants if each not in faulty)
         if not loyal:
             continue
-        for order in [Order.RETREAT] if treacherous else Order:
-            find = _signed_outcomes if letters else _oral_outcomes
-            for together, said in find(rounds, generals, order, bad):
-                if set(together) - {together[0] if treacherous else order}:
-                    return Betrayal(
-                        traitors=[str(each) for each in bad],
-                        order=None if treacherous else order,
-                        lies=[_lie(*each) for each in said],
-                        obeyed={str(who): o for who, o in zip(loyal, together, strict=True)},
+        for order in [Order.RETREAT] if traitorous_commander else Order:
+            find = _signed_outcomes if signed_messages else _oral_outcomes
+            for outcome, messages in find(rounds, generals, order, faulty):
+                if set(outcome) - {outcome[0] if traitorous_commander else order}:
+                    return TraitorStrategy(
+                        traitors=[str(each) for each in faulty],
+                        order=None if traitorous_commander else order,
+                        messages=[_traitor_message(*each) for each in messages],
+                        obeyed={str(general): o for general, o in zip(loyal, outcome, strict=True)},
                     )
     return None
 
 
-def _lie(chain: Generals, to: NodeId, order: Order) -> Lie:
+def _traitor_message(chain: Generals, to: NodeId, order: Order) -> TraitorMessage:
     by, *sources = map(str, reversed(chain))
-    return Lie(by, str(to), order, sources)
+    return TraitorMessage(by, str(to), order, sources)
 
 
 def _oral_outcomes(
     rounds: int, generals: Generals, order: Order, traitors: Generals
 ) -> Iterator[tuple[Outcome, tuple[Relay, ...]]]:
     """Yield each possible outcome of OM, with the traitors' messages that produce it."""
-    found = _commanded(rounds, generals[:1], generals[1:], order, traitors)
-    for together, said in found.items():
-        yield together, tuple(_untrue(rounds, generals, order, said))
+    outcomes = _instance_outcomes(rounds, generals[:1], generals[1:], order, traitors)
+    for outcome, messages in outcomes.items():
+        yield outcome, tuple(_deviations(rounds, generals, order, messages))
 
 
-def _untrue(rounds: int, generals: Generals, order: Order, said: Lies) -> Iterator[Relay]:
+def _deviations(
+    rounds: int, generals: Generals, order: Order, messages: MessageTree
+) -> Iterator[Relay]:
     """Keep only the messages that deviate from the protocol, and the commander's orders."""
-    script = {(chain, to): order for chain, to, order in _flat(said)}
-    lies: list[Relay] = []
+    script = {(chain, to): order for chain, to, order in _flatten(messages)}
+    deviations: list[Relay] = []
 
-    def tell(chain: Generals, to: NodeId, order: Order) -> Order:
-        says = script.get((chain, to), order)
-        if says is not order or ((chain, to) in script and len(chain) == 1):
-            lies.append((chain, to, says))
-        return says
+    def relay(chain: Generals, to: NodeId, order: Order) -> Order:
+        sent = script.get((chain, to), order)
+        if sent is not order or ((chain, to) in script and len(chain) == 1):
+            deviations.append((chain, to, sent))
+        return sent
 
-    oral(rounds, generals[:1], generals[1:], order, tell)
-    yield from lies
+    oral(rounds, generals[:1], generals[1:], order, relay)
+    yield from deviations
 
 
-def _commanded(
+def _instance_outcomes(
     rounds: int, chain: Generals, lieutenants: Generals, order: Order, traitors: Generals
-) -> dict[Outcome, Lies]:
+) -> dict[Outcome, MessageTree]:
     """Return the possible outcomes of the OM instance that ``chain[-1]`` commands."""
     loyal = [each for each in lieutenants if each not in traitors]
-    lying = chain[-1] in traitors
-    choices = product(Order, repeat=len(loyal)) if lying else [(order,) * len(loyal)]
-    known: dict[tuple[NodeId, Order], dict[Outcome, Lies]] = {}
-    found: dict[Outcome, Lies] = {}
-    for told in choices:
-        lies: Lies = tuple((chain, *each) for each in zip(loyal, told, strict=True) if lying)
+    is_traitor = chain[-1] in traitors
+    choices = product(Order, repeat=len(loyal)) if is_traitor else [(order,) * len(loyal)]
+    cache: dict[tuple[NodeId, Order], dict[Outcome, MessageTree]] = {}
+    outcomes: dict[Outcome, MessageTree] = {}
+    for orders in choices:
+        messages: MessageTree = tuple(
+            (chain, *each) for each in zip(loyal, orders, strict=True) if is_traitor
+        )
         if rounds == 0:
-            found.setdefault(told, lies)
+            outcomes.setdefault(orders, messages)
             continue
-        attacks = {tuple(int(each is Order.ATTACK) for each in told): lies}  # votes per lieutenant
+        # For each loyal lieutenant, the number of votes to attack.
+        attack_votes = {tuple(int(each is Order.ATTACK) for each in orders): messages}
         for other in lieutenants:
-            heard = told[loyal.index(other)] if other in loyal else Order.RETREAT
-            if (other, heard) not in known:
+            received = orders[loyal.index(other)] if other in loyal else Order.RETREAT
+            if (other, received) not in cache:
                 rest = tuple(each for each in lieutenants if each != other)
-                known[other, heard] = _commanded(rounds - 1, (*chain, other), rest, heard, traitors)
-            attacks = _added(attacks, known[other, heard], loyal, other)
-        for counts, said in attacks.items():
-            most = tuple(
+                cache[other, received] = _instance_outcomes(
+                    rounds - 1, (*chain, other), rest, received, traitors
+                )
+            attack_votes = _add_votes(attack_votes, cache[other, received], loyal, other)
+        for counts, subtree in attack_votes.items():
+            majorities = tuple(
                 Order.ATTACK if 2 * each > len(lieutenants) else Order.RETREAT for each in counts
             )
-            found.setdefault(most, said)
-    return found
+            outcomes.setdefault(majorities, subtree)
+    return outcomes
 
 
-def _added(
-    attacks: dict[tuple[int, ...], Lies],
-    relayed: dict[Outcome, Lies],
+def _add_votes(
+    attack_votes: dict[tuple[int, ...], MessageTree],
+    relayed: dict[Outcome, MessageTree],
     loyal: list[NodeId],
     by: NodeId,
-) -> dict[tuple[int, ...], Lies]:
-    """Add what one lieutenant relays to the others, in every combination."""
-    found: dict[tuple[int, ...], Lies] = {}
-    for counts, lies in attacks.items():
-        for together, more in relayed.items():
-            heard = iter(together)
+) -> dict[tuple[int, ...], MessageTree]:
+    """Add the orders that one lieutenant relays to the vote counts, in every combination."""
+    totals: dict[tuple[int, ...], MessageTree] = {}
+    for counts, messages in attack_votes.items():
+        for outcome, relayed_messages in relayed.items():
+            orders = iter(outcome)
             total = tuple(
-                count + (each != by and next(heard) is Order.ATTACK)
+                count + (each != by and next(orders) is Order.ATTACK)
                 for count, each in zip(counts, loyal, strict=True)
             )
-            found.setdefault(total, (lies, more))
-    return found
+            totals.setdefault(total, (messages, relayed_messages))
+    return totals
 
 
-def _flat(lies: Lies) -> Iterator[Relay]:
-    for each in lies:
+def _flatten(messages: MessageTree) -> Iterator[Relay]:
+    for each in messages:
         if each and isinstance(each[-1], Order):
             yield each
         else:
-            yield from _flat(each)
+            yield from _flatten(each)
 
 
 def _signed_outcomes(
@@ -166,7 +175,7 @@ def _signed_outcomes(
     while True:
         forger = _Forger(generals, traitors, script)
         obeyed = signed(rounds, generals, order, traitors, forger.forge)
-        yield tuple(obeyed.values()), tuple(forger.said)
+        yield tuple(obeyed.values()), tuple(forger.messages)
         while script and script[-1]:
             script.pop()
         if not script:
@@ -178,8 +187,8 @@ class _Forger:
     """Colluding traitors, who share their messages and keys and follow a script of choices."""
 
     def __init__(self, generals: Generals, traitors: Generals, script: list[bool]) -> None:
-        self.traitors, self.script, self.place = traitors, script, 0
-        self.said: list[Relay] = []
+        self.traitors, self.script, self.position = traitors, script, 0
+        self.messages: list[Relay] = []
         self.letters: set[Letter] = set()
         if generals[0] in traitors:
             self.letters = {(each, generals[:1]) for each in Order}
@@ -200,15 +209,15 @@ class _Forger:
         }
         new = [(to, each) for to in held for each in ready.items() if each[0] not in held[to]]
         sent = [each for each in new if self._decide()]
-        self.said += [(names, to, order) for to, (order, names) in sent]
+        self.messages += [(names, to, order) for to, (order, names) in sent]
         return sent
 
     def _decide(self) -> bool:
         """Return the script's next choice, extending the script with False if needed."""
-        if self.place == len(self.script):
+        if self.position == len(self.script):
             self.script.append(False)
-        self.place += 1
-        return self.script[self.place - 1]
+        self.position += 1
+        return self.script[self.position - 1]
 
 
 # --- three generals ----------------------------------------------------------------------------
@@ -220,16 +229,16 @@ def indistinguishable() -> tuple[list[Relay], list[Relay]]:
     In the first, n3 misreports n1's order. In the second, n1 equivocates and n3 relays faithfully.
     """
     n1, n2, n3 = node_ids(3)
-    lies = ((n1, n3), n2), ((n1,), n3)
+    faulty_hops = ((n1, n3), n2), ((n1,), n3)
 
-    def run(lie: tuple[Generals, NodeId]) -> list[Relay]:
-        said = []
+    def run(faulty_hop: tuple[Generals, NodeId]) -> list[Relay]:
+        messages = []
 
-        def tell(chain: Generals, to: NodeId, order: Order) -> Order:
-            said.append((chain, to, Order.RETREAT if (chain, to) == lie else order))
-            return said[-1][2]
+        def relay(chain: Generals, to: NodeId, order: Order) -> Order:
+            messages.append((chain, to, Order.RETREAT if (chain, to) == faulty_hop else order))
+            return messages[-1][2]
 
-        oral(1, (n1,), (n2, n3), Order.ATTACK, tell)
-        return said
+        oral(1, (n1,), (n2, n3), Order.ATTACK, relay)
+        return messages
 
-    return run(lies[0]), run(lies[1])
+    return run(faulty_hops[0]), run(faulty_hops[1])

@@ -1,43 +1,47 @@
-"""What ``paxiom learn generals`` prints."""
+"""The output of ``paxiom learn generals``."""
 
 from collections.abc import Iterator
 from itertools import chain, repeat
 
 from rich.text import Text
 
-from paxiom.model_check.learn.generals.strategies import Betrayal, Lie, indistinguishable
+from paxiom.model_check.learn.generals.strategies import (
+    TraitorMessage,
+    TraitorStrategy,
+    indistinguishable,
+)
 from paxiom.model_check.view.text.layout import BAD, HEAD, hang, rows, table
 
-WHY = (
+IMPOSSIBILITY = (
     "No algorithm works for three generals. n2 receives the same messages in both executions. In "
     "the first he must attack, since n1 is loyal, so he attacks in the second, too. There n3 was "
     "ordered to retreat, and by the same argument he retreats."
 )
 
 
-def generals_lines(question: str, found: Betrayal | None, width: int) -> Iterator[Text]:
+def generals_lines(title: str, strategy: TraitorStrategy | None, width: int) -> Iterator[Text]:
     """Yield the verdict and, if the traitors succeed, their strategy."""
-    if found is None:
-        yield from hang(
-            Text("HOLDS  ", "bold green"), f"{question}: whatever the traitors do", width
-        )
+    if strategy is None:
+        yield from hang(Text("HOLDS  ", "bold green"), f"{title}: whatever the traitors do", width)
         return
-    yield from hang(Text("VIOLATED  ", BAD), f"{question}: {found.breaks}", width)
+    yield from hang(Text("VIOLATED  ", BAD), f"{title}: {strategy.violation}", width)
     yield Text()
-    order = [f"n1 tells everybody to {found.order.value}"] if found.order else []
-    parts = {
-        "traitors": [", ".join(found.traitors)],
+    order = [f"n1 tells everybody to {strategy.order.value}"] if strategy.order else []
+    fields = {
+        "traitors": [", ".join(strategy.traitors)],
         "order": order,
-        "lies": map(_sentence, found.lies),
-        "so": [f"{who} decides to {order.value}" for who, order in found.obeyed.items()],
+        "messages": map(_sentence, strategy.messages),
+        "outcome": [
+            f"{general} decides to {order.value}" for general, order in strategy.obeyed.items()
+        ],
     }
-    for label, texts in parts.items():
+    for label, texts in fields.items():
         yield from rows(zip(chain([label], repeat("")), texts, strict=False), width)
 
 
-def _sentence(lie: Lie) -> str:
-    source = "".join(f" that {each} said" for each in lie.sources)
-    return f"{lie.by} tells {lie.to}{source or ' to'} {lie.order.value}"
+def _sentence(message: TraitorMessage) -> str:
+    source = "".join(f" that {each} said" for each in message.sources)
+    return f"{message.by} tells {message.to}{source or ' to'} {message.order.value}"
 
 
 def indistinguishable_lines(width: int) -> Iterator[Text]:
@@ -45,13 +49,13 @@ def indistinguishable_lines(width: int) -> Iterator[Text]:
     first, second = indistinguishable()
     yield Text()
     yield Text("Two executions that are indistinguishable to n2", HEAD)
-    heads = ("", "n3 is the traitor", "n1 is the traitor")
+    headers = ("", "n3 is the traitor", "n1 is the traitor")
     yield from table(
-        heads,
+        headers,
         [
-            (f"{through[-1]} tells {to}", one.value, other.value)
-            for (through, to, one), (_, _, other) in zip(first, second, strict=True)
+            (f"{relays[-1]} tells {to}", one.value, other.value)
+            for (relays, to, one), (_, _, other) in zip(first, second, strict=True)
         ],
     )
     yield Text()
-    yield from hang("", WHY, width)
+    yield from hang("", IMPOSSIBILITY, width)

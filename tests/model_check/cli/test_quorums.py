@@ -21,8 +21,8 @@ def test_four_nodes_tolerate_one_crash_and_five_tolerate_two(paxiom: Run) -> Non
     ran = paxiom("learn", "quorums", "--json", "--nodes", "5")
     _, _, _, four, five = json.loads(ran.out)["systems"]["majorities"]
 
-    assert (four["reads_survive"], four["writes_survive"]) == (1, 1)
-    assert (five["reads_survive"], five["writes_survive"]) == (2, 2)
+    assert (four["read_tolerance"], four["write_tolerance"]) == (1, 1)
+    assert (five["read_tolerance"], five["write_tolerance"]) == (2, 2)
 
 
 @pytest.mark.parametrize("nodes", ["0", "10", "many"])

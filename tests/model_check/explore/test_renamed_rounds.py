@@ -26,7 +26,7 @@ from paxiom.model_check.semantics.global_state import GlobalState, initial_state
 from support.random.rounds import counting_models
 
 MODELS: dict[str, Callable[[], Model]] = {
-    "coins": lambda: until_decided(BenOr, apart=2),
+    "coins": lambda: until_decided(BenOr, max_gap=2),
     "elections": lambda: raft_elections(nodes=3, max_round_gap=2),
     "rivals": lambda: paxos_dueling(max_round_gap=2),
     "views": lambda: hotstuff_liveness(protocol=TwoPhases),

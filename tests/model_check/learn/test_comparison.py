@@ -56,7 +56,7 @@ CHANGE: Mapping[str, tuple[Callable[[int], int], Callable[[int], int]]] = {
 def test_what_a_value_costs(name: str, count: int) -> None:
     delays, messages = VALUE[name]
 
-    assert PROTOCOLS[name].value(count) == Measurement(delays, messages(count))
+    assert PROTOCOLS[name].decide(count) == Measurement(delays, messages(count))
 
 
 @pytest.mark.parametrize("count", SIZES)
@@ -64,18 +64,18 @@ def test_what_a_value_costs(name: str, count: int) -> None:
 def test_what_it_costs_to_lose_a_leader(name: str, count: int) -> None:
     delays, messages = CHANGE[name]
 
-    assert PROTOCOLS[name].change(count) == Measurement(delays(count), messages(count))
+    assert PROTOCOLS[name].failover(count) == Measurement(delays(count), messages(count))
 
 
 @pytest.mark.parametrize("name", ["Multi-Paxos", "Flexible Multi-Paxos, n-1 and 2", "Raft"])
 def test_a_leader_takes_a_round_trip(name: str) -> None:
-    assert {PROTOCOLS[name].led(count)[1].delays for count in SIZES} == {2}
-    assert PROTOCOLS["Multi-Paxos"].led(5)[1].messages == 8
+    assert {PROTOCOLS[name].elect(count)[1].delays for count in SIZES} == {2}
+    assert PROTOCOLS["Multi-Paxos"].elect(5)[1].messages == 8
 
 
 def test_a_leader_of_zab_takes_two_round_trips_and_a_half() -> None:
     """CEPOCH; NEWEPOCH and ACK-E; NEWLEADER and ACK-LD."""
-    assert PROTOCOLS["Zab"].led(5)[1] == Measurement(5, 6 * 4)
+    assert PROTOCOLS["Zab"].elect(5)[1] == Measurement(5, 6 * 4)
 
 
 @pytest.mark.parametrize("size", [4, 7])
@@ -84,7 +84,7 @@ def test_a_client_of_pbft_waits_for_five_delays(size: int) -> None:
     nodes = node_ids(size)
     protocol = PROTOCOLS["PBFT"].make(nodes)
     assert isinstance(protocol, Pbft)
-    command = PROTOCOLS["PBFT"].ask(1)
+    command = PROTOCOLS["PBFT"].command(1)
     answered = {
         node: Lockstep.booted(protocol).request(nodes[0], command, Reply, at=node).delays
         for node in nodes
@@ -113,7 +113,7 @@ def test_what_a_read_costs(count: int) -> None:
 
 def test_every_protocol_has_expected_figures() -> None:
     assert list(PROTOCOLS) == list(VALUE)
-    assert [name for name, entry in PROTOCOLS.items() if entry.leading] == list(CHANGE)
+    assert [name for name, entry in PROTOCOLS.items() if entry.election_timers] == list(CHANGE)
 
 
 @pytest.mark.parametrize("name", ["Paxos", "Multi-Paxos", "Raft", "Viewstamped Replication", "Zab"])

@@ -31,10 +31,10 @@ def explored(
     nodes: int,
     faults: int,
     rounds: int = 1,
-    how: SearchOptions = SearchOptions(),
+    options: SearchOptions = SearchOptions(),
 ) -> ToleranceRecord:
     assert entry.model is not None
-    return check_tolerance(entry, entry.model(nodes, rounds, entry.faults(faults)), how)
+    return check_tolerance(entry, entry.model(nodes, rounds, entry.faults(faults)), options)
 
 
 def survives(name: str, nodes: int, faults: int, rounds: int = 1) -> bool:
@@ -75,8 +75,8 @@ def test_three_nodes_survive_one_crash_with_two_ballots_terms_or_views(name: str
 @pytest.mark.parametrize("name", ["Paxos", "Multi-Paxos"])
 def test_the_reference_agrees(name: str) -> None:
     for nodes, faults in ((3, 1), (3, 2), (2, 1)):
-        engine = explored(PROTOCOLS[name], nodes, faults, how=SearchOptions(reduce=False))
-        reference = explored(PROTOCOLS[name], nodes, faults, how=SearchOptions(reference=True))
+        engine = explored(PROTOCOLS[name], nodes, faults, options=SearchOptions(reduce=False))
+        reference = explored(PROTOCOLS[name], nodes, faults, options=SearchOptions(reference=True))
 
         assert replace_fields(engine, symmetry=1) == replace_fields(reference, symmetry=1)
 

@@ -14,7 +14,7 @@ from paxiom.model_check.learn.flp.valency import (
     ValencyMap,
     explore,
     fair_end_components,
-    is_late,
+    is_stale,
     until_decided,
 )
 from paxiom.model_check.model.model import Model
@@ -107,7 +107,7 @@ def test_the_protocol_follows_that_lasso(found: ValencyMap) -> None:
         source, to, message = arriving
         carry_out(to, protocol.receive(states[to], source, message))
         flight = [
-            each for each in flight if is_handled(*each) or not is_late(states[each[1]], each[2])
+            each for each in flight if is_handled(*each) or not is_stale(states[each[1]], each[2])
         ]
 
     assert [state.round for state in states.values()] == [4, 4, 4]
@@ -116,7 +116,7 @@ def test_the_protocol_follows_that_lasso(found: ValencyMap) -> None:
 
 @pytest.mark.thorough
 def test_with_the_coin_no_schedule_prevents_a_decision_forever() -> None:
-    found = explore((ZERO, ONE, ONE), BenOr, apart=1)
+    found = explore((ZERO, ONE, ONE), BenOr, max_gap=1)
 
     assert found.nondeciding_lasso() is not None
     assert found.can_decide == found.will_decide == found.undecided
@@ -159,7 +159,7 @@ def first_difference(model: Model, seed: int, steps: int = 40) -> int | None:
 
 @pytest.mark.thorough
 def test_only_stale_messages_are_dropped() -> None:
-    model = replace(until_decided(BenOr, apart=1), bounds=())
+    model = replace(until_decided(BenOr, max_gap=1), bounds=())
     assert model.rounds
 
     assert [first_difference(model, seed) for seed in range(5)] == [None] * 5

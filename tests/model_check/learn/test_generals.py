@@ -9,7 +9,7 @@ import pytest
 from paxiom.impl.byzantine.generals import Generals, Order, oral
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.model_check.learn.generals import strategies
-from paxiom.model_check.learn.generals.strategies import betrayal, indistinguishable
+from paxiom.model_check.learn.generals.strategies import indistinguishable, winning_strategy
 from support.command import Run, refused
 
 
@@ -84,12 +84,12 @@ def test_traitors_succeed_only_where_the_paper_says(
     succeed: bool,  # noqa: FBT001
 ) -> None:
     """More than three times as many generals for oral messages, and as many rounds as traitors."""
-    found = betrayal(count, traitors, rounds, letters=letters)
+    found = winning_strategy(count, traitors, rounds, signed_messages=letters)
 
     assert (found is not None) == succeed
     if found:
         assert len(found.traitors) == traitors
-        assert found.lies
+        assert found.messages
         assert set(found.obeyed.values()) - {found.order}
 
 
@@ -101,14 +101,14 @@ def test_one_of_three_generals_cannot_distinguish_two_executions() -> None:
     assert runs[0] != runs[1]
 
 
-def test_the_command_shows_the_lies_and_both_runs(paxiom: Run) -> None:
+def test_the_command_shows_the_strategy_and_both_executions(paxiom: Run) -> None:
     ran = paxiom("learn", "generals")
 
     assert ran.code == 1
     assert "n3 tells n2 that n1 said retreat" in ran.out
     assert "Two executions that are indistinguishable to n2" in ran.out
     assert paxiom("learn", "generals", "--generals", "4").code == 0
-    assert json.loads(paxiom("learn", "generals", "--signed", "--json").out)["betrayal"] is None
+    assert json.loads(paxiom("learn", "generals", "--signed", "--json").out)["strategy"] is None
 
 
 @pytest.mark.parametrize("words", [("--traitors", "4"), ("--generals", "11"), ("--rounds", "-1")])

@@ -380,7 +380,7 @@ def test_a_contradictory_model_is_rejected(settings: dict[str, Any], complaint: 
 
 
 def test_a_property_needs_a_subject() -> None:
-    complaint = r"name the subject, for example @always\(Subject.NODES\)"
+    complaint = r"specify the subject, for example @always\(Subject.NODES\)"
     with pytest.raises(TypeError, match=complaint):
         always(len)  # type: ignore[arg-type]
 

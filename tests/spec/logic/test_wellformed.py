@@ -227,7 +227,9 @@ def test_a_relation_on_python_types_is_rejected() -> None:
     class Counted(Losing):
         count: Relation[int]
 
-    with pytest.raises(LogicError, match="count is declared of <class 'int'>, which is not a sort"):
+    with pytest.raises(
+        LogicError, match="count is declared with <class 'int'>, which is not a sort"
+    ):
         Counted()
 
 

@@ -127,10 +127,10 @@ Applied: entry b of term 2 at index 2. Requested: a.
 The term of n1 went from 2 back to 1.
 The commit index of n1 went from 1 back to 0.
 n1 had committed up to index 1; at index 1 it had entry a of term 1, and now entry b of term 2.
-n1, leader of term 2, believed to be stored by n2 up to index 1, now 0.
+n1, leader of term 2, decreased a match index: n2 from 1 to 0.
 n1 has applied up to index 2 and committed up to 2; its log ends at 1.
 n1 has applied up to index 1 and committed up to 0; its log ends at 1.
-n1 would send to n2 from index 1 on, which stores up to 1.
+n1 has next index 1 and match index 1 for n2.
 n1 has committed entry b of term 2 at index 1, where entry a of term 1 was applied.
 n1 has committed entry a of term 1 at index 1, where entry b of term 2 was applied.
 """.replace("\n  ", " ")

@@ -42,22 +42,22 @@ BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
     (
         spec.integrity,
         (PAST.apply(2, B, 1),),
-        "Delivered, and broadcast by no primary: transaction 1.2 (b) at index 2.",
+        "Delivered, but never broadcast by a primary: transaction 1.2 (b) at index 2.",
     ),
     (
         spec.integrity,
         (PAST.propose("c").apply(2, C, 1),),
-        "Delivered, and broadcast by no primary: transaction 2.1 (c) at index 2.",
+        "Delivered, but never broadcast by a primary: transaction 2.1 (c) at index 2.",
     ),
     (
         spec.local_primary_order,
         (node(A, C, B, A, done=4),),
-        "Of epoch 1 n1 has delivered 1.1, 1.2, 1.1, in this order.",
+        "From epoch 1, n1 has delivered 1.1, 1.2, 1.1, in this order.",
     ),
     (
         spec.local_primary_order,
         (node(B, done=1),),
-        "Of epoch 1 n1 has delivered 1.2, in this order.",
+        "From epoch 1, n1 has delivered 1.2, in this order.",
     ),
     (
         spec.global_primary_order,
@@ -69,7 +69,7 @@ BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
         (primary(C, done=1), PAST),
         (
             "n1, primary of epoch 2, has broadcast; transaction 1.1 (a) was delivered at "
-            "index 1, and not by n1 before."
+            "index 1, but n1 had not delivered it first."
         ),
     ),
     (

@@ -3,7 +3,7 @@
 from paxiom.impl.ben_or import BenOr
 from paxiom.model_check.cli.options import OutputFile
 from paxiom.model_check.cli.output import save, show
-from paxiom.model_check.learn.flp.page import page_of_map
+from paxiom.model_check.learn.flp.page import valency_page
 from paxiom.model_check.learn.flp.text import flp_lines
 from paxiom.model_check.learn.flp.valency import INPUTS, explore
 
@@ -20,6 +20,6 @@ def flp(*, html: OutputFile | None = None) -> None:
     maps = [explore(inputs) for inputs in INPUTS]
     (undecided,) = (each for each in maps if each.bivalent)
     if html:
-        save(html, page_of_map(undecided))
-    with_coin = explore(undecided.inputs, BenOr, apart=1)
+        save(html, valency_page(undecided))
+    with_coin = explore(undecided.inputs, BenOr, max_gap=1)
     show(lambda width: flp_lines(maps, with_coin, width))

@@ -9,7 +9,7 @@ from rich.text import Text
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
-from paxiom.model_check.learn.generals.strategies import MAX_GENERALS, betrayal
+from paxiom.model_check.learn.generals.strategies import MAX_GENERALS, winning_strategy
 from paxiom.model_check.learn.generals.text import generals_lines, indistinguishable_lines
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import within
@@ -39,7 +39,7 @@ def generals(
     if traitors > number:
         raise UserError(f"--traitors {traitors}: there are only {count(number, 'general')}")
     relays = traitors if rounds is None else rounds
-    counterexample = betrayal(number, traitors, relays, letters=signed)
+    counterexample = winning_strategy(number, traitors, relays, signed_messages=signed)
     algorithm = f"{'SM' if signed else 'OM'}({relays})"
     title = f"{count(number, 'general')}, {count(traitors, 'traitor')}, {algorithm}"
 
@@ -48,5 +48,5 @@ def generals(
         if (number, traitors, signed) == (3, 1, False):
             yield from indistinguishable_lines(width)
 
-    show_result({"algorithm": algorithm, "betrayal": counterexample}, lines, as_json=as_json)
+    show_result({"algorithm": algorithm, "strategy": counterexample}, lines, as_json=as_json)
     return VIOLATED if counterexample else SUCCESS

@@ -1,7 +1,7 @@
 """The transition tables that the kernel reads, and the Python objects that fill them on demand.
 
-``steps.Tables`` is the entry point. It owns one object of each of these classes, of which each
-uses only those listed above it:
+``steps.Tables`` is the entry point. It owns one instance of each class below. Each class depends
+only on those listed before it:
 
 - ``native.NativeTables``: the arrays, and their growth.
 - ``reduction.Reduction``: whether the search is reduced, and whether it must restart.

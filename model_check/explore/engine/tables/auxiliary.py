@@ -58,8 +58,8 @@ class AuxiliarySlots:
         slot, value = objects.locals[before]
         if slot == objects.budget_slot:
             assert isinstance(value, Budgets)
-            left = value.spend(objects.operations[operation])  # type: ignore[arg-type]
-            result = _NONE if left is None else objects.local(slot, left)
+            remaining = value.spend(objects.operations[operation])  # type: ignore[arg-type]
+            result = _NONE if remaining is None else objects.local(slot, remaining)
         else:
             after = self.record(before, operation)
             pair = int(objects.observation_of[before]), int(objects.observation_of[after])
@@ -83,7 +83,7 @@ class AuxiliarySlots:
                 slot, extend_history(objects.model, objects.locals[key[0]][1], events)
             )
 
-        for generator, here, after, got in walk(
+        for generator, preimage, after, got in walk(
             (history, operation),
             records,
             extend,
@@ -98,7 +98,7 @@ class AuxiliarySlots:
             expected = objects.local_images.image(generator, after)
             if expected != got:
                 assert objects.symmetry
-                past, events = objects.locals[here[0]][1], objects.operations[here[1]]
+                past, events = objects.locals[preimage[0]][1], objects.operations[preimage[1]]
                 objects.symmetry.reject(
                     f"{type(monitor).__name__}.record({past!r}, {events!r})",
                     objects.generators[generator],

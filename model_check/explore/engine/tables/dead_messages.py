@@ -45,9 +45,9 @@ class DeadMessages:
 
     def unconfirmed(self) -> list[int]:
         """Return the keys of messages that were eliminated because of a speculative entry."""
-        words, wanted = self.outcomes.words, SPECULATIVE | ELIMINATED
+        words, mask = self.outcomes.words, SPECULATIVE | ELIMINATED
         starts = self.outcomes.starts.items()
-        return sorted(key for key, first in starts if words[first] & wanted == wanted)
+        return sorted(key for key, start in starts if words[start] & mask == mask)
 
     def classify(self, results: Mapping[int, list[int]]) -> None:
         """Classify messages as live or dead from their outcomes or speculative entries."""
@@ -70,10 +70,10 @@ class DeadMessages:
 
     def restore(self) -> None:
         """Rebuild the analysis from the outcomes in a checkpoint."""
-        known = {key: self.outcomes.words_at(key) for key in self.outcomes.starts}
-        self.classify(known)
+        results = {key: self.outcomes.words_at(key) for key in self.outcomes.starts}
+        self.classify(results)
         self.misspeculated = False
-        self.add_steps(known)
+        self.add_steps(results)
 
     def add_steps(self, results: Mapping[int, list[int]]) -> None:
         """Add the steps of these outcomes to the graph of local states."""
@@ -102,7 +102,7 @@ class DeadMessages:
             if message in self._dead[local]:
                 self._dead[local].remove(message)
                 self._live[local].add(message)
-                first = starts[make_key(local, message)]
-                self.misspeculated |= bool(words[first] & ELIMINATED)
-                words[first] |= LIVE
+                start = starts[make_key(local, message)]
+                self.misspeculated |= bool(words[start] & ELIMINATED)
+                words[start] |= LIVE
                 stack += self._predecessors[local]

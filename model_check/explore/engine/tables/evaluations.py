@@ -21,41 +21,41 @@ class Evaluations:
         self._reduction = reduction
         self._objects, self._properties = objects, objects.model.properties
         self.count = 0
-        self._steps = [
+        self._action_properties = [
             (rank, prop.subject)
             for rank, prop in enumerate(self._properties)
             if prop.kind is Kind.STEP
         ]
         slots = range(objects.history_slot)
         self._sources = [sorted(slots, key=to.__getitem__) for to in objects.slot_images]
-        self._known: list[dict[tuple[Any, ...], bool]] = [{} for _ in self._properties]
+        self._cache: list[dict[tuple[Any, ...], bool]] = [{} for _ in self._properties]
 
     def evaluate(self, rank: int, arguments: tuple[Any, ...]) -> bool:
         """Evaluate a property; under symmetry, for all renamings of the arguments."""
-        known = self._known[rank]
-        if arguments in known:
-            return known[arguments]
+        cache = self._cache[rank]
+        if arguments in cache:
+            return cache[arguments]
         objects, orbit = self._objects, dict[tuple[Any, ...], bool]()
-        for generator, here, expected, got in walk(
+        for generator, preimage, expected, got in walk(
             arguments,
             orbit,
-            lambda arguments: self._evaluated(rank, arguments),
+            lambda arguments: self._compute(rank, arguments),
             self._renamed,
             len(objects.generators),
         ):
             if expected != got:
                 assert objects.symmetry
-                observed = ", ".join(repr(self._value(each)) for each in here)
+                observed = ", ".join(repr(self._value(each)) for each in preimage)
                 objects.symmetry.reject(
                     f"the property {self._properties[rank].name!r} of {observed}",
                     objects.generators[generator],
                     expected=expected,
                     got=got,
                 )
-        known.update(orbit)
-        return known[arguments]
+        cache.update(orbit)
+        return cache[arguments]
 
-    def _evaluated(self, rank: int, arguments: tuple[Any, ...]) -> bool:
+    def _compute(self, rank: int, arguments: tuple[Any, ...]) -> bool:
         self.count += 1
         return evaluate_property(self._properties[rank], *map(self._value, arguments))
 
@@ -63,8 +63,8 @@ class Evaluations:
         """Return the ranks of the action properties that a pair of observations violates."""
         return [
             rank
-            for rank, wanted in self._steps
-            if wanted is subject and not self.evaluate(rank, (before, after))
+            for rank, step_subject in self._action_properties
+            if step_subject is subject and not self.evaluate(rank, (before, after))
         ]
 
     def violates(self, subject: Subject, before: int, after: int) -> bool:
@@ -85,10 +85,10 @@ class Evaluations:
         return bool(violated)
 
     def _value(self, part: Any) -> Any:
-        seen = self._objects.observations
+        observations = self._objects.observations
         if isinstance(part, tuple):
-            return tuple([None if each is None else seen[each] for each in part])
-        return None if part is None else seen[part]
+            return tuple([None if each is None else observations[each] for each in part])
+        return None if part is None else observations[part]
 
     def _renamed(self, generator: int, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
         images, sources = self._objects.observation_images[generator], self._sources[generator]

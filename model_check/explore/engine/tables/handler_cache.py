@@ -68,14 +68,14 @@ class HandlerCache:
     ) -> None:
         self.model, self._native, self._objects = objects.model, native, objects
         self._encoder, self._outcomes, self._reduction = encoder, outcomes, reduction
-        self.dead_messages: DeadMessages | None = None  # set if they are to be eliminated
-        self.count = 0  # of handler calls
+        self.dead_messages: DeadMessages | None = None  # None unless elimination is enabled
+        self.count = 0  # the number of handler calls
         # Replayed on resuming a checkpoint: (key of (local, event), HANDLER) or (key of (local,
         # operation), its result). Unlike component numbers, these survive a restart of the search.
         self.log: list[tuple[int, int]] = []
         self._speculative_model = replace(self.model)  # a copy has separate caches
         self._group_order = objects.symmetry.order if objects.symmetry else 1
-        self._alike: list[dict[int, bool]] = [{} for _ in objects.generators]
+        self._equivalent: list[dict[int, bool]] = [{} for _ in objects.generators]
         self._effect_images = [
             dict[tuple[object, ...], tuple[Effect, ...] | None]() for _ in objects.generators
         ]
@@ -109,38 +109,43 @@ class HandlerCache:
         results = {key: self._evaluate(key)}
         pairs = list[tuple[int, int, int]]()  # to compare: (generator, key, its image)
         exact = True
-        for here in (queue := [key]):
+        for preimage in (queue := [key]):
             for generator in range(len(self._objects.generators)):
-                there = self._encoder.renamed_call(generator, here)
-                if there not in results:
-                    queue.append(there)
-                    image = self._image(generator, results[here], here, there)
-                    results[there] = image or self._evaluate(there, once=True)
+                image_key = self._encoder.key_image(generator, preimage)
+                if image_key not in results:
+                    queue.append(image_key)
+                    image = self._image(generator, results[preimage], preimage, image_key)
+                    results[image_key] = image or self._evaluate(image_key, once=True)
                     if image:
                         continue
                     exact = False
-                pairs.append((generator, here, there))
-        # No comparison is needed if the stabilizer is trivial and all took the fast path.
+                pairs.append((generator, preimage, image_key))
+        # No comparison is needed if the stabilizer is trivial and every call took the fast path.
         if not exact or len(results) < self._group_order:
-            for generator, here, there in pairs:
-                renamed = self._encoder.renamed_words(generator, results[here].words)
-                if normalized(renamed) != normalized(results[there].words):
-                    self._reject_asymmetry(generator, here)
+            for generator, preimage, image_key in pairs:
+                renamed = self._encoder.outcomes_image(generator, results[preimage].words)
+                if normalized(renamed) != normalized(results[image_key].words):
+                    self._reject_asymmetry(generator, preimage)
         return {each: result.words for each, result in results.items()}
 
     # Images of a call.
 
     def _image(
-        self, generator: int, result: HandlerResult, here: int, there: int
+        self, generator: int, result: HandlerResult, preimage: int, image_key: int
     ) -> HandlerResult | None:
         """Return the renamed result if the handler returns it for the renamed call, else None."""
         if result.effects is None:
             return None
-        model, (slot, local) = self.model, self._objects.locals[key_high(there)]
+        model, (slot, local) = self.model, self._objects.locals[key_high(image_key)]
         assert isinstance(local, LocalState)
-        node, before = model.nodes[slot], model.nodes[self._objects.locals[key_high(here)][0]]
-        effects = self._renamed_effects(generator, before, node, result.effects)
-        if effects is None or not self._is_alike(generator, key_low(here), key_low(there)):
+        node, source_node = (
+            model.nodes[slot],
+            model.nodes[self._objects.locals[key_high(preimage)][0]],
+        )
+        effects = self._renamed_effects(generator, source_node, node, result.effects)
+        if effects is None or not self._is_equivalent(
+            generator, key_low(preimage), key_low(image_key)
+        ):
             return None
         after, step = result.after, None
         if after is not None:
@@ -151,34 +156,36 @@ class HandlerCache:
                 return None
             step = Step(state.state, effects)
         self.count += 1
-        if not responds_with(model, local, self._objects.envelopes[key_low(there)], step):
+        if not responds_with(model, local, self._objects.envelopes[key_low(image_key)], step):
             return None
-        words = self._encoder.renamed_words(generator, result.words)
+        words = self._encoder.outcomes_image(generator, result.words)
         return HandlerResult(words, after=after, effects=effects)
 
-    def _is_alike(self, generator: int, message: int, image: int) -> bool:
+    def _is_equivalent(self, generator: int, message: int, image: int) -> bool:
         """Whether the monitor treats a message and its image alike, and their actions match."""
-        known = self._alike[generator]
-        if message not in known:
-            one, other = self._objects.envelopes[message], self._objects.envelopes[image]
-            known[message] = kind_name(one.message) == kind_name(other.message) and is_watched(
-                self.model, Received(one.to, one.source, one.message)
-            ) == is_watched(self.model, Received(other.to, other.source, other.message))
-        return known[message]
+        cache = self._equivalent[generator]
+        if message not in cache:
+            original, renamed = self._objects.envelopes[message], self._objects.envelopes[image]
+            cache[message] = kind_name(original.message) == kind_name(
+                renamed.message
+            ) and is_watched(
+                self.model, Received(original.to, original.source, original.message)
+            ) == is_watched(self.model, Received(renamed.to, renamed.source, renamed.message))
+        return cache[message]
 
     def _renamed_effects(
-        self, generator: int, before: NodeId, node: NodeId, effects: tuple[Effect, ...]
+        self, generator: int, source_node: NodeId, node: NodeId, effects: tuple[Effect, ...]
     ) -> tuple[Effect, ...] | None:
         """Return the renamed effects, or None if the monitor treats them differently."""
-        images, key = self._effect_images[generator], (before, *map(id, effects))
+        images, key = self._effect_images[generator], (source_node, *map(id, effects))
         if key not in images:  # effects are kept alive, so their identities are safe
-            known = self.model._cache["effect"]
+            interned = self.model._cache["effect"]
             renamed = [
-                intern(known, lambda: "a renamed effect", each)
+                intern(interned, lambda: "a renamed effect", each)
                 for each in self._objects.generators[generator](effects)
             ]
             same = all(
-                is_watched(self.model, Emitted(before, old))
+                is_watched(self.model, Emitted(source_node, old))
                 == is_watched(self.model, Emitted(node, new))
                 for old, new in zip(effects, renamed, strict=True)
             )
@@ -208,23 +215,25 @@ class HandlerCache:
         number, event_number = key_high(key), key_low(key)
         slot, local = self._objects.locals[number]
         assert isinstance(local, LocalState)
-        node, lose = self.model.nodes[slot], list[Event]()
+        node, losses = self.model.nodes[slot], list[Event]()
         events: Iterable[Event]
         if event_number == LOCAL_EVENTS:
             events = local_events(self.model, local)
         else:
             envelope = self._objects.envelopes[event_number]
-            events, lose = [Deliver(envelope)], [Lose(envelope)] * self.model.network.lossy
+            events, losses = [Deliver(envelope)], [Lose(envelope)] * self.model.network.lossy
         words, live = [0], False
         after: int | None = None
         effects: tuple[Effect, ...] | None = None
         for event in events:
             self.count += 1
-            found = [(event, each) for each in outcomes(self.model, node, local, event, once=once)]
-            first = found[0][1] if found else None
-            for loss in lose:
-                found += [(loss, each) for each in outcomes(self.model, node, local, loss)]
-            for cause, outcome in found:
+            results = [
+                (event, each) for each in outcomes(self.model, node, local, event, once=once)
+            ]
+            first = results[0][1] if results else None
+            for loss in losses:
+                results += [(loss, each) for each in outcomes(self.model, node, local, loss)]
+            for cause, outcome in results:
                 words += self._encoder.encode(number, cause, outcome)
                 words[0] += 1
                 live |= has_effect(local, outcome)
@@ -275,9 +284,9 @@ class HandlerCache:
         self.count += 1
         try:
             with logging_to(None):
-                found = outcomes(
+                results = outcomes(
                     self._speculative_model, self.model.nodes[slot], local, event, once=True
                 )
-                return any(has_effect(local, each) for each in found)
+                return any(has_effect(local, each) for each in results)
         except ModelError:
             return True

@@ -26,7 +26,7 @@ def is_small(symmetry: Symmetry | None) -> bool:
     return symmetry is None or symmetry.order <= SMALL_GROUP_THRESHOLD
 
 
-def moved_slots(symmetry: Symmetry, nodes: Sequence[NodeId]) -> list[list[int]]:
+def slot_permutations(symmetry: Symmetry, nodes: Sequence[NodeId]) -> list[list[int]]:
     """Return each generator's permutation of the slots; the history and budget slots are fixed."""
     count = len(nodes)
     return [
@@ -35,7 +35,7 @@ def moved_slots(symmetry: Symmetry, nodes: Sequence[NodeId]) -> list[list[int]]:
     ]
 
 
-def moved_labels(symmetry: Symmetry) -> list[list[int]]:
+def label_permutations(symmetry: Symmetry) -> list[list[int]]:
     """Return each generator's permutation of the label positions."""
     positions = {key(label): position for position, label in enumerate(symmetry.labels)}
     return [
@@ -49,8 +49,8 @@ def elements(symmetry: Symmetry) -> tuple[dict[tuple[int, ...], int], list[tuple
 
     Also returns a factorization of each other element: (earlier element, generator).
     """
-    moves, numbers = moved_labels(symmetry), dict[tuple[int, ...], int]()
-    found = list[tuple[int, int]]()
+    moves, numbers = label_permutations(symmetry), dict[tuple[int, ...], int]()
+    factors = list[tuple[int, int]]()
     for generator, _, earlier, element in walk(
         tuple(range(len(symmetry.labels))),
         numbers,
@@ -58,9 +58,9 @@ def elements(symmetry: Symmetry) -> tuple[dict[tuple[int, ...], int], list[tuple
         lambda generator, element: tuple(moves[generator][each] for each in element),
         len(moves),
     ):
-        if element > len(found):
-            found.append((earlier, generator))
-    return numbers, found
+        if element > len(factors):
+            factors.append((earlier, generator))
+    return numbers, factors
 
 
 def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId]) -> Group:
@@ -69,7 +69,7 @@ def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId]) -> Group:
     slot_images, products = [np.arange(slots)], [[0]]
     if symmetry and small:
         numbers, factors = elements(symmetry)
-        moves = np.array(moved_slots(symmetry, nodes))
+        moves = np.array(slot_permutations(symmetry, nodes))
         for earlier, generator in factors:
             slot_images.append(moves[generator][slot_images[earlier]])
         products = [
@@ -102,10 +102,10 @@ class Images:
     def __init__(self, symmetry: Symmetry) -> None:
         self._sets = [len(each) for each in symmetry.sets]
         self._labels = sum(self._sets)
-        self._moves = np.array(moved_labels(symmetry), np.int64).reshape(-1, self._labels)
+        self._moves = np.array(label_permutations(symmetry), np.int64).reshape(-1, self._labels)
         self._factors = elements(symmetry)[1] if is_small(symmetry) else None
         self._images: list[list[int]] = [[] for _ in symmetry.generators]
-        self._done, self._roles_done = 0, 0
+        self._count, self._role_count = 0, 0
         self.by_element = np.zeros(1 << 8, np.uint32)
         self.by_transposition = np.zeros(1 << 8, np.uint32)
         self.roles = np.zeros(1 << 8, np.uint32)
@@ -131,7 +131,7 @@ class Images:
 
     def extend(self, count: int) -> None:
         """Extend the arrays to the first ``count`` objects."""
-        first, self._done = self._done, count
+        first, self._count = self._count, count
         if first == count:
             return
         new = np.array([images[first:count] for images in self._images], np.uint32) - first
@@ -147,8 +147,8 @@ class Images:
         )
         self.masks = _appended(self.masks, first, self._masks(transpositions))
         roles = np.full((count - first, self._labels), NONE, np.uint32)
-        waiting = np.empty((roles.size, 2), np.int64)
-        self._roles_done = number_roles(new, self._moves, roles, waiting, self._roles_done)
+        queue = np.empty((roles.size, 2), np.int64)
+        self._role_count = number_roles(new, self._moves, roles, queue, self._role_count)
         self.roles = _appended(self.roles, first, roles)
 
     def _transpositions(self, new: U32) -> U32:

@@ -19,7 +19,7 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
     operation_number,
     operation_slot,
 )
-from paxiom.model_check.explore.engine.tables.images import Images, moved_slots
+from paxiom.model_check.explore.engine.tables.images import Images, slot_permutations
 from paxiom.model_check.explore.engine.tables.native import NativeTables, larger
 from paxiom.model_check.explore.symmetry import Symmetry, walk
 from paxiom.model_check.model.model import Delivery, Model, ModelError
@@ -82,7 +82,7 @@ class Interner:
         self.operations: list[tuple[Hashable, ...]] = []
         self._operation_images: list[dict[int, int]] = [{} for _ in self.generators]
         self._operation_words = 0
-        self.slot_images = moved_slots(symmetry, nodes) if symmetry else []
+        self.slot_images = slot_permutations(symmetry, nodes) if symmetry else []
         if symmetry:
             self.local_images = Images(symmetry)
             self.envelope_images = Images(symmetry)
@@ -143,17 +143,17 @@ class Interner:
         except UserCodeError:
             return None
 
-    def _record_observation_image(self, generator: int, here: int, there: int) -> None:
+    def _record_observation_image(self, generator: int, number: int, image_number: int) -> None:
         """Record an observation's image; raise if ``observe`` does not commute with renaming."""
         assert self.symmetry
-        before, after = int(self.observation_of[here]), int(self.observation_of[there])
+        before, after = int(self.observation_of[number]), int(self.observation_of[image_number])
         images = self.observation_images[generator]
         if before not in images:
             image = self.generators[generator](self.observations[before])
-            is_history = self.locals[here][0] == self.history_slot
+            is_history = self.locals[number][0] == self.history_slot
             images[before] = self._observation_ids.get((is_history, image), -1)
         if images[before] != after:
-            local = self.locals[here][1]
+            local = self.locals[number][1]
             assert isinstance(local, LocalState)
             self.symmetry.reject(
                 f"observe({local.state!r})",

@@ -91,8 +91,8 @@ class OutcomeEncoder:
         else:
             target = objects.local(slot, after)
             pair = int(objects.observation_of[before]), int(objects.observation_of[target])
-            # Filling its own bounded inbox is visible. Flag it even in an unreduced search, so
-            # that stored records do not depend on whether the reduction is enabled.
+            # A step that sends to the node's own bounded inbox is visible. Flag it even in an
+            # unreduced search, so that records do not depend on whether the reduction is enabled.
             limited = network.capacity is not None and not network.overwrites
             fills = limited and any(operation_slot(word) == slot for word in operations)
             flags |= int(encoding.VISIBLE) if fills or pair[0] != pair[1] else 0
@@ -106,13 +106,13 @@ class OutcomeEncoder:
             return self._objects.action(outcome.action)
         step = Transition(self.model.nodes[slot], event, outcome, None)
         action = self._objects.action(outcome.action, fairness_action(self.model, step))
-        if how := fairness(self.model, event, outcome):
-            self.fairness[action] = how
+        if strength := fairness(self.model, event, outcome):
+            self.fairness[action] = strength
         if is_progress(self.model, event, outcome):
             self.progress.add(action)
         return action
 
-    def renamed_call(self, generator: int, key: int) -> int:
+    def key_image(self, generator: int, key: int) -> int:
         """Return the image of a (local state, event) key."""
         objects = self._objects
         event = key_low(key)
@@ -122,17 +122,17 @@ class OutcomeEncoder:
 
     def orbit(self, key: int) -> Iterable[int]:
         """Return the orbit of a (local state, event) key."""
-        found = {key: None}
+        keys = {key: None}
         for each in (queue := [key]):
             for generator in range(len(self._objects.generators)):
-                image = self.renamed_call(generator, each)
-                if image not in found:
-                    found[image] = None
+                image = self.key_image(generator, each)
+                if image not in keys:
+                    keys[image] = None
                     queue.append(image)
-        return found
+        return keys
 
-    def renamed_words(self, generator: int, words: list[int]) -> list[int]:
-        """Return the words of the renamed outcomes."""
+    def outcomes_image(self, generator: int, words: list[int]) -> list[int]:
+        """Return the image of a list of encoded outcomes under a generator."""
         objects, renamed = self._objects, words[:1]
         for after, info, *operations in records_in(words):
             has_target = not flags_of(info) & NO_STATE
@@ -179,10 +179,10 @@ class OutcomeTable:
         maps.copy_map(np.array(self._unpublished, np.uint64), native.c.outcome_map)
         self._unpublished.clear()
 
-    def _records(self, first: int) -> Iterator[list[int]]:
-        """Yield the records that follow the header at ``first``."""
-        at = first + 1
-        for _ in range(outcome_count(int(self.words[first]))):
+    def _records(self, start: int) -> Iterator[list[int]]:
+        """Yield the records that follow the header at ``start``."""
+        at = start + 1
+        for _ in range(outcome_count(int(self.words[start]))):
             end = at + record_size(int(self.words[at + 1]))
             yield self.words[at:end].tolist()
             at = end
@@ -206,8 +206,8 @@ class OutcomeTable:
 
     def words_at(self, key: int) -> list[int]:
         """Return the header and records stored for a key."""
-        first = self.starts[key]
-        return [int(self.words[first]), *chain.from_iterable(self._records(first))]
+        start = self.starts[key]
+        return [int(self.words[start]), *chain.from_iterable(self._records(start))]
 
     def coverage(
         self, objects: Interner, reduction: Reduction
@@ -222,10 +222,10 @@ class OutcomeTable:
         words = self.words
         may_disable = np.array([*map(_may_exceed_budget, objects.operations)], np.bool_)
         at = np.array([*self.starts.values()], np.int64)
-        left = outcome_count(words[at])
+        remaining = outcome_count(words[at])
         at += 1
-        while len(at := at[left > 0]):  # the next outcome of each event
-            left = left[left > 0] - np.uint32(1)
+        while len(at := at[remaining > 0]):  # the next outcome of each event
+            remaining = remaining[remaining > 0] - np.uint32(1)
             after, info = words[at], words[at + 1]
             flags, count = flags_of(info), operation_count(info)
             first, last = words[at + 2 * (count > 0)], words[at + 1 + count]  # of its operations
@@ -246,12 +246,18 @@ class OutcomeTable:
 
 
 def _may_exceed_budget(operation: Iterable[Hashable]) -> bool:
-    """Whether costs may exceed a budget. A loss does not count: never delivering is equivalent."""
+    """Whether a budget may disable a step with these costs.
+
+    Message loss is excluded: losing a message is equivalent to never delivering it.
+    """
     return any(not isinstance(cost, FirstStep | Loss) for cost in operation)
 
 
 def has_effect(before: LocalState, outcome: Outcome) -> bool:
-    """Whether an outcome has any effect beyond that of its fault, if it has one."""
+    """Whether an outcome changes the local state, sends, raises or reaches the monitor.
+
+    If the outcome includes a crash, the changes that the crash itself causes do not count.
+    """
     if outcome.sent or outcome.monitor_events or outcome.error:
         return True
     if outcome.fault:

@@ -116,25 +116,25 @@ class Tables:
 
     def fill(self, components: NDArray[np.uint32], operations: NDArray[np.uint64]) -> None:
         """Build the transitions and operation results that the kernel reported missing."""
-        wanted = np.unique(components)
+        distinct = np.unique(components)
         try:
-            self._build_steps(wanted)
+            self._build_steps(distinct)
             if self.reduction.enabled and not self.reduction.overwrites:
-                self._build_macro_steps(wanted)
+                self._build_macro_steps(distinct)
             else:
-                self.c.transition_at[wanted] = self.c.step_at[wanted]
+                self.c.transition_at[distinct] = self.c.step_at[distinct]
             self._apply(np.unique(operations))
             self.canonicalizer.index_components()
         finally:  # even full tables may be written to a checkpoint
             self.auxiliary.check_idle_steps()
 
-    def _build_steps(self, wanted: NDArray[np.uint32]) -> None:
-        inboxes = self.c.inbox[wanted]
+    def _build_steps(self, components: NDArray[np.uint32]) -> None:
+        inboxes = self.c.inbox[components]
         messages = int((self.c.inbox_at[inboxes + 1] - self.c.inbox_at[inboxes]).sum())
-        missing = np.empty(len(wanted) + messages + self.native.scratch.shape[0], np.uint64)
+        missing = np.empty(len(components) + messages + self.native.scratch.shape[0], np.uint64)
         eliminate = int(bool(self.handlers.dead_messages))
         while count := kernel.find_missing_outcomes(
-            self.c, self.slots, self.delivery, eliminate, wanted, missing, self.native.scratch
+            self.c, self.slots, self.delivery, eliminate, components, missing, self.native.scratch
         ):
             keys = np.unique(missing[:count])
             for first in range(0, len(keys), CALL_BATCH):
@@ -142,7 +142,7 @@ class Tables:
                     self.native.require_memory()
                 self.handlers.resolve_misses(keys[first : first + CALL_BATCH])
         at = 0
-        while at < len(wanted):
+        while at < len(components):
             at, full = kernel.build_steps(
                 self.c,
                 self.slots,
@@ -150,25 +150,25 @@ class Tables:
                 self.capacity,
                 eliminate,
                 int(self.reduction.overwrites),
-                wanted,
+                components,
                 at,
                 self.native.scratch,
             )
             self.native.grow(full)
 
-    def _build_macro_steps(self, wanted: NDArray[np.uint32]) -> None:
+    def _build_macro_steps(self, components: NDArray[np.uint32]) -> None:
         """Merge invisible steps into macro-steps, building the steps of components on the way."""
-        while len(wanted):
+        while len(components):
             at, missing = 0, np.zeros(1 << 12, np.int64)
-            while at < len(wanted):
+            while at < len(components):
                 at, full = macro_steps.build_macro_steps(
-                    self.c, self.slots, int(self._exact), wanted, at, missing, *self._lists
+                    self.c, self.slots, int(self._exact), components, at, missing, *self._lists
                 )
                 if full == maps.FULL_LISTS:
                     self._lists = np.hstack([self._lists, self._lists])
                 self.native.grow(full)
             self._build_steps(np.unique(missing[1 : missing[0] + 1]).astype(np.uint32))
-            wanted = wanted[self.c.transition_at[wanted] == _NONE]
+            components = components[self.c.transition_at[components] == _NONE]
 
     def disable_reduction(self, reason: str) -> None:
         """Continue without partial-order reduction or dead-message elimination."""
@@ -229,7 +229,7 @@ class Tables:
         ids = np.zeros(self.slots, np.uint32)
         for slot, value in enumerate(values):
             ids[slot] = self.native.component(slot, self.objects.local(slot, value), 0)
-        # Intern all messages before any handler runs, so that a resumed search numbers them alike.
+        # Intern all messages before any handler runs, so that numbering is reproducible.
         for word in [*self.objects.additions(envelopes)]:
             slot, operation = operation_slot(word), operation_number(word)
             g = int(ids[slot]) * self.slots + slot
@@ -255,14 +255,22 @@ class Tables:
         assert isinstance(local, LocalState)
         violated_bound(self.model, local)
         observation(self.model, local)
-        pair = int(self.objects.observation_of[before]), int(self.objects.observation_of[after])
-        past = future = int(c.local[int(ids[self.history_slot]) * self.slots + self.history_slot])
+        node_pair = (
+            int(self.objects.observation_of[before]),
+            int(self.objects.observation_of[after]),
+        )
+        history = next_history = int(
+            c.local[int(ids[self.history_slot]) * self.slots + self.history_slot]
+        )
         for word in c.transitions[offset + 2 : offset + record_size(info)].tolist():
             if operation_slot(word) == self.history_slot:
-                future = self.auxiliary.record(past, operation_number(word))
-        states = int(self.objects.observation_of[past]), int(self.objects.observation_of[future])
+                next_history = self.auxiliary.record(history, operation_number(word))
+        history_pair = (
+            int(self.objects.observation_of[history]),
+            int(self.objects.observation_of[next_history]),
+        )
         violated = self.evaluations.violated_by_step
-        return violated(Subject.NODE, *pair) + violated(Subject.HISTORY, *states)
+        return violated(Subject.NODE, *node_pair) + violated(Subject.HISTORY, *history_pair)
 
     @property
     def memory(self) -> int:

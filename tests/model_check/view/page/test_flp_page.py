@@ -3,7 +3,7 @@
 import pytest
 
 from paxiom.impl.ben_or import VALUES
-from paxiom.model_check.learn.flp.page import map_data, page_of_map
+from paxiom.model_check.learn.flp.page import map_data, valency_page
 from paxiom.model_check.learn.flp.valency import ValencyMap, explore
 from support.browser import Reader, press
 
@@ -32,7 +32,7 @@ def test_the_next_step_stays_bivalent_as_long_as_possible(found: ValencyMap) -> 
 @pytest.mark.browser
 def test_a_user_can_follow_the_lasso_and_leave_it(reader: Reader, found: ValencyMap) -> None:
     file = reader.folder / "flp.html"
-    file.write_text(page_of_map(found), encoding="utf-8")
+    file.write_text(valency_page(found), encoding="utf-8")
     tab = reader.visit(file.as_uri())
 
     assert "bivalent" in tab.inner_text("#panel .step")
