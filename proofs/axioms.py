@@ -98,11 +98,12 @@ class _Intersection(NamedTuple):
 
 
 def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | None:
-    """Return why ``axiom``, as ``scope`` interprets it, is not an instance of ``theorem``, or None."""
+    """Return why ``axiom`` is not an instance of ``theorem`` in ``scope``, or None."""
     claim = _intersection(axiom)
     matches = list(_matches(claim, theorem)) if claim else []
     if not claim or not matches:
-        return f"it does not state the conclusion of {theorem.name!r}, {format_conjunction(theorem.goals)}"
+        conclusion = format_conjunction(theorem.goals)
+        return f"it does not state the conclusion of {theorem.name!r}, {conclusion}"
     for goal, sets in matches:
         hypotheses = (*theorem.given, goal.right >= 1)
         if all(
@@ -110,7 +111,8 @@ def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | N
             for key, cases in _configurations(claim, sets, scope).items()
         ):
             return None
-    return f"the model's quorums do not satisfy {format_conjunction(theorem.given)}, as {theorem.name!r} requires"
+    required = format_conjunction(theorem.given)
+    return f"the model's quorums do not satisfy {required}, as {theorem.name!r} requires"
 
 
 def _intersection(formula: Formula) -> _Intersection | None:

@@ -103,7 +103,7 @@ class Subject(Enum):
     def arguments(
         self, observations: tuple[Hashable, ...], history: Hashable
     ) -> Iterator[tuple[Hashable, ...]]:
-        """Yield the arguments of a predicate for one group with the observations ``observations``."""
+        """Yield the arguments of a predicate for the observations of one group of nodes."""
         match self:
             case Subject.HISTORY:
                 yield (history,)

@@ -241,7 +241,8 @@ class Statement:
         """Return the statement with the hypothesis at ``index`` weakened by one."""
         rules = list(self.hypotheses)
         rules[index] = tuple(each.loosened() for each in rules[index])
-        name = f"{self.name}, with {format_conjunction(rules[index])} instead of {format_conjunction(self.hypotheses[index])}"
+        new, old = map(format_conjunction, (rules[index], self.hypotheses[index]))
+        name = f"{self.name}, with {new} instead of {old}"
         return replace(self, name=name, hypotheses=tuple(rules))
 
     def __str__(self) -> str:

@@ -39,10 +39,10 @@ class Abstraction:
 
     def __post_init__(self) -> None:
         """Reject a mapping that does not define every relation."""
-        given, required = {each.relation for each in self.relations}, set(self.abstract.relations)
-        if given != required:
+        given, needed = {each.relation for each in self.relations}, set(self.abstract.relations)
+        if given != needed:
             raise LogicError(
-                f"{self.abstract.name}: define the relations {sorted(required)}, not {sorted(given)}"
+                f"{self.abstract.name}: define the relations {sorted(needed)}, not {sorted(given)}"
             )
 
     def translate(

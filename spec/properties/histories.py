@@ -241,7 +241,7 @@ class _KeySearch:
         return by_return
 
     def between(self, first: int, last: int, exclude: int = 0) -> tuple[Recorded, ...]:
-        """Return the calls pending from return ``first`` to ``last``, except the mask ``exclude``."""
+        """Return the calls pending from return ``first`` to ``last``, without ``exclude``."""
         excluded = {call for bit, call in self.returns[first].pending if exclude & bit}
         calls = {call for each in self.returns[first : last + 1] for _, call in each.pending}
         return tuple(sorted(calls - excluded, key=lambda call: call.called))

@@ -296,7 +296,7 @@ def _not_stored(
     down = f", and {replicas.count(None)} may" if None in replicas else ""
     return Explanation(
         f"At index {first.index} {first.entry} is committed, but of {len(names)} nodes "
-        f"{f'only {holder_names} has' if having else 'none has'} it there{down}.",
+        f"{f'only {holder_names} has' if holder_names else 'none has'} it there{down}.",
         (first,),
     )
 
