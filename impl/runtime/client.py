@@ -1,7 +1,7 @@
 """Clients of a replicated service: :class:`~paxiom.impl.runtime.client_core.ClientCore` on asyncio.
 
-Any node will do as the address: a client learns the others, and finds the leader. It retries a
-request until there is an answer, and the request is executed once.
+Given the address of any node, a client discovers the others and finds the leader. It retries a
+request until it gets a response; sessions ensure that the request is executed at most once.
 """
 
 import asyncio
@@ -22,8 +22,8 @@ from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.encoding.codec import Codec, incompatibility
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.messages import (
-    MAX_ANSWER,
     MAX_OPERATION,
+    MAX_RESULT,
     ConfChangeResponse,
     Greeting,
     Hello,
@@ -35,7 +35,7 @@ from paxiom.impl.runtime.messages import (
     Welcome,
 )
 from paxiom.impl.runtime.network.addresses import Certificates, parse
-from paxiom.impl.runtime.network.frames import STRANGER, Connection, dial
+from paxiom.impl.runtime.network.frames import MAX_HANDSHAKE_FRAME, Connection, dial
 from paxiom.impl.runtime.node import LoopClock
 from paxiom.impl.service import Failure, Service
 
@@ -66,7 +66,7 @@ class Channel:
             nodes, self.clock, self, partial(token_hex, 16), follower_reads=client.follower_reads
         )
         self.connections: dict[str, Connection] = {}
-        self.dialling: set[asyncio.Task[None]] = set()
+        self.dial_tasks: set[asyncio.Task[None]] = set()
 
     def fail(self, error: Exception) -> None:
         """Pass a bug in the core on to the callers, who would otherwise wait forever."""
@@ -78,22 +78,25 @@ class Channel:
     def connect(self, address: str) -> None:
         """Open a connection in the background."""
         task = asyncio.create_task(self.dial(address))
-        self.dialling.add(task)
-        task.add_done_callback(self.dialling.discard)
+        self.dial_tasks.add(task)
+        task.add_done_callback(self.dial_tasks.discard)
 
     async def dial(self, address: str) -> None:
         """Open a connection, and send the Hello."""
         try:
-            new = await dial(parse(address), self.client.certificates)
+            connection = await dial(parse(address), self.client.certificates)
         except OSError as error:
             self.core.disconnected(address, error.strerror or str(error))
             return
-        self.connections[address] = new
-        new.max_frame, new.receive = MAX_ANSWER + STRANGER, partial(self.receive, address)
-        new.closed = partial(self.core.disconnected, address)
-        new.send(self.codec.encode(Hello(group=self.group)))
-        if new.is_closed:
-            new.closed(new.reason)
+        self.connections[address] = connection
+        connection.max_frame, connection.receive = (
+            MAX_RESULT + MAX_HANDSHAKE_FRAME,
+            partial(self.receive, address),
+        )
+        connection.closed = partial(self.core.disconnected, address)
+        connection.send(self.codec.encode(Hello(group=self.group)))
+        if connection.is_closed:
+            connection.closed(connection.reason)
 
     def send(self, address: str, message: Hashable) -> None:
         """Send a message."""
@@ -144,15 +147,15 @@ class Channel:
             await closed.wait()
         finally:
             self.clock.close()
-            for task in self.dialling:
+            for task in self.dial_tasks:
                 task.cancel()
             for connection in self.connections.values():
                 connection.close()
-            await asyncio.gather(asyncio.sleep(0), *self.dialling, return_exceptions=True)
+            await asyncio.gather(asyncio.sleep(0), *self.dial_tasks, return_exceptions=True)
 
 
 class AsyncClient:
-    """A client for ``async with``; see :func:`connect`. Many calls may be under way at once.
+    """A client for ``async with``; see :func:`connect`. Calls may be concurrent.
 
     With the ``service``, it knows the group of an operation; otherwise a node redirects it.
     """
@@ -188,16 +191,16 @@ class AsyncClient:
         return channels[group]
 
     async def call(self, operation: Any, *, stale: bool = False) -> Any:
-        """Execute ``operation`` once, and return the service's answer. Calls are linearizable.
+        """Execute ``operation`` once, and return its result. Calls are linearizable.
 
         Args:
             operation: A value of the type that the service's ``apply`` takes.
-            stale: Let one node answer a read from its own state, which may be old.
+            stale: Serve a read from one node's local state, which may be stale.
 
         Raises:
             OperationError: ``apply`` raised, or the operation was rejected. Nothing has changed.
             ConnectionError: No node was reached within the timeout. Nothing has changed.
-            UnknownOutcome: No answer came within the timeout. It may have been executed.
+            UnknownOutcome: No response arrived in time. The operation may have been executed.
         """
         self.validate(operation)
         welcome = self.channel().core.welcome
@@ -241,8 +244,8 @@ class AsyncClient:
     async def status(self, group: int = 0) -> dict[NodeId, Status | None]:
         """Return the status of each member, or None for those that do not respond."""
         members = dict((await self.welcome(group)).nodes)
-        found = await asyncio.gather(*(self.status_at(each, group) for each in members.values()))
-        return dict(zip(members, found, strict=True))
+        statuses = await asyncio.gather(*(self.status_at(each, group) for each in members.values()))
+        return dict(zip(members, statuses, strict=True))
 
     async def status_at(self, address: str, group: int = 0) -> Status | None:
         """Return the status of the node at ``address``, if it responds promptly."""
@@ -256,23 +259,23 @@ class AsyncClient:
         return status
 
     async def change(self, change: ConfChange, group: int = 0) -> None:
-        """Change the members, and return when that is committed; else raise RefusedError."""
+        """Propose a membership change and wait until it commits, or raise RefusedError."""
         channel, problem = self.channel(group), "there is no leader"
         core = channel.core
         with suppress(TimeoutError):
             async with asyncio.timeout(self.timeout):
                 while True:
-                    address, begun = core.best, ConfChangeResponse(None, None)
+                    address, response = core.preferred, ConfChangeResponse(None, None)
                     with suppress(ConnectionError):
-                        begun = await channel.query(address, change, core.attempt_timeout)
-                    if begun.rejection == DONE:
+                        response = await channel.query(address, change, core.attempt_timeout)
+                    if response.rejection == DONE:
                         return
-                    if begun.rejection:
-                        problem = begun.rejection.reason
-                        if not begun.rejection.retryable:
+                    if response.rejection:
+                        problem = response.rejection.reason
+                        if not response.rejection.retryable:
                             break
-                    elif core.named.get(begun.leader or NodeId("")) != address:
-                        core.redirect(address, begun.leader)
+                    elif core.addresses.get(response.leader or NodeId("")) != address:
+                        core.redirect(address, response.leader)
                     await asyncio.sleep(PAUSE)
         raise RefusedError(problem)
 
@@ -307,7 +310,7 @@ class BlockingClient:
         self.pools: dict[int, list[asyncio.Runner]] = {}  # of idle loops, by process
 
     def call(self, operation: Any, *, stale: bool = False) -> Any:
-        """Do what :meth:`AsyncClient.call` does, and wait for the answer."""
+        """The blocking version of :meth:`AsyncClient.call`."""
         with suppress(RuntimeError):
             if asyncio.get_running_loop().is_running():
                 raise TypeError("inside an event loop, use 'async with connect(...)' and await")
@@ -343,7 +346,7 @@ def connect(
     """Return a client of a replicated service, for ``with`` or ``async with``.
 
     Args:
-        service: The service or its class, whose type hints define the operations and answers.
+        service: The service or its class, whose type hints define the operations and results.
         node: The address of any node, as HOST:PORT.
         *others: Addresses to try if that node is down.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
@@ -367,7 +370,9 @@ def connect(
         'a'
 
     """
-    made = service() if isinstance(service, type) else service
-    known = Certificates(Path(certificates)) if certificates else None
-    codec = codec_of_clients(*hints_of(made))
-    return AsyncClient(codec, [node, *others], known, timeout, made, follower_reads=follower_reads)
+    instance = service() if isinstance(service, type) else service
+    tls = Certificates(Path(certificates)) if certificates else None
+    codec = codec_of_clients(*hints_of(instance))
+    return AsyncClient(
+        codec, [node, *others], tls, timeout, instance, follower_reads=follower_reads
+    )

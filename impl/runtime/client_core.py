@@ -29,13 +29,13 @@ from paxiom.impl.runtime.ports import Clock
 from paxiom.impl.service import Close, Open, Response, SessionExpired, read_only
 
 ATTEMPT = 1.0  # seconds until another node is tried, on a fast network
-BACKOFF = 1.5  # by which that time grows with each attempt
-PAUSE = 0.02  # seconds before a node is asked again, and between two checks of the deadlines
+BACKOFF = 1.5  # the factor by which that time grows with each attempt
+PAUSE = 0.02  # seconds before a retry, and between two checks of the deadlines
 
 Done = Callable[[Any, Exception | None], object]  # called with a result or an error
 
 
-class UnknownOutcome(Exception):  # noqa: N818 - nothing need be wrong
+class UnknownOutcome(Exception):  # noqa: N818 - not necessarily an error
     """The call timed out. The operation may have been executed, or may still be.
 
     Example:
@@ -74,18 +74,18 @@ class Transport(Protocol):
 
 @dataclass(slots=True)
 class ClientSession:
-    """A session, for one request at a time: the last had ``number``, and was sent at ``used``."""
+    """A session, for one request at a time; request ``number`` was sent at ``last_used``."""
 
     client: Client
-    used: float
+    last_used: float
     number: int = 0
 
 
 @dataclass(slots=True, eq=False)
 class Call:
-    """What the application waits for, until ``deadline``: one message after the other.
+    """A pending call, which sends one message at a time until it completes or hits ``deadline``.
 
-    The current ``message`` is due at ``address``, and was sent ``sends`` times. A ``pinned`` call
+    The current ``message`` goes to ``address``, and was sent ``sends`` times. A ``pinned`` call
     tries no other node. ``respond`` is called with the response.
     """
 
@@ -102,12 +102,12 @@ class Call:
     retry_at: float = 0
     is_sent: bool = False
     is_paused: bool = False  # between two attempts
-    has_reached: bool = False
+    was_ever_sent: bool = False
     problem: str = ""
 
 
 def key_of(message: Any) -> tuple[Client, int] | int | None:
-    """Return what a request or a stale read has in common with its response."""
+    """Return the key that matches a request or a stale read with its response."""
     match message:
         case Request(client, number) | Response(client, number) | NotLeader(client, number):
             return client, number
@@ -118,7 +118,7 @@ def key_of(message: Any) -> tuple[Client, int] | int | None:
 
 
 class ClientCore:
-    """A client of one group; many calls may be under way at once.
+    """A client of one group; calls may be concurrent.
 
     Args:
         nodes: Addresses of nodes; it learns the others.
@@ -144,12 +144,12 @@ class ClientCore:
             follower_reads,
         )
         self.nodes = list(nodes)
-        self.named: dict[NodeId, str] = {}
-        self.best = self.nodes[0]  # the leader's address, as far as is known
+        self.addresses: dict[NodeId, str] = {}
+        self.preferred = self.nodes[0]  # the leader's address, as far as is known
         self.welcome: Welcome | None = None  # the latest
-        self.connecting: dict[str, float] = {}  # since when
+        self.connecting: dict[str, float] = {}  # the start of each handshake
         self.connected: set[str] = set()
-        self.handshake = 0.0  # seconds that the last one took: a measure of the round trip
+        self.round_trip = 0.0  # seconds that the last handshake took
         self.calls: dict[Hashable, Call] = {}  # by the key of their current message
         self.idle: list[ClientSession] = []
         self.numbers = count(1)
@@ -158,12 +158,12 @@ class ClientCore:
     @property
     def attempt_timeout(self) -> float:
         """The seconds to wait for the response to a first attempt."""
-        return ATTEMPT + 2 * self.handshake
+        return ATTEMPT + 2 * self.round_trip
 
     # Calls.
 
     def call(self, operation: Any, timeout: float, done: Done, *, stale: bool = False) -> Call:
-        """Execute ``operation`` at most once, and pass its answer to ``done``.
+        """Execute ``operation`` at most once, and pass its result to ``done``.
 
         After ``timeout`` seconds, the error is ConnectionError if nothing was sent to any node,
         and otherwise UnknownOutcome.
@@ -171,7 +171,9 @@ class ClientCore:
         call = Call(done, timeout, self.clock.now() + timeout)
         if stale:
             read_stale = StaleRead(next(self.numbers), operation)
-            self.ask(call, read_stale, self.best, lambda seen: self.finish(call, seen.value))
+            self.send(
+                call, read_stale, self.preferred, lambda response: self.finish(call, response.value)
+            )
         else:
             self.execute(call, operation)
         return call
@@ -179,41 +181,47 @@ class ClientCore:
     def execute(self, call: Call, operation: Any) -> None:
         """Send ``operation`` in an idle session, or open one first."""
         now = self.clock.now()
-        if self.idle and now > self.idle[-1].used + LIFETIME / 2:
+        if self.idle and now > self.idle[-1].last_used + LIFETIME / 2:
             self.idle.clear()  # they may expire before the next request arrives
         if not self.idle:
             opening = Request(Client(self.token()), 1, Open())
-            self.ask(call, opening, self.best, partial(self.opened, call, operation))
+            self.send(
+                call, opening, self.preferred, partial(self.on_session_opened, call, operation)
+            )
             return
         session = call.session = self.idle.pop()
-        session.number, session.used = session.number + 1, now
-        is_spread = self.follower_reads and read_only(operation)
-        address = self.nodes[next(self.numbers) % len(self.nodes)] if is_spread else self.best
+        session.number, session.last_used = session.number + 1, now
+        is_follower_read = self.follower_reads and read_only(operation)
+        address = (
+            self.nodes[next(self.numbers) % len(self.nodes)] if is_follower_read else self.preferred
+        )
         request = Request(session.client, session.number, operation)
-        self.ask(call, request, address, partial(self.answered, call, operation))
+        self.send(call, request, address, partial(self.on_response, call, operation))
 
-    def opened(self, call: Call, operation: Any, answer: Response) -> None:
+    def on_session_opened(self, call: Call, operation: Any, response: Response) -> None:
         """Continue a call in its new session."""
-        self.idle.append(ClientSession(answer.value, self.clock.now()))
+        self.idle.append(ClientSession(response.value, self.clock.now()))
         self.execute(call, operation)
 
-    def answered(self, call: Call, operation: Any, answer: Response) -> None:
+    def on_response(self, call: Call, operation: Any, response: Response) -> None:
         """Finish a call; if its session has expired, repeat it only if it cannot have executed."""
-        if not isinstance(answer.value, SessionExpired):
-            self.finish(call, answer.value)
+        if not isinstance(response.value, SessionExpired):
+            self.finish(call, response.value)
             return
         call.session = None
         if call.sends == 1 or read_only(operation):
             self.execute(call, operation)
         else:
-            self.finish(call, error=UnknownOutcome("the session expired before the answer came"))
+            self.finish(
+                call, error=UnknownOutcome("the session expired before the response arrived")
+            )
 
     def query(
         self, address: str, message: StatusRequest | ConfChange, timeout: float, done: Done
     ) -> Call:
         """Send ``message`` once, to one node; the error is a ConnectionError."""
         call = Call(done, timeout, self.clock.now() + timeout, pinned=True)
-        self.ask(call, message, address, partial(self.finish, call))
+        self.send(call, message, address, partial(self.finish, call))
         return call
 
     def finish(self, call: Call, result: Any = None, error: Exception | None = None) -> None:
@@ -229,7 +237,7 @@ class ClientCore:
             call.session = None
 
     def close(self, timeout: float, done: Callable[[], object]) -> None:
-        """Fail the calls under way and close all sessions, if a node is connected."""
+        """Fail the pending calls and close all sessions, if a node is connected."""
         for call in list(self.calls.values()):
             self.finish(call, error=UnknownOutcome("the client was closed"))
         sessions, self.idle = self.idle if self.connected else [], []
@@ -237,13 +245,15 @@ class ClientCore:
         for session in sessions:
             call = Call(lambda *_: self.calls or done(), timeout, deadline)
             request = Request(session.client, session.number + 1, Close())
-            self.ask(call, request, self.best, partial(self.finish, call))
+            self.send(call, request, self.preferred, partial(self.finish, call))
         if not sessions:
             done()
 
     # Attempts.
 
-    def ask(self, call: Call, message: Any, address: str, respond: Callable[[Any], object]) -> None:
+    def send(
+        self, call: Call, message: Any, address: str, respond: Callable[[Any], object]
+    ) -> None:
         """Send ``message`` to ``address``, and then to other nodes until there is a response."""
         call.message, call.address, call.respond = message, address, respond
         call.sends, call.attempt_timeout = 0, self.attempt_timeout
@@ -258,7 +268,7 @@ class ClientCore:
         now, address = self.clock.now(), call.address
         call.is_sent, call.is_paused, call.retry_at = False, False, now + call.attempt_timeout
         if address in self.connected:
-            call.is_sent = call.has_reached = True
+            call.is_sent = call.was_ever_sent = True
             call.sends += 1
             self.transport.send(address, call.message)
         elif address not in self.connecting:
@@ -268,23 +278,25 @@ class ClientCore:
     def retry(self, call: Call, leader: NodeId | None = None) -> None:
         """Try ``leader`` at once, or else the next node after a pause."""
         is_redirected = self.redirect(call.address, leader)
-        call.address = self.best
+        call.address = self.preferred
         if is_redirected:
             self.attempt(call)
         else:
             call.is_sent, call.is_paused, call.retry_at = False, True, self.clock.now() + PAUSE
 
     def redirect(self, address: str, leader: NodeId | None) -> bool:
-        """Choose a node other than the one at ``address``; return whether it is said to lead."""
-        found = self.named.get(leader) if leader else None
-        if leader and not found and address in self.connected:
+        """Choose a node other than the one at ``address``; return whether it is ``leader``."""
+        leader_address = self.addresses.get(leader) if leader else None
+        if leader and not leader_address and address in self.connected:
             self.transport.close(address)  # it has joined since; the next Welcome has its address
-        if self.best == address:
-            self.best = found or self.nodes[(self.nodes.index(address) + 1) % len(self.nodes)]
-        return found not in (None, address)
+        if self.preferred == address:
+            self.preferred = (
+                leader_address or self.nodes[(self.nodes.index(address) + 1) % len(self.nodes)]
+            )
+        return leader_address not in (None, address)
 
     def poll(self) -> None:
-        """End the calls and the attempts that are out of time."""
+        """Time out the overdue calls, and retry the overdue attempts."""
         now = self.clock.now()
         for call in [
             each for each in self.calls.values() if min(each.deadline, each.retry_at) <= now
@@ -306,38 +318,38 @@ class ClientCore:
         within = f"within {call.timeout:g} seconds{call.problem}"
         if call.pinned:
             self.finish(call, error=ConnectionError(f"no response {within}"))
-        elif call.has_reached:
-            self.finish(call, error=UnknownOutcome(f"no answer {within}"))
+        elif call.was_ever_sent:
+            self.finish(call, error=UnknownOutcome(f"no response {within}"))
         else:
             self.finish(call, error=ConnectionError(f"no node can be reached {within}"))
 
     # Called by the transport.
 
     def receive(self, address: str, message: Any) -> None:
-        """Handle a message from the node at ``address``. A late answer is as good as any."""
+        """Handle a message from the node at ``address``. Late responses are accepted."""
         match message:
             case Welcome():
-                self.welcomed(address, message)
+                self.on_welcome(address, message)
             case NotLeader(_, _, leader):
                 call = self.calls.get(key_of(message))
                 if call and call.is_sent and call.address == address:
                     self.retry(call, leader)
             case Status() | ConfChangeResponse():
-                asked = StatusRequest if isinstance(message, Status) else ConfChange
+                request_type = StatusRequest if isinstance(message, Status) else ConfChange
                 for call in self.calls_at(address):
-                    if isinstance(call.message, asked):
+                    if isinstance(call.message, request_type):
                         call.respond(message)
                         break
             case _:
                 if call := self.calls.pop(key_of(message), None):
                     call.respond(message)
 
-    def welcomed(self, address: str, welcome: Welcome) -> None:
-        """Learn the members, and send what has waited for the connection."""
-        self.handshake = self.clock.now() - self.connecting.pop(address)
+    def on_welcome(self, address: str, welcome: Welcome) -> None:
+        """Learn the members, and send the messages that waited for the connection."""
+        self.round_trip = self.clock.now() - self.connecting.pop(address)
         self.connected.add(address)
-        self.welcome, self.named = welcome, dict(welcome.nodes)
-        self.nodes = list(dict.fromkeys([*self.nodes, *self.named.values()]))
+        self.welcome, self.addresses = welcome, dict(welcome.nodes)
+        self.nodes = list(dict.fromkeys([*self.nodes, *self.addresses.values()]))
         for call in self.calls_at(address):
             call.attempt_timeout = max(call.attempt_timeout, self.attempt_timeout)
             self.attempt(call)

@@ -13,7 +13,7 @@ from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
 from paxiom.impl.runtime.encoding.differences import Difference
 from paxiom.impl.runtime.fingerprint import fingerprint
 from paxiom.impl.runtime.messages import (
-    MAX_ANSWER,
+    MAX_RESULT,
     Greeting,
     OtherGroup,
     SyncStamp,
@@ -40,10 +40,10 @@ LIFETIME = 3_600  # seconds without a request after which a client's session exp
 class Cluster:
     """A ``service`` replicated by the protocol ``log``; ``name`` and ``protocol`` describe them.
 
-    ``hand_over`` is the protocol's request for a leadership transfer, if it has one. Keys are
-    sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data. ``without``
-    names the rule that a mutant of the protocol or of ``sessions`` lacks. Nodes reject peers and
-    data directories whose description differs.
+    ``transfer_request`` is the protocol's request for a leadership transfer, if it has one. Keys
+    are sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data.
+    ``removed_rule`` names the rule that a mutant of the protocol or of ``sessions`` lacks. Nodes
+    reject peers and data directories whose description differs.
     """
 
     name: str
@@ -51,14 +51,14 @@ class Cluster:
     protocol: str
     log: LogProtocol[Any, Any]
     timing: Timing
-    hand_over: Hashable = None
-    without: str | None = None
+    transfer_request: Hashable = None
+    removed_rule: str | None = None
     sessions: type[Sessions] = Sessions
     groups: int = 1
     witnesses: tuple[NodeId, ...] = ()
 
     def __str__(self) -> str:
-        rule = f" without {self.without}" if self.without else ""
+        rule = f" without {self.removed_rule}" if self.removed_rule else ""
         groups = f" in {self.groups} groups" if self.groups > 1 else ""
         witnesses = f" (witnesses: {', '.join(self.witnesses)})" if self.witnesses else ""
         nodes = f"{', '.join(self.log.nodes)}{witnesses}"
@@ -73,12 +73,12 @@ class Cluster:
     @property
     def message(self) -> Any:
         """The type of the messages between nodes."""
-        own = get_type_hints(self.log.receive)["message"] | Digest | ToPeer
-        return tuple[SyncStamp, own]  # type: ignore[valid-type]  # it depends on the protocol
+        types = get_type_hints(self.log.receive)["message"] | Digest | ToPeer
+        return tuple[SyncStamp, types]  # type: ignore[valid-type]  # it depends on the protocol
 
     @cached_property
     def codec_of_service(self) -> Codec:
-        """For the values of the service; raises UnsupportedTypeError if they cannot be stored."""
+        """The codec for the service's values; raises UnsupportedTypeError for invalid ones."""
         codec = Codec(unchecked=hints_of(self.service))
         codec.check(self.service.initial)
         return codec
@@ -95,8 +95,8 @@ class Cluster:
             Failure,
             SessionExpired,
         )
-        own = self.message, state, *sessions, Difference, Greeting
-        return Codec(*own, unchecked=hints_of(self.service))
+        types = self.message, state, *sessions, Difference, Greeting
+        return Codec(*types, unchecked=hints_of(self.service))
 
     @cached_property
     def codec_of_clients(self) -> Codec:
@@ -112,7 +112,7 @@ class Cluster:
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """A ``service`` whose operations fail if their state or answer cannot be serialized."""
+    """A ``service`` whose operations fail if their state or result cannot be serialized."""
 
     service: Service
     codec: Codec
@@ -123,13 +123,13 @@ class Checked:
         return self.service.initial
 
     def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
-        """Apply ``operation``, and check what is new in the result."""
-        after, answer = self.service.apply(state, operation)
+        """Apply ``operation``, and validate its result and the changed parts of the state."""
+        after, result = self.service.apply(state, operation)
         self.codec.check(after, state)
-        self.codec.check(answer)
-        if answer is not None and (size := len(self.codec.encode(answer))) > MAX_ANSWER:
-            raise ValueError(f"the answer has {size:,} bytes; the limit is {MAX_ANSWER:,}")
-        return after, answer
+        self.codec.check(result)
+        if result is not None and (size := len(self.codec.encode(result))) > MAX_RESULT:
+            raise ValueError(f"the result has {size:,} bytes; the limit is {MAX_RESULT:,}")
+        return after, result
 
 
 def hints_of(service: Service) -> tuple[Any, ...]:
@@ -145,5 +145,5 @@ def hints_of(service: Service) -> tuple[Any, ...]:
 
 def codec_of_clients(*hints: Any) -> Codec:
     """Return a codec for the messages between nodes and the clients of a service."""
-    own = Open, Close, Failure, SessionExpired, OtherGroup, Greeting, ToNode, ToClient
-    return Codec(*own, unchecked=hints)
+    types = Open, Close, Failure, SessionExpired, OtherGroup, Greeting, ToNode, ToClient
+    return Codec(*types, unchecked=hints)

@@ -1,4 +1,4 @@
-"""Divergence detection: replicas compare digests of their states and answers.
+"""Divergence detection: replicas compare digests of their states and results.
 
 Every ``PERIOD`` entries, a replica sends its digest to the others. It stops if a majority of them
 cannot agree with it, which means that ``apply`` is not deterministic.
@@ -20,7 +20,7 @@ from paxiom.impl.runtime.encoding.changes import ABSENT, changes, children, fiel
 from paxiom.impl.service import Failure, Replicated
 
 PERIOD = 64  # entries
-KEPT = 64  # periods, for replicas that are behind
+RETAINED_PERIODS = 64  # periods, for replicas that are behind
 MODULUS = 2**64
 CONTAINERS = tuple, frozenset, Mapping
 
@@ -44,8 +44,8 @@ def digest(value: Any, seed: int = 0) -> int:
             return 0
         case _:
             kind = "mapping" if isinstance(value, Mapping) else type(value).__name__
-            own = crc32(f"\0{kind}".encode(), seed) ** 2
-            return (own + _sum(type(value), children(value), seed)) % MODULUS
+            type_hash = crc32(f"\0{kind}".encode(), seed) ** 2
+            return (type_hash + _sum(type(value), children(value), seed)) % MODULUS
     return crc32(content, seed) ** 2
 
 
@@ -75,8 +75,8 @@ def _position(key: Any, seed: int) -> int:
 
 @cache
 def _uncompared(cls: type) -> frozenset[str]:
-    own = fields(cls) if is_dataclass(cls) else ()
-    return frozenset(field.name for field in own if not field.compare)
+    all_fields = fields(cls) if is_dataclass(cls) else ()
+    return frozenset(field.name for field in all_fields if not field.compare)
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,73 +92,75 @@ class Audited(Replicated):
     """A replicated service with sessions that reports its state at the end of each period."""
 
     def after_entry(self, index: int, machine: Any) -> tuple[Effect, ...]:
-        """Emit a checkpoint after every ``PERIOD`` entries."""
+        """Report the state after every ``PERIOD`` entries."""
         return () if index % PERIOD else (PeriodEnd(index, machine.machine),)
 
 
 @dataclass(frozen=True, slots=True)
 class Digest:
-    """The digest of the state after entry ``index``, and of the answers in its period."""
+    """The digest of the state after entry ``index``, and of the results in its period."""
 
     index: int
     value: int
 
 
 class DivergedError(Exception):
-    """The replica's state or answers differ from those of at least half of the replicas."""
+    """The replica's state or results differ from those of at least half of the replicas."""
 
 
 class Digests:
     """Compares the digests of ``node`` with those of the other ``replicas``.
 
-    ``dispute`` describes a difference on which too few replicas have reported to decide it.
+    ``dispute`` describes a mismatch for which no majority has reported yet.
     """
 
     def __init__(self, node: NodeId, replicas: tuple[NodeId, ...]) -> None:
         self.node, self.replicas = node, replicas
-        self.state, self.of_state = ABSENT, 0
-        self.of_answers: int | None = None  # None if part of this period was not applied here
-        self.found: dict[int, dict[NodeId, int]] = {}
+        self.state, self.state_digest = ABSENT, 0
+        self.results_digest: int | None = None  # None if part of this period was not applied here
+        self.reports: dict[int, dict[NodeId, int]] = {}
         self.dispute = ""
 
     def begin_entry(self, index: int) -> None:
-        """Note that the answers to entry ``index`` follow."""
+        """Note that the results of entry ``index`` follow."""
         if index % PERIOD == 1:
-            self.of_answers = 0
+            self.results_digest = 0
 
-    def add(self, answer: Any) -> None:
-        """Add an answer. Of an exception only the type counts: Python rewords its messages."""
-        if self.of_answers is not None:
-            value = answer.kind if isinstance(answer, Failure) else answer
-            self.of_answers = _position(value, self.of_answers)
+    def add(self, result: Any) -> None:
+        """Add a result. Only an exception's type counts: messages vary between Python versions."""
+        if self.results_digest is not None:
+            value = result.kind if isinstance(result, Failure) else result
+            self.results_digest = _position(value, self.results_digest)
 
     def restore(self, state: Any) -> None:
         """Note that a snapshot has replaced the state."""
-        self.state, self.of_state, self.of_answers = state, digest(state), None
+        self.state, self.state_digest, self.results_digest = state, digest(state), None
 
-    def end_period(self, checkpoint: PeriodEnd) -> Digest | None:
+    def end_period(self, period: PeriodEnd) -> Digest | None:
         """Return the digest of a period, if all of it was applied here."""
-        self.of_state += digest_change(self.state, checkpoint.state)
-        self.state = checkpoint.state
-        if self.of_answers is None:
+        self.state_digest += digest_change(self.state, period.state)
+        self.state = period.state
+        if self.results_digest is None:
             return None
-        return Digest(checkpoint.index, (self.of_state + self.of_answers) % MODULUS)
+        return Digest(period.index, (self.state_digest + self.results_digest) % MODULUS)
 
     def compare(self, node: NodeId, reported: Digest) -> None:
         """Note the digest of ``node``; raise DivergedError if this replica is outvoted."""
-        found = self.found.setdefault(reported.index, {})
-        found[node] = reported.value
-        if self.node in found:
-            differ = sorted(each for each, value in found.items() if value != found[self.node])
-            problem = f"after entry {reported.index} it has diverged from {', '.join(differ)}"
-            if 2 * len(differ) >= len(self.replicas) and differ:
+        values = self.reports.setdefault(reported.index, {})
+        values[node] = reported.value
+        if self.node in values:
+            dissenters = sorted(
+                each for each, value in values.items() if value != values[self.node]
+            )
+            problem = f"after entry {reported.index} it has diverged from {', '.join(dissenters)}"
+            if 2 * len(dissenters) >= len(self.replicas) and dissenters:
                 raise DivergedError(
                     f"{problem}; apply must use no clock, no random numbers, no I/O, and nothing "
                     "that depends on the order of a set"
                 )
-            if 2 * (len(found) - len(differ)) > len(self.replicas):
+            if 2 * (len(values) - len(dissenters)) > len(self.replicas):
                 self.dispute = ""
-            elif differ:
+            elif dissenters:
                 self.dispute = problem
-        while len(self.found) > KEPT:
-            del self.found[min(self.found)]
+        while len(self.reports) > RETAINED_PERIODS:
+            del self.reports[min(self.reports)]

@@ -125,9 +125,8 @@ class Driver(Generic[State]):
         self.numbers = count()
         self.record: Hashable = None  # the latest, which may not be written yet
         self.records: list[Hashable] = []  # to write: one, unless a step has several
-        self.begun = self.synced = self.needed = (
-            0  # write counters; ``needed`` is what the next effect waits for
-        )
+        self.started_writes = self.synced = 0  # numbers of writes
+        self.needed = 0  # the write that the next effect waits for
         self.has_space = True
         self.leader: NodeId | None = None
         self.members: Members = tuple((node, "") for node in protocol.nodes)
@@ -146,7 +145,7 @@ class Driver(Generic[State]):
         else:
             self.take(self.protocol.recover(self.node, self.journal.record))
 
-    # Turns.
+    # Batches.
 
     def add(self, event: Event) -> None:
         """Queue ``event`` for the next batch."""
@@ -160,7 +159,7 @@ class Driver(Generic[State]):
         events, self.events = self.events, []
         for event in events:
             self.count_ticks()
-            self.do(event)
+            self.process(event)
         self.finish_batch()
         self.busy += self.clock.now() - start
 
@@ -174,7 +173,7 @@ class Driver(Generic[State]):
         """Deliver all overdue ticks: the process may have been paused."""
         while self.next_tick <= self.clock.now():
             self.next_tick += self.timing.tick
-            self.do(Tick())
+            self.process(Tick())
 
     def finish_batch(self) -> None:
         """Start a write, execute the effects that are ready, and set the timers."""
@@ -190,7 +189,7 @@ class Driver(Generic[State]):
         self.execute_effects()
         self.set_timers()
 
-    def do(self, event: Event) -> None:
+    def process(self, event: Event) -> None:
         """Handle an event; on a full disk, drop it if its record is large."""
         step = self.handle(event)
         if step and (self.has_space or self.is_small(step)):
@@ -230,23 +229,23 @@ class Driver(Generic[State]):
                 self.record = effect.record
                 self.records[at:] = [effect.record]
                 at = len(self.records)
-                self.needed = self.begun + at
+                self.needed = self.started_writes + at
             else:
                 self.effects.append((self.needed, effect))
 
     # Effects.
 
     def write(self) -> None:
-        """Write the next record, unless another write is under way."""
-        if self.records and self.begun == self.synced:
+        """Write the next record, unless another write is in progress."""
+        if self.records and self.started_writes == self.synced:
             if self.journal.is_full and SNAPSHOT in self.protocol.timers(self.state):
-                self.do(TimerFired(SNAPSHOT))
-            self.begun += 1
+                self.process(TimerFired(SNAPSHOT))
+            self.started_writes += 1
             self.journal.write(self.records.pop(0), self.written)
 
     def written(self, error: OSError | None) -> None:
         """Start the next write, and execute the effects that waited for this one."""
-        self.synced = self.begun
+        self.synced = self.started_writes
         if error is None:
             self.write()
             self.execute_effects()
@@ -294,7 +293,7 @@ class Driver(Generic[State]):
         if sent and sent.has_data:
             self.latest.pop(node, None)  # it starts with the same data
 
-    def probed(self, source: NodeId, probe: Probe | ProbeReply) -> None:
+    def on_probe(self, source: NodeId, probe: Probe | ProbeReply) -> None:
         """Reply to a probe after all earlier messages; if a reply overtakes them, they are lost."""
         sent = self.in_flight.get(source)
         if isinstance(probe, Probe):
@@ -347,9 +346,9 @@ class Driver(Generic[State]):
         nearest = min(self.deadlines.values(), default=math.inf)
         if nearest < self.alarm:
             self.alarm = nearest
-            self.clock.call_at(nearest, partial(self.ring, nearest))
+            self.clock.call_at(nearest, partial(self.on_alarm, nearest))
 
-    def ring(self, alarm: float) -> None:
+    def on_alarm(self, alarm: float) -> None:
         """Fire the timers that have expired."""
         if alarm != self.alarm:
             return  # superseded by an earlier alarm

@@ -9,16 +9,15 @@ from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Response
 
 VERSION = 3  # of the wire format
-MAX_OPERATION, MAX_ANSWER = 1 << 20, 1 << 23  # bytes, encoded
+MAX_OPERATION, MAX_RESULT = 1 << 20, 1 << 23  # bytes, encoded
 
 
 @dataclass(frozen=True, slots=True)
 class Hello:
     """The first message on every connection; a client names no node.
 
-    ``cluster`` and ``incarnation`` identify the node's data,
-    and ``code`` is the fingerprint of its service. Others reach it at ``address``. The connection
-    serves one ``group``.
+    ``cluster`` and ``incarnation`` identify the node's data, and ``code`` is the fingerprint of its
+    service. Others reach it at ``address``. The connection serves one ``group``.
     """
 
     version: int = VERSION
@@ -41,14 +40,14 @@ class Refusal:
 class Welcome:
     """The response to a client's Hello: the service, its classes, and the address of each member.
 
-    ``operations`` are the kinds that occur in operations, and ``first`` the founding members.
+    ``operations`` are the wire names of the classes that occur in operations.
     """
 
     service: str
     nodes: Members
     schemas: tuple[Schema, ...] = ()
     operations: tuple[str, ...] = ()
-    first: tuple[NodeId, ...] = ()
+    initial_members: tuple[NodeId, ...] = ()
     groups: int = 1
 
 
@@ -70,14 +69,14 @@ class SyncStamp:
 
 @dataclass(frozen=True, slots=True)
 class Ping:
-    """Shows that the sender is alive, and vouches for the ``members`` that it knows."""
+    """A liveness signal, with the ``members`` that the sender knows."""
 
     members: Members
 
 
 @dataclass(frozen=True, slots=True)
 class RolledBack:
-    """The receiver's start ``boot`` has recovered fewer records than it had synced before."""
+    """At its start ``boot``, the receiver recovered fewer records than it had synced before."""
 
     boot: int
 
@@ -110,14 +109,14 @@ class NotLeader:
 
 @dataclass(frozen=True, slots=True)
 class OtherGroup:
-    """The value of the answer to a request that belongs to another ``group``."""
+    """The result of a request that belongs to another ``group``."""
 
     group: int
 
 
 @dataclass(frozen=True, slots=True)
 class StaleRead:
-    """A stale read, which one node answers from its own state, with :class:`StaleReadResponse`."""
+    """A stale read, which one node serves from its local state."""
 
     number: int
     operation: Any

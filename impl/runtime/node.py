@@ -22,7 +22,7 @@ from paxiom.impl.runtime.messages import VERSION, Hello, Status
 from paxiom.impl.runtime.metrics import exposition
 from paxiom.impl.runtime.network.addresses import Certificates, parse
 from paxiom.impl.runtime.network.handlers import Gateway, GroupHandler
-from paxiom.impl.runtime.network.links import SOON, Link, Links
+from paxiom.impl.runtime.network.links import Link, Links
 from paxiom.impl.runtime.network.listener import Listener, Scrape
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import Server
@@ -30,6 +30,7 @@ from paxiom.impl.runtime.upgrade import final_record, has_snapshots, open_journa
 
 log = logging.getLogger("paxiom")
 
+POLL_INTERVAL = 0.05  # seconds
 REPLACE = "It may have been restored from an old copy. Replace the node with paxiom cluster member"
 
 
@@ -63,7 +64,7 @@ class LoopClock:
             self.timers[key] = self.loop.call_later(wait, self.run, action, key)
 
     def post(self, action: Callable[[], object]) -> None:
-        """Call ``action`` soon; any thread may ask for that."""
+        """Call ``action`` soon; this is thread-safe."""
         self.loop.call_soon_threadsafe(self.run, action)
 
     def run(self, action: Callable[[], object], key: object = None) -> None:
@@ -107,10 +108,10 @@ class NodeConfig:
 
 
 class Node:
-    """A node of ``cluster`` at its ``config``. With ``upgrade``, the service's code may be new.
+    """A node of ``cluster``, with its ``config``. With ``upgrade``, the service's code may be new.
 
     Raises:
-        RefusedError: It cannot run there.
+        RefusedError: The data directory cannot be used.
     """
 
     def __init__(self, cluster: Cluster, config: NodeConfig, *, upgrade: bool = False) -> None:
@@ -152,7 +153,7 @@ class Node:
             self.name,
             self.directory,
             self.addresses,
-            self.greeted,
+            self.on_hello,
             self.handlers,
             is_certified=config.certificates is not None,
         )
@@ -180,33 +181,33 @@ class Node:
             network=self.links[group],
             journal=journal,
             random=random,
-            respond=lambda *answer: self.handlers[group].respond(*answer),  # noqa: PLW0108 - made below
+            respond=lambda *args: self.handlers[group].respond(*args),  # noqa: PLW0108 - made below
             on_members=self.on_members,
-            vouch=self.vouch,
+            on_peer_members=self.on_peer_members,
         )
         return GroupHandler(self.cluster, group, server, partial(self.status, group))
 
-    # Addresses: the latest information wins, but a peer's word never overrides the operator's.
+    # Addresses: the latest information wins, but peers never override the operator.
 
     def on_members(self, members: Members) -> None:
         """Adopt the addresses that a membership change has set."""
         if self.logged is not None:
             self.learn({node: at for node, at in members if self.logged.get(node) != at})
             self.logged.update(members)
-        self.vouch(members)
+        self.on_peer_members(members)
 
-    def vouch(self, members: Members) -> None:
+    def on_peer_members(self, members: Members) -> None:
         """Learn of members, perhaps before this node's log has them: one of them may lead."""
         self.learn({node: at for node, at in members if node not in self.addresses})
 
-    def greeted(self, hello: Hello) -> None:
+    def on_hello(self, hello: Hello) -> None:
         """Connect back to a peer at once, wherever it is now."""
         assert hello.node
         if hello.node not in self.config.peers:
             parse(hello.address)
             self.learn({hello.node: hello.address})
         if link := self.links[hello.group].link(hello.node):
-            link.is_back.set()
+            link.peer_connected.set()
 
     def learn(self, addresses: Mapping[NodeId, str]) -> None:
         """Use these addresses, and store them."""
@@ -232,8 +233,8 @@ class Node:
         while self.journal.is_new:
             if self.has_ended.is_set():
                 return
-            await asyncio.sleep(SOON / 10)
-        tls = self.config.certificates.serving if self.config.certificates else None
+            await asyncio.sleep(POLL_INTERVAL / 10)
+        tls = self.config.certificates.server_context if self.config.certificates else None
         self.listener.listen(self.config.listen, self.gateway.accept, tls)
         if self.config.metrics:
             self.listener.listen(self.config.metrics, partial(Scrape, self.metrics))
@@ -262,19 +263,25 @@ class Node:
 
     def leave(self) -> None:
         """Make the node stop, after a leadership transfer if one completes soon."""
-        led = [server for server in self.servers if server.leader == self.name]
-        if not led or self.cluster.hand_over is None or len(led[0].driver.members) == 1:
+        leading = [server for server in self.servers if server.leader == self.name]
+        if (
+            not leading
+            or self.cluster.transfer_request is None
+            or len(leading[0].driver.members) == 1
+        ):
             self.stop()
             return
-        for server in led:
-            server.driver.add(ClientCommand(self.cluster.hand_over))
+        for server in leading:
+            server.driver.add(ClientCommand(self.cluster.transfer_request))
         self.clock.call_at(self.clock.now() + self.cluster.timing.election_timeout[0], self.stop)
-        self.stop_when_replaced(led)
+        self.stop_when_replaced(leading)
 
-    def stop_when_replaced(self, led: list[Server]) -> None:
+    def stop_when_replaced(self, leading: list[Server]) -> None:
         """Stop the node as soon as it knows of other leaders."""
-        if any(server.leader in (None, self.name) for server in led):
-            self.clock.call_at(self.clock.now() + SOON, partial(self.stop_when_replaced, led))
+        if any(server.leader in (None, self.name) for server in leading):
+            self.clock.call_at(
+                self.clock.now() + POLL_INTERVAL, partial(self.stop_when_replaced, leading)
+            )
         else:
             self.stop()
 

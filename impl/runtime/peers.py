@@ -32,7 +32,7 @@ class Peers:
         self.network, self.clock, self.synced = network, clock, synced
         self.boot, self.recovered = int(random.uniform(0, 2**53)), synced()
         self.latest: dict[NodeId, SyncStamp] = {}
-        self.heard: dict[NodeId, float] = {}  # when each peer's last message arrived
+        self.last_heard: dict[NodeId, float] = {}  # when each peer's last message arrived
         self.rolled_back: set[NodeId] = set()
 
     def send(self, to: NodeId, message: Hashable) -> None:
@@ -40,7 +40,7 @@ class Peers:
         self.network.send(to, (SyncStamp(self.boot, self.recovered, self.synced()), message))
 
     def admit(self, source: NodeId, stamp: SyncStamp) -> bool:
-        """Return whether a message comes from a node that has all that it ever synced."""
+        """Return whether a message comes from a node that has not lost synced data."""
         latest = self.latest.get(source, stamp)
         if stamp.boot != latest.boot and stamp.recovered < latest.synced:
             # A delayed message of an earlier start looks the same. Its successor ignores the
@@ -53,10 +53,10 @@ class Peers:
         if stamp.synced >= latest.synced:
             self.latest[source] = stamp
         self.rolled_back.discard(source)
-        self.heard[source] = self.clock.now()
+        self.last_heard[source] = self.clock.now()
         return True
 
-    def accused(self, source: NodeId, accusation: RolledBack) -> None:
+    def on_rolled_back(self, source: NodeId, accusation: RolledBack) -> None:
         """Raise RolledBackError if the accusation is about this start of the node."""
         if accusation.boot == self.boot:
             raise RolledBackError(f"{source} has seen it sync data that it no longer has")

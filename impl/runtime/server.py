@@ -62,8 +62,8 @@ class Server:
     """Runs ``node`` of ``cluster``, whose service has sessions.
 
     ``respond`` is called with each response and its request's connection (None after
-    ``disconnect``), ``on_members`` with each new configuration, and ``vouch`` with the members that
-    a peer reports.
+    ``disconnect``), ``on_members`` with each new configuration, and ``on_peer_members`` with the
+    members that a peer reports.
     """
 
     def __init__(
@@ -78,22 +78,22 @@ class Server:
         random: Random,
         respond: Respond,
         on_members: Callable[[Members], object] = lambda _: None,
-        vouch: Callable[[Members], object] = lambda _: None,
+        on_peer_members: Callable[[Members], object] = lambda _: None,
     ) -> None:
         """Start the node."""
         self.cluster, self.node, self.timing = cluster, node, timing
         self.clock, self.codec = clock, journal.codec
         self.peers = Peers(network, clock, random, lambda: journal.sequence)
         self.digests = Digests(node, self.replicas(cluster.nodes))
-        self.respond, self.on_members, self.vouch = respond, on_members, vouch
+        self.respond, self.on_members, self.on_peer_members = respond, on_members, on_peer_members
         self.waiting: dict[tuple[Client, int], Pending] = {}
         self.waiting_bytes = 0
-        self.arrived: list[tuple[Request, int]] = []  # with their sizes
+        self.unsubmitted: list[tuple[Request, int]] = []  # with their sizes
         self.changes: dict[ConfChange, float] = {}  # when each was first requested
         self.name, self.batches = Client(f"{node}-{random.uniform(0, 1)}"), 0
         self.leader: NodeId | None = None
         self.term = self.applied = self.answered = self.elections_won = self.leader_changes = 0
-        self.max_pending, self.seen, self.dated = INITIAL_PENDING, (0.0, 0), 0.0
+        self.max_pending, self.last_sample, self.last_logged_date = INITIAL_PENDING, (0.0, 0), 0.0
         self.driver = Driver(
             cluster,
             node,
@@ -115,19 +115,19 @@ class Server:
         return len(self.waiting) >= self.max_pending or self.waiting_bytes >= MAX_WAITING_BYTES
 
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
-        """Execute ``request``, of ``size`` bytes, once, and send the answer on ``connection``."""
+        """Execute ``request``, of ``size`` bytes, once, and respond on ``connection``."""
         key, now = (request.client, request.number), self.clock.now()
-        known = self.waiting.get(key)
-        if known and known.connection != connection:  # or it would count as unanswered forever
-            self.respond(known.connection, NotLeader(*key, self.leader))
-        if known and now < known.time + RETRY:
-            self.waiting[key] = known._replace(connection=connection)
+        pending = self.waiting.get(key)
+        if pending and pending.connection != connection:  # or it would count as unanswered forever
+            self.respond(pending.connection, NotLeader(*key, self.leader))
+        if pending and now < pending.time + RETRY:
+            self.waiting[key] = pending._replace(connection=connection)
             return
         self.waiting[key] = Pending(connection, size, now)
-        self.waiting_bytes += size - (known.size if known else 0)
-        if not self.arrived:
+        self.waiting_bytes += size - (pending.size if pending else 0)
+        if not self.unsubmitted:
             self.clock.call_at(now, self.submit)
-        self.arrived.append((request, size))
+        self.unsubmitted.append((request, size))
 
     def submit(self) -> None:
         """Propose the writes that have arrived in as few entries as possible, and batch the reads.
@@ -137,12 +137,12 @@ class Server:
         """
         reads: list[tuple[Request, int]] = []
         writes: list[tuple[Request, int]] = []
-        for each in self.arrived:
+        for each in self.unsubmitted:
             (reads if read_only(each[0]) else writes).append(each)
-        self.arrived.clear()
+        self.unsubmitted.clear()
         date = self.clock.date()
-        if writes and (self.leader != self.node or date > self.dated + MINUTE):
-            self.dated = date
+        if writes and (self.leader != self.node or date > self.last_logged_date + MINUTE):
+            self.last_logged_date = date
             writes.insert(0, (time_is(int(date)), 0))
         for batch in (*batches(writes), *batches(reads)):
             self.batches += 1
@@ -165,7 +165,7 @@ class Server:
         voters = log.members_of(self.driver.state.server).after(change).voters
         now = self.clock.now()
         since = self.changes.setdefault(change, now)
-        alive = {self.node, *(node for node, time in self.peers.heard.items() if time > since)}
+        alive = {self.node, *(node for node, time in self.peers.last_heard.items() if time > since)}
         if majority(tuple(voters)).is_quorum(alive):
             return None
         return Rejection(
@@ -180,12 +180,12 @@ class Server:
             self.waiting[key] = self.waiting[key]._replace(connection=None)
 
     def read_stale(self, operation: Any) -> Any:
-        """Answer a stale read from this replica's state; reject an operation that would write."""
+        """Serve a stale read from this replica's state; reject an operation that would write."""
         sessions: Any = self.cluster.service
         state = self.driver.state.machine.machine
-        after, answer = attempt(sessions.service, state, operation)
+        after, result = attempt(sessions.service, state, operation)
         if after is state or after == state:
-            return answer
+            return result
         return Failure("ValueError", "a stale call must only read, and this one would write")
 
     # Peers and effects.
@@ -195,16 +195,16 @@ class Server:
         stamp, message = stamped
         if not self.peers.admit(source, stamp):
             return
-        later = partial(self.clock.call_at, self.clock.now())
+        defer = partial(self.clock.call_at, self.clock.now())
         match message:
             case Digest():
-                later(partial(self.digests.compare, source, message))
+                defer(partial(self.digests.compare, source, message))
             case RolledBack():
-                later(partial(self.peers.accused, source, message))
+                defer(partial(self.peers.on_rolled_back, source, message))
             case Probe() | ProbeReply():
-                later(partial(self.driver.probed, source, message))
+                defer(partial(self.driver.on_probe, source, message))
             case Ping(members):
-                later(partial(self.vouch, members))
+                defer(partial(self.on_peer_members, members))
             case _:
                 self.driver.add(driver.Receive(source, message))
 
@@ -215,7 +215,7 @@ class Server:
             if node != self.node:
                 self.peers.send(node, ping)
         for key in [key for key, each in self.waiting.items() if each.time + MAX_WAIT < now]:
-            self.answer(NotLeader(*key, self.leader))
+            self.complete(NotLeader(*key, self.leader))
         self.changes = {each: at for each, at in self.changes.items() if now < at + MAX_WAIT}
         self.clock.call_at(now + PING, self.ping)
 
@@ -236,14 +236,14 @@ class Server:
             case Restore(index, table):
                 self.applied = index
                 self.digests.restore(getattr(table, "machine", None))  # a witness has none
-            case OwnReply(Response() as answer):
-                self.answer(answer)
-            case Reply(Response() as answer):
-                self.digests.add(answer.value)
-                self.answer(answer)
+            case OwnReply(Response() as response):
+                self.complete(response)
+            case Reply(Response() as response):
+                self.digests.add(response.value)
+                self.complete(response)
             case Ignored(Request(_, _, Batch(requests))):
                 for each in requests:
-                    self.answer(NotLeader(each.client, each.number, self.leader))
+                    self.complete(NotLeader(each.client, each.number, self.leader))
             case MembersChanged(members):
                 self.digests.replicas = self.replicas(dict(members))
                 log.info("%s: the members are now %s", self.node, ", ".join(dict(members)))
@@ -251,7 +251,7 @@ class Server:
             case Lead(term):
                 self.term = max(self.term, term)
                 self.elections_won += 1
-                self.dated = 0.0
+                self.last_logged_date = 0.0
                 log.info("%s leads in term %d", self.node, term)
             case LeaderChanged(leader):
                 self.follow(leader)
@@ -264,7 +264,7 @@ class Server:
         self.leader_changes += 1
         if leader != self.node:
             for client, number in list(self.waiting):
-                self.answer(NotLeader(client, number, leader))
+                self.complete(NotLeader(client, number, leader))
 
     def publish(self, digest: Digest) -> None:
         """Send this replica's digest to the others."""
@@ -273,20 +273,20 @@ class Server:
             if node != self.node:
                 self.peers.send(node, digest)
 
-    def answer(self, answer: Response | NotLeader) -> None:
+    def complete(self, response: Response | NotLeader) -> None:
         """Respond to the client, if it is waiting at this node."""
         self.answered += 1
-        if pending := self.waiting.pop((answer.client, answer.number), None):
+        if pending := self.waiting.pop((response.client, response.number), None):
             self.waiting_bytes -= pending.size
-            self.respond(pending.connection, answer)
+            self.respond(pending.connection, response)
 
     def set_limit(self) -> None:
         """Limit the pending requests to what the service can apply in a heartbeat interval.
 
         They may all be applied in one batch, during which the node sends nothing.
         """
-        busy, answered = self.driver.busy - self.seen[0], self.answered - self.seen[1]
-        self.seen = self.driver.busy, self.answered
+        busy, answered = self.driver.busy - self.last_sample[0], self.answered - self.last_sample[1]
+        self.last_sample = self.driver.busy, self.answered
         if busy > PERIOD / 2:
             self.max_pending = max(1, int(self.timing.interval * answered / busy))
         else:

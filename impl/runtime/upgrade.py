@@ -46,7 +46,7 @@ def open_journal(
     try:
         journal = Journal(disk, cluster.codec, random)
         if journal.is_new and identity.code:
-            raise DamagedJournalError("it is gone")  # noqa: TRY301 - one message for all damage
+            raise DamagedJournalError("it is missing")  # noqa: TRY301 - one message for all damage
     except DamagedJournalError as error:
         raise RefusedError(
             f"{path / 'journal'} is damaged: {error}. Do not repair it: {identity.node} may have "

@@ -7,7 +7,7 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.service import Replicated
 
-KEPT = 5  # trailing entries; a follower further behind needs a snapshot
+TRAILING_ENTRIES = 5  # trailing entries; a follower further behind needs a snapshot
 
 Logged = TypeVar("Logged", Cluster, Replicated)
 
@@ -22,7 +22,7 @@ def with_short_log(cluster: Logged) -> Logged:
     """Return the cluster with few trailing entries, if its protocol has snapshots."""
     log: Any = cluster.log
     return (
-        replace(cluster, log=replace(log, trailing_entries=KEPT))
+        replace(cluster, log=replace(log, trailing_entries=TRAILING_ENTRIES))
         if hasattr(log, "trailing_entries")
         else cluster
     )

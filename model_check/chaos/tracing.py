@@ -1,4 +1,4 @@
-"""Runs of a cluster as traces, which ``paxiom trace show`` and the page can show."""
+"""Runs of a cluster as traces, for ``paxiom trace show`` and the trace viewer."""
 
 from bisect import bisect_left
 from collections import Counter
@@ -42,7 +42,7 @@ Note = Callable[[driver.Event | None, Step[Any]], object]
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class NodeStep:
     """A step of a node; ``events`` is the length of the clients' history at that time."""
 
     node: NodeId
@@ -52,9 +52,9 @@ class Moment:
     events: int = 0
 
 
-def watch(watched: driver.Driver[Any], note: Note) -> None:
+def watch(node_driver: driver.Driver[Any], note: Note) -> None:
     """Call ``note`` with each step of a node and the event before it; None is a restart."""
-    handle, restart, take = watched.handle, watched.restart, watched.take
+    handle, restart, take = node_driver.handle, node_driver.restart, node_driver.take
     event: driver.Event | None = None
 
     def note_event(handled: driver.Event) -> Step[Any] | None:
@@ -71,10 +71,10 @@ def watch(watched: driver.Driver[Any], note: Note) -> None:
         take(step)
         note(event, step)
 
-    vars(watched).update(handle=note_event, restart=note_restart, take=note_step)
+    vars(node_driver).update(handle=note_event, restart=note_restart, take=note_step)
 
 
-def seen(node: NodeId, event: driver.Event | None) -> Event:
+def checker_event(node: NodeId, event: driver.Event | None) -> Event:
     """Convert a driver's event to the checker's."""
     match event:
         case driver.Receive(source, message):
@@ -109,14 +109,15 @@ class Clients(Monitor):
 # --- the trace ----------------------------------------------------------------------------------
 
 
-def trace_of(cluster: Cluster, recorder: Recorder, moments: Sequence[Moment]) -> TraceDocument:
+def trace_of(cluster: Cluster, recorder: Recorder, node_steps: Sequence[NodeStep]) -> TraceDocument:
     """Return the last steps before the first response that is not linearizable."""
-    found = recorder.check().violation
-    assert found, "nothing has gone wrong"
-    calls = [call for call in recorder.calls.values() if call.key == found.impossible.key]
+    violation = recorder.check().violation
+    assert violation, "the history is linearizable"
+    calls = [call for call in recorder.calls.values() if call.key == violation.impossible.key]
 
     @always(
-        Subject.HISTORY, explain=lambda _: Explanation(" ".join(recorder.explained(found).split()))
+        Subject.HISTORY,
+        explain=lambda _: Explanation(" ".join(recorder.explain(violation).split())),
     )
     def linearizability(history: tuple[Recorded, ...]) -> bool:
         """Every call takes effect atomically between its invocation and its response."""
@@ -129,91 +130,96 @@ def trace_of(cluster: Cluster, recorder: Recorder, moments: Sequence[Moment]) ->
         monitor=Clients(),
     )
 
-    def goes_wrong(end: int) -> bool:
-        seen = (known(call, end) for call in calls if call.called < end)
-        return check_linearizability(seen, recorder.service).violation is not None
+    def is_violated(end: int) -> bool:
+        prefix = (call_as_of(call, end) for call in calls if call.called < end)
+        return check_linearizability(prefix, recorder.service).violation is not None
 
     ends = sorted(int(call.returned) + 1 for call in calls if call.returned < inf)
-    end = ends[bisect_left(ends, 1, key=goes_wrong)]
-    trace = steps_until(end, moments, model.nodes, calls)
+    end = ends[bisect_left(ends, 1, key=is_violated)]
+    trace = steps_until(end, node_steps, model.nodes, calls)
     return trace_document(model, Violation.of(linearizability, trace), shortest=False)
 
 
 def steps_until(
-    end: int, moments: Sequence[Moment], nodes: Sequence[NodeId], calls: Sequence[Recorded]
+    end: int, node_steps: Sequence[NodeStep], nodes: Sequence[NodeId], calls: Sequence[Recorded]
 ) -> Trace:
     """Return the relevant steps until there are ``end`` events in the history of the clients."""
-    first = {moment.node: moment for moment in reversed(moments)}
+    first = {node_step.node: node_step for node_step in reversed(node_steps)}
     locals_ = {node: first[node].local for node in nodes}
-    until = [each for each in moments if each.events < end and each is not first[each.node]]
+    until = [each for each in node_steps if each.events < end and each is not first[each.node]]
     kept = relevant(until, locals_)[-MAX_STEPS:]
-    for moment in until[: until.index(kept[0])]:
-        locals_[moment.node] = moment.local
-    expected = Counter(filter(None, map(arrives, kept)))
+    for node_step in until[: until.index(kept[0])]:
+        locals_[node_step.node] = node_step.local
+    expected = Counter(filter(None, map(received_message, kept)))
     flight = sent_before(kept)
     before = kept[0].events if len(kept) == MAX_STEPS else 0
 
     def world(events: int) -> GlobalState:
-        history = tuple(known(call, events) for call in calls if call.called < events)
+        history = tuple(call_as_of(call, events) for call in calls if call.called < events)
         in_flight = frozenset((+flight).items())
         return GlobalState(tuple(locals_.values()), in_flight, history, Budgets(frozenset()))
 
     initial, steps = world(before), []
-    for moment in kept:
-        if arrival := arrives(moment):
+    for node_step in kept:
+        if arrival := received_message(node_step):
             flight[arrival] -= 1
             expected[arrival] -= 1
-        for envelope in sent(moment):  # lost messages are omitted
+        for envelope in sent_messages(node_step):  # lost messages are omitted
             flight[envelope] += flight[envelope] < expected[envelope]
-        locals_[moment.node] = moment.local
-        outcome = Outcome(action(moment.event), moment.local, sent(moment), done=moment.effects)
-        after = world(end if moment is kept[-1] else moment.events)
-        steps.append(Transition(moment.node, moment.event, outcome, after))
+        locals_[node_step.node] = node_step.local
+        outcome = Outcome(
+            action(node_step.event),
+            node_step.local,
+            sent_messages(node_step),
+            done=node_step.effects,
+        )
+        after = world(end if node_step is kept[-1] else node_step.events)
+        steps.append(Transition(node_step.node, node_step.event, outcome, after))
     return Trace(initial, tuple(steps))
 
 
-def sent_before(moments: Sequence[Moment]) -> Counter[Envelope]:
+def sent_before(node_steps: Sequence[NodeStep]) -> Counter[Envelope]:
     """Return the messages that these steps receive but do not send."""
     missing, flight = Counter[Envelope](), Counter[Envelope]()
-    for moment in moments:
-        if arrival := arrives(moment):
+    for node_step in node_steps:
+        if arrival := received_message(node_step):
             missing[arrival] += not flight[arrival]
             flight[arrival] -= flight[arrival] > 0
-        flight.update(sent(moment))
+        flight.update(sent_messages(node_step))
     return missing
 
 
-def relevant(moments: Sequence[Moment], start: Mapping[NodeId, LocalState]) -> list[Moment]:
+def relevant(node_steps: Sequence[NodeStep], start: Mapping[NodeId, LocalState]) -> list[NodeStep]:
     """Drop steps that change no state and cause no change elsewhere."""
     state = {node: local.state for node, local in start.items()}
     changes = []
-    for moment in moments:
-        changes.append(moment.local.state != state[moment.node])
-        state[moment.node] = moment.local.state
+    for node_step in node_steps:
+        changes.append(node_step.local.state != state[node_step.node])
+        state[node_step.node] = node_step.local.state
     kept, needed = [], Counter[Envelope]()
-    for moment, is_change in zip(reversed(moments), reversed(changes), strict=True):
-        if is_change or any(envelope in needed for envelope in sent(moment)):
-            kept.append(moment)
-            needed -= Counter(sent(moment))
-            needed.update(filter(None, [arrives(moment)]))
+    for node_step, is_change in zip(reversed(node_steps), reversed(changes), strict=True):
+        if is_change or any(envelope in needed for envelope in sent_messages(node_step)):
+            kept.append(node_step)
+            needed -= Counter(sent_messages(node_step))
+            needed.update(filter(None, [received_message(node_step)]))
     return kept[::-1]
 
 
-def arrives(moment: Moment) -> Envelope | None:
+def received_message(node_step: NodeStep) -> Envelope | None:
     """Return the message received in this step, if any."""
-    return moment.event.envelope if isinstance(moment.event, Deliver) else None
+    return node_step.event.envelope if isinstance(node_step.event, Deliver) else None
 
 
-def sent(moment: Moment) -> tuple[Envelope, ...]:
+def sent_messages(node_step: NodeStep) -> tuple[Envelope, ...]:
     """Return the messages sent in this step."""
     return tuple(
-        Envelope(moment.node, effect.to, effect.message)
-        for effect in moment.effects
+        Envelope(node_step.node, effect.to, effect.message)
+        for effect in node_step.effects
         if isinstance(effect, Send)
     )
 
 
-def known(call: Recorded, events: int) -> Recorded:
+def call_as_of(call: Recorded, events: int) -> Recorded:
     """Return a call as it appears after the first ``events`` events."""
     return call if call.returned < events else replace(call, returned=inf, result=None)
 

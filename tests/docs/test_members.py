@@ -37,6 +37,6 @@ def test_the_page_replaces_a_node_and_restores_the_cluster(tmp_path: Path) -> No
                 ended.callback(process.kill)
             else:
                 ran = spawn(*words, cwd=tmp_path)
-                while "no node answers" in ran.err:  # it has not started yet
+                while "no node responds" in ran.err:  # it has not started yet
                     ran = spawn(*words, cwd=tmp_path)
                 require_shown(told, ran.out + ran.err)

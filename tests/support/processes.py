@@ -40,5 +40,5 @@ def port_of_three() -> int:
 def retry_until_up(command: Callable[[], CommandResult]) -> CommandResult:
     """Retry a command until the nodes that it needs have started."""
     while (ran := command()).code == 2:
-        assert "no node answers" in ran.err
+        assert "no node responds" in ran.err
     return ran

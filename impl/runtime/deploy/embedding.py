@@ -12,7 +12,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.deploy.presets import cluster
-from paxiom.impl.runtime.disk.data_dir import RefusedError, founders_of
+from paxiom.impl.runtime.disk.data_dir import RefusedError, read_initial_members
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig
@@ -28,7 +28,7 @@ class EmbeddedNode:
     """A node that :func:`serve` runs."""
 
     _node: Node
-    _running: asyncio.Task[None]
+    _task: asyncio.Task[None]
 
     def status(self) -> Status:
         """Return its leader, term, applied index and counters."""
@@ -36,7 +36,7 @@ class EmbeddedNode:
 
     async def wait(self) -> None:
         """Wait until the node fails, and raise the reason."""
-        await asyncio.shield(self._running)
+        await asyncio.shield(self._task)
 
 
 @asynccontextmanager
@@ -60,7 +60,7 @@ async def serve(
     Args:
         service: The service, or its class.
         name: The name of this node.
-        peers: HOST:PORT of each founding member; with ``join``, only that of this node.
+        peers: HOST:PORT of each initial member; with ``join``, only that of this node.
         data: The data directory, which is created if necessary.
         listen: The address to listen on; by default ``peers[name]``.
         join: The address of a member, to join its cluster; then run ``paxiom cluster member add``.
@@ -84,7 +84,7 @@ async def serve(
         n1
 
     """
-    made = service() if isinstance(service, type) else service
+    instance = service() if isinstance(service, type) else service
     if name not in peers:
         raise RefusedError(f"peers must have the address of {name} itself")
     config = NodeConfig(
@@ -100,24 +100,26 @@ async def serve(
         raise RefusedError(
             f"other machines can reach {config.listen}: pass certificates or insecure"
         )
-    first, config = await founders(config, join)
-    node = Node(cluster(made, title_of(type(made)), first), config, upgrade=upgrade)
+    initial_members, config = await find_initial_members(config, join)
+    node = Node(
+        cluster(instance, title_of(type(instance)), initial_members), config, upgrade=upgrade
+    )
 
     def report(_: object) -> None:
         if node.failure:
             log.error("%s has stopped: %s", name, node.failure)
 
-    running = asyncio.create_task(node.run())
-    running.add_done_callback(report)
+    task = asyncio.create_task(node.run())
+    task.add_done_callback(report)
     try:
-        while not (node.is_listening.is_set() or running.done()):  # noqa: ASYNC110 - two events
+        while not (node.is_listening.is_set() or task.done()):  # noqa: ASYNC110 - two events
             await asyncio.sleep(0.005)
-        if running.done():
-            await running
-        yield EmbeddedNode(node, running)
+        if task.done():
+            await task
+        yield EmbeddedNode(node, task)
     finally:
         node.leave()
-        await running
+        await task
 
 
 def title_of(cls: type) -> str:
@@ -127,19 +129,21 @@ def title_of(cls: type) -> str:
     return file.stem if module.__name__.startswith("paxiom.") else f"{file.name}:{cls.__name__}"
 
 
-async def founders(config: NodeConfig, join: str | None) -> tuple[tuple[NodeId, ...], NodeConfig]:
-    """Return the founding members of a node's cluster, and its place with the current members.
+async def find_initial_members(
+    config: NodeConfig, join: str | None
+) -> tuple[tuple[NodeId, ...], NodeConfig]:
+    """Return the cluster's initial members, and ``config`` with the current ones.
 
-    The data directory knows them, or else the node at ``join``; otherwise they are the peers.
+    They are read from the data directory, or else fetched from ``join``, or else are the peers.
     """
-    if known := founders_of(config.data):
-        return known, config
+    if stored := read_initial_members(config.data):
+        return stored, config
     if not join:
         return tuple(config.peers), config
-    if parse(own := config.peers[config.node])[0] in ("0.0.0.0", "::"):  # noqa: S104 - rejected
+    if parse(address := config.peers[config.node])[0] in ("0.0.0.0", "::"):  # noqa: S104 - rejected
         raise RefusedError(
-            f"other nodes cannot reach {config.node} at {own}: give its address with --advertise, "
-            "or in peers"
+            f"other nodes cannot reach {config.node} at {address}: give its address with "
+            "--advertise, or in peers"
         )
     try:
         async with AsyncClient(
@@ -147,5 +151,5 @@ async def founders(config: NodeConfig, join: str | None) -> tuple[tuple[NodeId, 
         ) as client:
             welcome = await client.welcome()
     except ConnectionError as error:
-        raise RefusedError(f"no node answers at {join}: {error}") from None
-    return welcome.first, replace(config, members=welcome.nodes)
+        raise RefusedError(f"no node responds at {join}: {error}") from None
+    return welcome.initial_members, replace(config, members=welcome.nodes)

@@ -1,7 +1,7 @@
 """Disaster recovery: after the permanent loss of a majority, one survivor forms a new cluster.
 
-The old nodes are rejected if they return, because their history may differ. What only they had
-stored is lost, and the last entries of the survivor's log may never have been committed.
+The old nodes are rejected if they return, because their history may differ. Entries that the
+survivor lacks are lost, and the last entries of its log may never have been committed.
 """
 
 import asyncio
@@ -31,7 +31,7 @@ async def force_new_cluster(
 ) -> int:
     """Make the node at ``config`` the only member of ``new``; return the length of its logs.
 
-    ``report`` gets a line for each node that was asked.
+    ``report`` gets a line for each node that was probed.
 
     Raises:
         RefusedError: The old cluster may still have a majority, or another node has more data.
@@ -42,10 +42,10 @@ async def force_new_cluster(
         raise RefusedError(f"{config.node} is a witness: it has no data for a new cluster")
     if read_identity(config.data) is None:
         raise RefusedError(f"{config.data} has no data of {config.node}")
-    with ExitStack() as opened:
+    with ExitStack() as resources:
         directory = DataDirectory(config.data, str(old), config.node, old.log.nodes)
-        opened.callback(directory.close)
-        disk = opened.enter_context(closing(FileDisk(config.data, lambda _: None)))
+        resources.callback(directory.close)
+        disk = resources.enter_context(closing(FileDisk(config.data, lambda _: None)))
         journal = open_journal(old, directory, disk, Random())  # noqa: S311 - for a size limit
         if journal.is_new:
             raise RefusedError(f"{config.data} has no data of {config.node}")
@@ -57,32 +57,36 @@ async def force_new_cluster(
         }
         del others[config.node]
         for group, server in enumerate(servers):
-            found = await survey(others, config, group)
-            for node, status in found.items() if group == 0 else ():
+            statuses = await probe_nodes(others, config, group)
+            for node, status in statuses.items() if group == 0 else ():
                 state = f"has applied {status.applied} entries" if status else "is down"
                 report(f"{node} at {others[node]} {state}")
-            require_loss(old.log, server, {node: each for node, each in found.items() if each})
+            require_quorum_loss(
+                old.log, server, {node: each for node, each in statuses.items() if each}
+            )
         directory.update(  # first: if the rest fails, the node cannot lead the old cluster
             cluster=str(new),
             incarnation=token_hex(8),
             known=dict.fromkeys(others, LOST),
-            first=new.log.nodes,
+            initial_members=new.log.nodes,
             addresses={},
             rolled_back="",
         )
-        alone = tuple(old.log.alone(config.node, server.stable) for server in servers)
-        replace_file(disk.path, journal.file_with(alone if old.groups > 1 else alone[0]))
+        new_records = tuple(old.log.alone(config.node, server.stable) for server in servers)
+        replace_file(
+            disk.path, journal.file_with(new_records if old.groups > 1 else new_records[0])
+        )
         return sum(server.last_index for server in servers)
 
 
-async def survey(
+async def probe_nodes(
     nodes: Mapping[NodeId, str], config: NodeConfig, group: int
 ) -> dict[NodeId, Status | None]:
     """Return the status of each node, or None if nothing accepts a connection at its address."""
     if unknown := [node for node, address in nodes.items() if not address]:
         raise RefusedError(f"the address of {unknown[0]} is unknown; give it with --peers")
 
-    async def ask(node: NodeId, address: str) -> Status | None:
+    async def probe(node: NodeId, address: str) -> Status | None:
         try:
             async with asyncio.timeout(TIMEOUT):
                 _, writer = await asyncio.open_connection(*parse(address))
@@ -101,11 +105,11 @@ async def survey(
             ) from None
         return status
 
-    found = await asyncio.gather(*(ask(*each) for each in nodes.items()))
-    return dict(zip(nodes, found, strict=True))
+    statuses = await asyncio.gather(*(probe(*each) for each in nodes.items()))
+    return dict(zip(nodes, statuses, strict=True))
 
 
-def require_loss(log: Membership, server: Server, alive: Mapping[NodeId, Status]) -> None:
+def require_quorum_loss(log: Membership, server: Server, alive: Mapping[NodeId, Status]) -> None:
     """Raise RefusedError if the nodes ``alive`` can form a majority, or have more data."""
     names = " and ".join(alive)
     if log.quorum_of(server).is_quorum(alive.keys()) or any(

@@ -12,7 +12,7 @@ from pathlib import Path
 from paxiom.impl.names import NodeId
 
 MAIN = "from paxiom.model_check.cli.main import main; main()"
-FIXED_ORDER = {"PYTHONHASHSEED": "0"}  # fixes the iteration order of sets across replicas
+FIXED_HASH_SEED = {"PYTHONHASHSEED": "0"}  # fixes the iteration order of sets across replicas
 PARENT = "PAXIOM_PARENT"  # a node exits when this process does
 GRACE = 5.0  # seconds
 
@@ -21,13 +21,13 @@ GRACE = 5.0  # seconds
 class Processes:
     """Runs ``paxiom cluster start`` with ``args`` for each node, at its address.
 
-    The nodes' directories are in ``data``. Each process first executes the Python code ``first``.
+    The nodes' directories are in ``data``. ``prelude`` is Python code that each runs first.
     """
 
     args: Sequence[str]
     addresses: Mapping[NodeId, str]
     data: Path
-    first: str = ""
+    prelude: str = ""
     running: dict[NodeId, subprocess.Popen[bytes]] = field(default_factory=dict)
 
     def start(self, node: NodeId, peers: Mapping[NodeId, str] = {}) -> None:
@@ -38,8 +38,8 @@ class Processes:
             *("--name", node, "--listen", self.addresses[node], "--data", str(self.data / node)),
             *("--peers", ",".join(f"{name}={address}" for name, address in others.items())),
         ]
-        environment = {**os.environ, **FIXED_ORDER, PARENT: str(os.getpid())}
-        args = command("cluster", "start", *args, first=self.first)
+        environment = {**os.environ, **FIXED_HASH_SEED, PARENT: str(os.getpid())}
+        args = command("cluster", "start", *args, prelude=self.prelude)
         self.running[node] = subprocess.Popen(args, env=environment)  # noqa: S603 - it is paxiom
 
     def stop(self) -> None:
@@ -54,13 +54,13 @@ class Processes:
                 process.wait()
 
 
-def command(*args: str, first: str = "") -> list[str]:
+def command(*args: str, prelude: str = "") -> list[str]:
     """Return the command line that runs ``paxiom`` with ``args`` in a new process."""
-    return [sys.executable, "-c", first + MAIN, *args]
+    return [sys.executable, "-c", prelude + MAIN, *args]
 
 
-async def parent_is_gone() -> None:
+async def wait_for_parent_exit() -> None:
     """Wait until the parent process has died without stopping this node."""
     parent = os.environ.get(PARENT)
-    while parent in (None, str(os.getppid())):  # noqa: ASYNC110 - nothing tells
+    while parent in (None, str(os.getppid())):  # noqa: ASYNC110 - there is no event
         await asyncio.sleep(GRACE)

@@ -28,13 +28,13 @@ AnyProtocol = type[LogProtocol[Any, Any]]
 class Preset:
     """A log protocol, with its arguments and its timing.
 
-    ``hand_over`` is its request for a leadership transfer, if it has one.
+    ``transfer_request`` is its request for a leadership transfer, if it has one.
     """
 
     protocol: AnyProtocol
     arguments: Callable[[Nodes], dict[str, Any]]
     timing: Timing
-    hand_over: Hashable = None
+    transfer_request: Hashable = None
 
 
 def has_data(message: raft.AppendEntries | InstallSnapshot) -> bool:
@@ -90,38 +90,36 @@ def cluster(
     name: str,
     nodes: Nodes,
     protocol: str = "raft",
-    without: tuple[str, type] | None = None,
+    mutant: tuple[str, type] | None = None,
     groups: int = 1,
     witnesses: Nodes = (),
 ) -> Cluster:
     """Return a cluster that replicates ``service``, called ``name``, sharded over ``groups``.
 
-    ``without`` is the name of a rule and the mutant that lacks it: a subclass of the protocol, of
+    ``mutant`` is the name of a rule and the mutant that lacks it: a subclass of the protocol, of
     one of its bases, or of ``Sessions``. Only Raft supports ``witnesses``.
     """
-    choice = PROTOCOLS[protocol]
-    rule, kind = without or (None, choice.protocol)
-    sessions, protocol_of_log = (
-        (kind, choice.protocol) if issubclass(kind, Sessions) else (Sessions, kind)
+    preset = PROTOCOLS[protocol]
+    rule, cls = mutant or (None, preset.protocol)
+    sessions, log_class = (cls, preset.protocol) if issubclass(cls, Sessions) else (Sessions, cls)
+    if not issubclass(log_class, preset.protocol):
+        log_class = type(cls.__name__, (cls, preset.protocol), {})
+    log = cast("Callable[..., LogProtocol[Any, Any]]", log_class)(
+        nodes=nodes, **preset.arguments(nodes), **({"witnesses": witnesses} if witnesses else {})
     )
-    if not issubclass(protocol_of_log, choice.protocol):
-        protocol_of_log = type(kind.__name__, (kind, choice.protocol), {})
-    log = cast("Callable[..., LogProtocol[Any, Any]]", protocol_of_log)(
-        nodes=nodes, **choice.arguments(nodes), **({"witnesses": witnesses} if witnesses else {})
-    )
-    made = Cluster(
+    result = Cluster(
         name=name,
         service=service,
         protocol=protocol,
         log=log,
-        timing=choice.timing,
-        hand_over=choice.hand_over,
-        without=rule,
+        timing=preset.timing,
+        transfer_request=preset.transfer_request,
+        removed_rule=rule,
         sessions=sessions,
         groups=groups,
         witnesses=witnesses,
     )
     if not isinstance(log, SnapshotRaft):
-        return made
-    chunks = Chunks(made.codec)
-    return replace(made, log=replace(log, cut=chunks.cut, join=chunks.join))
+        return result
+    chunks = Chunks(result.codec)
+    return replace(result, log=replace(log, cut=chunks.cut, join=chunks.join))

@@ -14,7 +14,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.disk.disk import replace_file, sync_directory
 from paxiom.impl.runtime.encoding.codec import Schema
 
-FORMAT = 3
+FORMAT = 4
 
 
 class RefusedError(Exception):
@@ -35,14 +35,14 @@ class RefusedError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class NodeIdentity:
-    """The content of ``owner.json``: whose data the directory holds.
+    """The content of ``owner.json``: the node and cluster that own the directory.
 
     Attributes:
         cluster: The description of the cluster.
         node: The name of the node.
         incarnation: A random ID, new for each directory.
         known: The incarnation of each peer. One that presents another has lost its data.
-        first: The founding members.
+        initial_members: The members with which the cluster was created.
         addresses: The last known address of each node that is, or was, a member.
         code: The fingerprint of the service that has written the journal; empty before it exists.
         schemas: The classes of that service.
@@ -54,7 +54,7 @@ class NodeIdentity:
     node: str
     incarnation: str
     known: dict[str, str] = field(default_factory=dict)
-    first: tuple[str, ...] = ()
+    initial_members: tuple[str, ...] = ()
     addresses: dict[str, str] = field(default_factory=dict)
     code: str = ""
     schemas: tuple[Schema, ...] = ()
@@ -65,34 +65,38 @@ class NodeIdentity:
 class DataDirectory:
     """Locks the directory at ``path`` for ``node``, or raises RefusedError."""
 
-    def __init__(self, path: Path, cluster: str, node: NodeId, first: tuple[NodeId, ...]) -> None:
+    def __init__(
+        self, path: Path, cluster: str, node: NodeId, initial_members: tuple[NodeId, ...]
+    ) -> None:
         self.path, self.file = path, path / "owner.json"
-        with ExitStack() as opened:
+        with ExitStack() as resources:
             try:
                 path.mkdir(0o700, parents=True, exist_ok=True)
                 self.lock = os.open(path, os.O_RDONLY)
-                opened.callback(self.close)
+                resources.callback(self.close)
                 fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                found = read_identity(path)
-                self.identity = found or NodeIdentity(cluster, node, token_hex(8), first=first)
+                stored = read_identity(path)
+                self.identity = stored or NodeIdentity(
+                    cluster, node, token_hex(8), initial_members=initial_members
+                )
                 self.check(cluster, node)
                 with suppress(PermissionError):  # a mount point of another user; files are 0600
                     path.chmod(0o700)
-                if not found:
+                if not stored:
                     self.update()
                     sync_directory(path.resolve().parent)
             except BlockingIOError:
                 raise RefusedError(f"{path} is in use: {node} seems to be running") from None
             except OSError as error:
                 raise RefusedError(f"{path} cannot be used: {error.strerror}") from None
-            opened.pop_all()
+            resources.pop_all()
 
     def check(self, cluster: str, node: NodeId) -> None:
         """Raise RefusedError if the data is another node's."""
         if self.identity.cluster != cluster:
             raise RefusedError(
                 f"{self.path} has the data of another cluster: {self.identity.cluster}; this "
-                f"one is {cluster}. Name another directory with --data"
+                f"one is {cluster}. Specify another directory with --data"
             )
         if self.identity.node != node:
             raise RefusedError(f"{self.path} has the data of {self.identity.node}, not of {node}")
@@ -115,12 +119,12 @@ class DataDirectory:
 
 
 def read_identity(path: Path) -> NodeIdentity | None:
-    """Return whose data is in a directory, or None if it is new."""
+    """Return the identity stored in a directory, or None if it is new."""
     file = path / "owner.json"
     if not file.exists():
         if others := {each.name for each in path.glob("*")} - {"owner.new", "lost+found"}:
             raise RefusedError(
-                f"{path} has other files, such as {min(others)}; name an empty directory"
+                f"{path} has other files, such as {min(others)}; use an empty directory"
             )
         return None
     try:
@@ -136,7 +140,7 @@ def read_identity(path: Path) -> NodeIdentity | None:
     )
 
 
-def founders_of(path: Path) -> tuple[NodeId, ...]:
-    """Return the founding members of a directory's cluster; none if the directory is new."""
+def read_initial_members(path: Path) -> tuple[NodeId, ...]:
+    """Return the initial members of a directory's cluster; none if the directory is new."""
     identity = read_identity(path)
-    return tuple(map(NodeId, identity.first)) if identity else ()
+    return tuple(map(NodeId, identity.initial_members)) if identity else ()

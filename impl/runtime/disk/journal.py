@@ -6,8 +6,8 @@ replaced.
 
 An entry is a header (length, sequence number, checksum of the content), a checksum of the header,
 and the content. Only a file that ends inside an entry has a *torn write*: that entry was never
-acknowledged, and is dropped. A wrong checksum anywhere, also in the last entry, is corruption of
-what may have been acknowledged, and the node must not start.
+acknowledged, and is dropped. A wrong checksum anywhere, also in the last entry, means that
+acknowledged data may be corrupt, so the node must not start.
 """
 
 import logging
@@ -25,11 +25,11 @@ log = logging.getLogger("paxiom")
 
 FORMAT = b"paxiom journal 3"
 HEADER, CHECKSUM = struct.Struct("<QQI"), struct.Struct("<I")
-TINY = 1 << 8  # bytes: an entry that fits into the reserve of a full disk
+MAX_SMALL_ENTRY = 1 << 8  # bytes: an entry that fits into the reserve of a full disk
 
 
 class DamagedJournalError(Exception):
-    """A journal is not as it was written."""
+    """A journal is corrupt or missing."""
 
 
 class Journal:
@@ -77,12 +77,12 @@ class Journal:
 
     def is_small(self, record: Hashable) -> bool:
         """Return whether ``record`` takes little space, for example if only a vote has changed."""
-        return len(self.codec.encode(difference(self.record, record))) < TINY
+        return len(self.codec.encode(difference(self.record, record))) < MAX_SMALL_ENTRY
 
     def written(
         self, record: Hashable, size: int, limit: int, done: Done, error: OSError | None
     ) -> None:
-        """Note what is in the file now."""
+        """Record the outcome of a write."""
         if error is None:
             self.record, self.size, self.limit, self.is_new = record, size, limit, False
             self.sequence += 1
@@ -103,7 +103,7 @@ class Journal:
     def recover(self, file: bytes) -> None:
         """Apply the entries, and drop a torn one at the end."""
         if not file.startswith(FORMAT):
-            raise DamagedJournalError("it does not begin as this version of paxiom writes it")
+            raise DamagedJournalError("its header is corrupt, or from another version of paxiom")
         self.size, decode = len(FORMAT), self.codec.decoder(Any)
         while (content := self.read_entry(file)) is not None:
             self.record = patch(self.record, decode(content))
@@ -126,6 +126,6 @@ class Journal:
             return None
         content = file[start : start + length]
         if not is_intact or crc32(content) != checksum or self.sequence not in (0, sequence - 1):
-            raise DamagedJournalError(f"the entry at byte {self.size} of {len(file)} is broken")
+            raise DamagedJournalError(f"the entry at byte {self.size} of {len(file)} is corrupt")
         self.size, self.sequence = start + length, sequence
         return content

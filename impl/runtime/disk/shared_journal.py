@@ -14,22 +14,22 @@ from paxiom.impl.runtime.ports import Clock, Done
 
 def journals_of(journal: Journal, clock: Clock, groups: int) -> "Sequence[Journal | GroupJournal]":
     """Return a journal for each group: ``journal`` itself, or views of it."""
-    return [journal] if groups == 1 else SharedJournal(journal, clock, groups).parts
+    return [journal] if groups == 1 else SharedJournal(journal, clock, groups).views
 
 
 class SharedJournal:
-    """Presents ``journal`` as ``parts``, one for each group."""
+    """Presents ``journal`` as ``views``, one for each group."""
 
     def __init__(self, journal: Journal, clock: Clock, groups: int) -> None:
         self.journal, self.clock = journal, clock
         self.files = 0  # begun so far
-        self.parts = tuple(GroupJournal(self, group) for group in range(groups))
+        self.views = tuple(GroupJournal(self, group) for group in range(groups))
         self.waiting: list[tuple[int, Hashable, Done]] = []
         self.is_writing = False
 
     def records_with(self, changes: Iterable[tuple[int, Hashable]]) -> tuple[Hashable, ...]:
         """Return the records of all groups, with ``changes`` applied."""
-        records = {part.group: part.record for part in self.parts}
+        records = {view.group: view.record for view in self.views}
         return tuple((records | dict(changes)).values())
 
     def write(self, group: int, record: Hashable, done: Done) -> None:

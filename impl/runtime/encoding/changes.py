@@ -1,4 +1,4 @@
-"""What is new in a value, found by identity, so that unchanged parts are never visited."""
+"""The changed parts of a value, found by identity so that the others are never visited."""
 
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass

@@ -204,13 +204,15 @@ class Codec:
 
     def kinds_of_class(self, cls: type) -> Kinds:
         """Return how to unpack an instance of ``cls``, which joins the closed set."""
-        kind = kind_of(cls)
+        kind = wire_name(cls)
         if cls not in self.packers:
             if kind in self.open:
                 raise UnsupportedTypeError(f"two types called {cls.__name__}", "rename one of them")
             self.add_class(kind, cls)
-        own = {kind: self.open[kind]}
-        return {**own, str: cls} if issubclass(cls, Label) else own  # fields have labels as text
+        kinds = {kind: self.open[kind]}
+        return (
+            {**kinds, str: cls} if issubclass(cls, Label) else kinds
+        )  # fields have labels as text
 
     def add_class(self, kind: str, cls: Any) -> None:
         """Add ``cls`` to the closed set."""
@@ -224,15 +226,15 @@ class Codec:
             self.packers[cls] = _same  # for the moment: a field may be of the type cls itself
             self.open[kind] = partial(_unpack, self.open)
             hints = _field_hints(cls)
-            own = {field: self.kinds(hints[field.name]) for field in fields(cls)}
+            field_kinds = {field: self.kinds(hints[field.name]) for field in fields(cls)}
             if not self.checks_fields:
-                own = dict.fromkeys(own, self.open)
-            self.packers[cls] = _packer(kind, own, self.packers)
-            self.open[kind] = _unpacker(cls, own)
+                field_kinds = dict.fromkeys(field_kinds, self.open)
+            self.packers[cls] = _packer(kind, field_kinds, self.packers)
+            self.open[kind] = _unpacker(cls, field_kinds)
 
 
-def kind_of(cls: type) -> str:
-    """Return the name of a class in messages and files; a user's may be called like one of ours."""
+def wire_name(cls: type) -> str:
+    """Return a class's name in messages and files; a prefix keeps users' classes distinct."""
     return cls.__name__ if cls.__module__.startswith("paxiom.") else f".{cls.__name__}"
 
 
@@ -249,10 +251,10 @@ def incompatibility(old: Iterable[Schema], new: Iterable[Schema]) -> str | None:
 
 def _schema(cls: type) -> Schema | None:
     if issubclass(cls, Enum):
-        return Schema(kind_of(cls), "enum", tuple(cls.__members__))
+        return Schema(wire_name(cls), "enum", tuple(cls.__members__))
     if issubclass(cls, Label):
-        return Schema(kind_of(cls), "label")
-    return Schema(kind_of(cls), "dataclass", field_names(cls)) if is_dataclass(cls) else None
+        return Schema(wire_name(cls), "label")
+    return Schema(wire_name(cls), "dataclass", field_names(cls)) if is_dataclass(cls) else None
 
 
 def _field_hints(cls: Any) -> dict[str, Any]:
@@ -299,10 +301,10 @@ def _pack_member(kind: str, member: Enum) -> list[str]:
 # compiled as its ``__init__`` is: they are several times as fast as a loop over the fields.
 
 
-def _packer(kind: str, own: dict[Field[Any], Kinds], packers: _Packers) -> Convert:
-    """Return a function that packs the dataclass called ``kind``, with its ``own`` fields."""
+def _packer(kind: str, field_kinds: dict[Field[Any], Kinds], packers: _Packers) -> Convert:
+    """Return a function that packs the dataclass called ``kind``."""
     items = [repr(kind)]
-    for field, kinds in own.items():
+    for field, kinds in field_kinds.items():
         item = f"(item := value.{field.name})"
         if isinstance(kinds.get(str), type):  # a label
             items.append(f"None if {item} is None else str(item)")
@@ -311,16 +313,16 @@ def _packer(kind: str, own: dict[Field[Any], Kinds], packers: _Packers) -> Conve
     return _compile(f"return [{', '.join(items)}]", packers=packers, plain=PLAIN)
 
 
-def _unpacker(cls: type, own: dict[Field[Any], Kinds]) -> Convert:
+def _unpacker(cls: type, field_kinds: dict[Field[Any], Kinds]) -> Convert:
     """Return a function that makes an instance of the dataclass ``cls``."""
 
     def with_defaults(value: list[Any]) -> Any:
-        present = zip(list(own.items())[: len(value) - 1], value[1:], strict=True)
+        present = zip(list(field_kinds.items())[: len(value) - 1], value[1:], strict=True)
         return cls(**{field.name: _unpack(kinds, item) for (field, kinds), item in present})
 
     names: dict[str, Any] = {"cls": cls, "with_defaults": with_defaults}
     items, arguments = ["_"], []
-    for number, (field, kinds) in enumerate(own.items()):
+    for number, (field, kinds) in enumerate(field_kinds.items()):
         item, table, plain = f"item{number}", f"kinds{number}", f"plain{number}"
         value = f"{table}[{item}[0] if type({item}) is list else type({item})]({item})"
         items.append(item)
@@ -345,8 +347,8 @@ def _decode(kinds: Kinds, content: bytes) -> Any:
     try:
         return _unpack(kinds, msgpack.decode(content))
     except KeyError as error:  # a kind or member that the type does not have
-        found = [getattr(each, "__name__", each) for each in error.args]
-        raise MalformedError(f"unexpected {', '.join(map(repr, found))}") from None
+        names = [getattr(each, "__name__", each) for each in error.args]
+        raise MalformedError(f"unexpected {', '.join(map(repr, names))}") from None
     except Exception as error:  # noqa: BLE001 - a __post_init__ may raise anything
         raise MalformedError(f"{type(error).__name__}: {error}") from None
 

@@ -56,7 +56,7 @@ def difference(old: Any, new: Any) -> Any:
         items = enumerate(zip(old, new, strict=True))
         return Items(tuple((at, difference(a, b)) for at, (a, b) in items if a is not b))
     if isinstance(new, tuple):
-        kept = shared(old, new)
+        kept = common_prefix_length(old, new)
         return Tail(kept, new[kept:])
     if isinstance(new, frozenset):
         return Exchange(old - new, new - old)
@@ -68,7 +68,7 @@ def difference(old: Any, new: Any) -> Any:
     return new
 
 
-def shared(old: tuple[Any, ...], new: tuple[Any, ...]) -> int:
+def common_prefix_length(old: tuple[Any, ...], new: tuple[Any, ...]) -> int:
     """Return the length of the common prefix of two tuples."""
     if new[: len(old)] == old:
         return len(old)

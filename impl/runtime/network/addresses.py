@@ -13,17 +13,17 @@ FILES = "ca.pem", "cert.pem", "key.pem"
 
 def parse(address: str) -> tuple[str, int]:
     """Return host and port of an address such as ``127.0.0.1:7001`` or ``[::1]:7001``."""
-    found = re.fullmatch(r"(?:\[([0-9a-fA-F:.]+)\]|([^\s:/\[\]]+)):(\d{1,5})", address)
-    if not found or int(found[3]) > 65_535:  # noqa: PLR2004 - the last port
+    match = re.fullmatch(r"(?:\[([0-9a-fA-F:.]+)\]|([^\s:/\[\]]+)):(\d{1,5})", address)
+    if not match or int(match[3]) > 65_535:  # noqa: PLR2004 - the last port
         raise RefusedError(
             f"{address!r} is not an address: write HOST:PORT, such as 127.0.0.1:7001"
         )
-    host = found[1] or found[2]
+    host = match[1] or match[2]
     try:
         host.encode("idna")  # as the resolver does, which would raise no OSError
     except UnicodeError:
         raise RefusedError(f"{address!r} is not an address: its host name is invalid") from None
-    return host, int(found[3])
+    return host, int(match[3])
 
 
 def is_local(host: str) -> bool:
@@ -43,18 +43,18 @@ class Certificates:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
-        self.serving = self.context(ssl.PROTOCOL_TLS_SERVER)
-        self.calling = self.context(ssl.PROTOCOL_TLS_CLIENT)
+        self.server_context = self.context(ssl.PROTOCOL_TLS_SERVER)
+        self.client_context = self.context(ssl.PROTOCOL_TLS_CLIENT)
 
     def context(self, protocol: int) -> ssl.SSLContext:
         """Return a context for mutual TLS."""
-        authority, own, key = (self.directory / name for name in FILES)
+        authority, certificate, key = (self.directory / name for name in FILES)
         context = ssl.SSLContext(protocol)
         context.check_hostname = False  # the common name is checked instead
         context.verify_mode = ssl.CERT_REQUIRED
         try:
             context.load_verify_locations(authority)
-            context.load_cert_chain(own, key)
+            context.load_cert_chain(certificate, key)
         except OSError as error:  # also those of OpenSSL
             files = ", ".join(FILES)
             raise RefusedError(f"{self.directory} must have {files}: {error}") from None

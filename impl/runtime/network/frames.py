@@ -14,10 +14,10 @@ from paxiom.impl.runtime.network.addresses import Certificates
 
 log = logging.getLogger("paxiom")
 
-HEAD = struct.Struct("<II")
-STRANGER = 1 << 12  # bytes in the largest frame before the handshake
-SILENCE = 5_000  # milliseconds without an acknowledgement that end a connection
-UNSENT = 1 << 24  # bytes that may wait for a slow receiver
+HEADER = struct.Struct("<II")
+MAX_HANDSHAKE_FRAME = 1 << 12  # bytes in the largest frame before the handshake
+USER_TIMEOUT = 5_000  # milliseconds without an acknowledgement that end a connection
+MAX_UNSENT = 1 << 24  # bytes that may wait for a slow receiver
 LARGE = 1 << 16  # bytes in a buffer from which its growth is reported
 
 
@@ -29,21 +29,21 @@ class Connection(asyncio.Protocol):
     """Passes the content of each frame to ``receive``, and the reason for its end to ``closed``.
 
     A frame of more than ``max_frame`` bytes ends it, as does an exception in ``receive``.
-    ``grown`` is called when its buffers are large, and ``written`` when frames have left.
-    ``offered`` is called before more than a small frame is taken, and may pause it.
+    ``on_buffer_growth`` is called when its buffers are large, ``on_flush`` after frames were
+    written, and ``on_large_input`` before large input is parsed, so that it can pause reading.
     """
 
     def __init__(self) -> None:
-        self.max_frame = STRANGER
+        self.max_frame = MAX_HANDSHAKE_FRAME
         self.receive: Callable[[bytes], object] = ignore
         self.closed: Callable[[str], object] = ignore
-        self.grown: Callable[[], object] = ignore
-        self.written: Callable[[], object] = ignore
-        self.offered: Callable[[], object] = ignore
+        self.on_buffer_growth: Callable[[], object] = ignore
+        self.on_flush: Callable[[], object] = ignore
+        self.on_large_input: Callable[[], object] = ignore
         self.transport: Any = None  # that of uvloop is no asyncio.Transport
-        self.arrived = bytearray()
-        self.leaving: deque[bytes | Callable[[], bytes]] = deque()
-        self.unsent = 0  # bytes in leaving
+        self.inbox = bytearray()
+        self.outbox: deque[bytes | Callable[[], bytes]] = deque()
+        self.unsent = 0  # bytes in the outbox
         self.is_paused = self.is_congested = self.is_closed = False
         self.reason = "the connection was closed"
 
@@ -56,17 +56,17 @@ class Connection(asyncio.Protocol):
             transport.close()
 
     def data_received(self, data: bytes) -> None:
-        """Collect what arrives."""
-        self.arrived += data
+        """Buffer the data, and handle the complete frames."""
+        self.inbox += data
         self.take_frames()
-        if len(self.arrived) > LARGE:
-            self.grown()
+        if len(self.inbox) > LARGE:
+            self.on_buffer_growth()
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Report why the connection has ended."""
         self.is_closed = True
-        self.arrived.clear()
-        self.leaving.clear()
+        self.inbox.clear()
+        self.outbox.clear()
         self.closed(str(exc) if exc else self.reason)
 
     def pause_writing(self) -> None:
@@ -83,32 +83,32 @@ class Connection(asyncio.Protocol):
     def take_frames(self) -> None:
         """Pass on the frames that are complete."""
         try:
-            if len(self.arrived) > STRANGER:
-                self.offered()
+            if len(self.inbox) > MAX_HANDSHAKE_FRAME:
+                self.on_large_input()
             while not (self.is_paused or self.is_closed):
                 if (content := self.next_frame()) is None:
                     break
                 self.receive(content)
         except MalformedError as error:
             self.close(f"malformed message: {error}")
-        except Exception as error:  # nothing that arrives may end the node
+        except Exception as error:  # no input may crash the node
             log.warning("closing a connection after %s", type(error).__name__, exc_info=True)
             self.close(f"{type(error).__name__} while handling a message")
 
     def next_frame(self) -> bytes | None:
         """Return the content of the next frame, or None if it is not complete."""
-        if len(self.arrived) < HEAD.size:
+        if len(self.inbox) < HEADER.size:
             return None
-        length, checksum = HEAD.unpack_from(self.arrived)
+        length, checksum = HEADER.unpack_from(self.inbox)
         if length > self.max_frame:
             raise MalformedError(
                 f"{length:,} bytes in one message; the limit is {self.max_frame:,}"
             )
-        end = HEAD.size + length
-        if len(self.arrived) < end:
+        end = HEADER.size + length
+        if len(self.inbox) < end:
             return None
-        content = bytes(self.arrived[HEAD.size : end])
-        del self.arrived[:end]
+        content = bytes(self.inbox[HEADER.size : end])
+        del self.inbox[:end]
         if zlib.crc32(content) != checksum:
             raise MalformedError("its checksum is wrong")
         return content
@@ -117,32 +117,32 @@ class Connection(asyncio.Protocol):
         """Queue a frame. A function is called for the content only when that can be written."""
         if self.is_closed:
             return
-        if not self.leaving:
+        if not self.outbox:
             asyncio.get_running_loop().call_soon(self.flush)
-        self.leaving.append(content)
+        self.outbox.append(content)
         self.unsent += len(content) if isinstance(content, bytes) else 0
 
     def flush(self) -> None:
         """Write the queued frames, small ones together, as long as the receiver keeps up."""
-        while self.leaving and not (self.is_congested or self.transport.is_closing()):
+        while self.outbox and not (self.is_congested or self.transport.is_closing()):
             frames = bytearray()
-            while self.leaving and len(frames) < LARGE:
-                content = self.leaving.popleft()
+            while self.outbox and len(frames) < LARGE:
+                content = self.outbox.popleft()
                 if isinstance(content, bytes):
                     self.unsent -= len(content)
                 else:
                     content = content()
-                frames += HEAD.pack(len(content), zlib.crc32(content)) + content
+                frames += HEADER.pack(len(content), zlib.crc32(content)) + content
             self.transport.write(frames)
         if self.is_congested:
-            self.grown()
-        self.written()
+            self.on_buffer_growth()
+        self.on_flush()
 
     @property
     def buffered(self) -> int:
         """The bytes that this connection holds in memory."""
         waiting: int = 0 if self.is_closed else self.transport.get_write_buffer_size()
-        return len(self.arrived) + self.unsent + waiting
+        return len(self.inbox) + self.unsent + waiting
 
     def pause(self) -> None:
         """Stop reading, so that TCP makes the sender wait."""
@@ -164,22 +164,22 @@ class Connection(asyncio.Protocol):
             if self.transport:  # else it has not begun, or the TLS handshake is not complete
                 self.flush()
                 self.transport.abort()
-            self.arrived.clear()
+            self.inbox.clear()
 
 
 async def dial(address: tuple[str, int], certificates: Certificates | None) -> Connection:
     """Connect to the node at ``address``."""
-    tls = certificates.calling if certificates else None
+    tls = certificates.client_context if certificates else None
     loop = asyncio.get_running_loop()
-    transport, new = await loop.create_connection(Connection, *address, ssl=tls)
+    transport, connection = await loop.create_connection(Connection, *address, ssl=tls)
     tune(transport.get_extra_info("socket"))
-    return new
+    return connection
 
 
-def tune(connected: socket.socket) -> None:
+def tune(sock: socket.socket) -> None:
     """Disable Nagle's algorithm, and detect dead peers and partitions."""
-    connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     if hasattr(socket, "TCP_USER_TIMEOUT"):  # Linux
-        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, SILENCE)
-        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 60)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, USER_TIMEOUT)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 60)

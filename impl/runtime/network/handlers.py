@@ -29,14 +29,14 @@ from paxiom.impl.runtime.messages import (
     Welcome,
 )
 from paxiom.impl.runtime.network.addresses import certified_name, parse
-from paxiom.impl.runtime.network.frames import STRANGER, Connection
+from paxiom.impl.runtime.network.frames import MAX_HANDSHAKE_FRAME, Connection
 from paxiom.impl.runtime.network.listener import MAX_CLIENTS, Admit, share_of_descriptors
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import CLOCK, Close, Failure, Open, Response, read_only
 
-FROM_CLIENT, FROM_NODE = MAX_OPERATION + STRANGER, 1 << 30  # bytes in the largest frame
+FROM_CLIENT, FROM_NODE = MAX_OPERATION + MAX_HANDSHAKE_FRAME, 1 << 30  # bytes in the largest frame
 MAX_BUFFERED = 1 << 27  # bytes in the buffers of all clients
-WINDOW = 128  # requests of one connection that are unanswered, or whose answers are unsent
+WINDOW = 128  # requests of one connection that are unanswered, or whose responses are unsent
 MAX_NAME = 64  # characters in the name of a session
 
 decode_request = msgpack.Decoder(tuple[Literal["Request"], str, int, Raw]).decode
@@ -46,7 +46,7 @@ decode_stale_read = msgpack.Decoder(tuple[Literal["StaleRead"], int, Raw]).decod
 class Gateway:
     """Authorizes new connections, and passes them to the ``handlers`` of their groups.
 
-    ``nodes`` has the address of every node that is or was a member; ``greeted`` is called when one
+    ``nodes`` has the address of every node that is or was a member; ``on_hello`` is called when one
     connects. If ``is_certified``, a certificate is a node's if its common name is in ``nodes``, and
     any other is a client's.
     """
@@ -57,13 +57,13 @@ class Gateway:
         node: NodeId,
         directory: DataDirectory,
         nodes: Mapping[NodeId, str],
-        greeted: Callable[[Hello], object],
+        on_hello: Callable[[Hello], object],
         handlers: Sequence["GroupHandler"],
         *,
         is_certified: bool,
     ) -> None:
         self.cluster, self.node, self.directory = cluster, node, directory
-        self.nodes, self.greeted, self.handlers = nodes, greeted, handlers
+        self.nodes, self.on_hello, self.handlers = nodes, on_hello, handlers
         self.is_certified = is_certified
         self.decode_hello = cluster.codec.decoder(Hello)
         self.peers: dict[tuple[NodeId, int], Connection] = {}  # one for each node and group
@@ -75,9 +75,12 @@ class Gateway:
 
     def accept(self, admit: Admit) -> Connection:
         """Return the protocol of a new connection, which calls ``admit`` after its handshake."""
-        new = Connection()
-        new.receive, new.closed = partial(self.greet, new, admit), lambda _: admit()
-        return new
+        connection = Connection()
+        connection.receive, connection.closed = (
+            partial(self.greet, connection, admit),
+            lambda _: admit(),
+        )
+        return connection
 
     def close(self) -> None:
         """End all connections."""
@@ -93,7 +96,7 @@ class Gateway:
             return
         handler = self.handlers[hello.group]
         if hello.node:
-            self.greeted(hello)
+            self.on_hello(hello)
             if old := self.peers.get((hello.node, hello.group)):
                 old.close()
             self.peers[hello.node, hello.group] = connection
@@ -102,26 +105,26 @@ class Gateway:
                 partial(handler.from_node, hello.node),
             )
         else:
-            connection.max_frame, connection.grown = FROM_CLIENT, self.limit_memory
+            connection.max_frame, connection.on_buffer_growth = FROM_CLIENT, self.limit_memory
             is_admin = not self.is_certified or certified in self.nodes
             handler.welcome(connection, self.nodes, is_admin=is_admin)
         admit()
 
     def rejection(self, hello: Hello, certified: str | None) -> str | None:
         """Return the reason to reject a connection, or None."""
-        node, own = hello.node, str(self.cluster)
+        node, cluster = hello.node, str(self.cluster)
         if hello.version != VERSION:
             return f"{self.node} uses version {VERSION} of the protocol, not {hello.version}"
         if hello.group not in range(len(self.handlers)):
-            return f"{own} has no group {hello.group}"
+            return f"{cluster} has no group {hello.group}"
         if node is None:
             limit = share_of_descriptors(2, MAX_CLIENTS)
             is_full = len(self.clients) >= limit
             return f"{self.node} has reached its limit of {limit} clients" if is_full else None
         if self.is_certified and certified != node:
             return f"the certificate is for {certified}, not for {node}"
-        if hello.cluster != own:
-            return f"{self.node} belongs to another cluster: {own}"
+        if hello.cluster != cluster:
+            return f"{self.node} belongs to another cluster: {cluster}"
         if node not in self.nodes or node == self.node:
             return f"{self.node} has no peer called {node}; paxiom cluster member adds one"
         if hello.code != self.cluster.code:
@@ -134,7 +137,7 @@ class Gateway:
         return None
 
     def limit_memory(self) -> None:
-        """Disconnect the clients with the largest buffers while all together have too much."""
+        """Disconnect the clients with the largest buffers while the total exceeds the limit."""
         while sum(each.buffered for each in self.clients) > MAX_BUFFERED:
             max(self.clients, key=attrgetter("buffered")).close()
 
@@ -159,9 +162,9 @@ class GroupHandler:
         self.operations = tuple(each.kind for each in Codec(operation).schemas())
         self.strict = Codec(operation, *others, Open, Close)
         self.decode_operation = self.strict.decoder(Union[operation, Open, Close])  # noqa: UP007 - Any has no |
-        self.decode_question = cluster.codec_of_clients.decoder(StatusRequest | ConfChange)
+        self.decode_query = cluster.codec_of_clients.decoder(StatusRequest | ConfChange)
         self.clients: dict[Connection, ClientState] = {}
-        self.paused: dict[Connection, None] = {}  # in order, until the server has room
+        self.paused: dict[Connection, None] = {}  # in order, until the server has capacity
 
     def welcome(
         self, connection: Connection, nodes: Mapping[NodeId, str], *, is_admin: bool
@@ -174,7 +177,7 @@ class GroupHandler:
         welcome = Welcome(cluster.name, known, *types, cluster.log.nodes, cluster.groups)
         self.clients[connection] = ClientState(is_admin)
         connection.receive = partial(self.from_client, connection)
-        connection.written = connection.offered = partial(self.throttle, connection)
+        connection.on_flush = connection.on_large_input = partial(self.throttle, connection)
         connection.closed = lambda _: self.disconnect(connection)
         connection.send(cluster.codec.encode(welcome))
 
@@ -193,7 +196,7 @@ class GroupHandler:
         try:
             _, name, number, operation = decode_request(content)
         except MsgspecError:
-            self.respond(connection, self.answer(connection, content))
+            self.respond(connection, self.handle_query(connection, content))
         else:
             self.request(connection, Client(name), number, operation)
         self.throttle(connection)
@@ -211,7 +214,7 @@ class GroupHandler:
             self.server.request(Request(client, number, operation), connection, size)
 
     def validated(self, content: Raw) -> tuple[Any, OtherGroup | Failure | None]:
-        """Decode an operation; return it, and the answer if this group does not execute it."""
+        """Decode an operation; return it, and the result if this group does not execute it."""
         try:
             operation = self.decode_operation(content)
             self.strict.check(operation)
@@ -221,57 +224,57 @@ class GroupHandler:
             return None, Failure.of(error)
         if isinstance(operation, Open | Close):
             return operation, None
-        read_only(operation)  # if it raises, then here, and not in the server
+        read_only(operation)  # so that any exception is raised here, not in the server
         group = group_of(self.cluster.service, operation, self.cluster.groups)
         if isinstance(group, Failure):
             return None, group
         return operation, None if group == self.group else OtherGroup(group)
 
-    def answer(self, connection: Connection, content: bytes) -> ToClient:
-        """Answer a message that does not go through the log."""
+    def handle_query(self, connection: Connection, content: bytes) -> ToClient:
+        """Return the response to a message that does not go through the log."""
         try:
             _, number, operation = decode_stale_read(content)
         except MsgspecError:
-            question = self.decode_question(content)
+            query = self.decode_query(content)
         else:
             return StaleReadResponse(number, self.read_stale(operation))
-        if isinstance(question, StatusRequest):
+        if isinstance(query, StatusRequest):
             return self.status()
         if not self.clients[connection].is_admin:
             return ConfChangeResponse(
                 None, Rejection("a membership change needs the certificate of a node")
             )
         try:
-            for _, address in question.addresses:
+            for _, address in query.addresses:
                 parse(address)
         except RefusedError as error:
             return ConfChangeResponse(None, Rejection(str(error)))
-        return self.server.change(question)
+        return self.server.change(query)
 
     def read_stale(self, content: Raw) -> Any:
-        """Return the answer to a stale read."""
+        """Return the result of a stale read."""
         if (node := self.server.node) in self.cluster.witnesses:
             return Failure("LookupError", f"{node} is a witness, without data: ask another node")
         operation, problem = self.validated(content)
         return problem or self.server.read_stale(operation)
 
-    def respond(self, connection: Connection | None, answer: ToClient) -> None:
-        """Answer a client. Encoding waits for the socket, as many answers may share a value."""
-        if isinstance(answer, Response | NotLeader) and connection in self.clients:
-            self.clients[connection].unanswered.discard((answer.client, answer.number))
+    def respond(self, connection: Connection | None, response: ToClient) -> None:
+        """Respond to a client. Encoding is deferred: many responses may share a large value."""
+        if isinstance(response, Response | NotLeader) and connection in self.clients:
+            self.clients[connection].unanswered.discard((response.client, response.number))
         if connection:
-            connection.send(partial(self.cluster.codec_of_clients.encode, answer))
+            connection.send(partial(self.cluster.codec_of_clients.encode, response))
         self.resume()
 
     # Backpressure.
 
     def throttle(self, connection: Connection) -> None:
-        """Read from a client only while both its window and the server have room."""
+        """Read from a client only while both its window and the server have capacity."""
         client = self.clients.get(connection)
         if client is None:
             return
-        if len(client.unanswered) + len(connection.leaving) >= WINDOW:
-            connection.pause()  # until it has written an answer
+        if len(client.unanswered) + len(connection.outbox) >= WINDOW:
+            connection.pause()  # until it has written a response
         elif self.server.is_full:
             connection.pause()
             self.paused[connection] = None
@@ -279,7 +282,7 @@ class GroupHandler:
             connection.resume()
 
     def resume(self) -> None:
-        """Read from the paused clients again, if the server has room."""
+        """Read from the paused clients again, if the server has capacity."""
         if self.paused and not self.server.is_full:
             paused, self.paused = self.paused, {}
             for connection in paused:

@@ -10,13 +10,16 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.messages import Refusal
 from paxiom.impl.runtime.network.addresses import Certificates, certified_name, parse
-from paxiom.impl.runtime.network.frames import UNSENT, Connection, dial
+from paxiom.impl.runtime.network.frames import MAX_UNSENT, Connection, dial
 from paxiom.impl.runtime.network.listener import HANDSHAKE
 from paxiom.impl.runtime.ports import Random
 
 log = logging.getLogger("paxiom")
 
-SOON, LATE = 0.05, 1.0  # seconds until the next attempt to connect, at first and at most
+MIN_BACKOFF, MAX_BACKOFF = (
+    0.05,
+    1.0,
+)  # seconds until the next attempt to connect, at first and at most
 
 decode_refusal = Codec(Refusal).decoder(Refusal)
 
@@ -53,7 +56,7 @@ class Links:
             if link:
                 link.task.cancel()
             link = self.links[node] = self.connect(node, address)
-            link.task = asyncio.get_running_loop().create_task(link.keep())
+            link.task = asyncio.get_running_loop().create_task(link.maintain())
             self.tasks.add(link.task)
             link.task.add_done_callback(self.tasks.discard)
         return link
@@ -82,48 +85,52 @@ class Link:
         self.node, self.address, self.hello, self.random = node, address, hello, random
         self.certificates = certificates
         self.connection: Connection | None = None
-        self.is_back = asyncio.Event()  # the node has connected to this one: end the backoff
+        self.peer_connected = asyncio.Event()  # the node has connected to this one: end the backoff
         self.lost = 0  # messages
 
     def send(self, content: bytes) -> None:
         """Send a message, or drop it: the protocol tolerates that."""
-        if self.connection and self.connection.buffered <= UNSENT:
+        if self.connection and self.connection.buffered <= MAX_UNSENT:
             self.connection.send(content)
         else:
             self.lost += 1
 
-    async def keep(self) -> None:
+    async def maintain(self) -> None:
         """Reconnect forever."""
-        pause, last = SOON, ""
+        pause, last = MIN_BACKOFF, ""
         while True:
             start = time.monotonic()
             reason = await self.connect()
-            pause = SOON if time.monotonic() > start + LATE else min(2 * pause, LATE)
-            if pause == LATE and reason != last:
+            pause = (
+                MIN_BACKOFF
+                if time.monotonic() > start + MAX_BACKOFF
+                else min(2 * pause, MAX_BACKOFF)
+            )
+            if pause == MAX_BACKOFF and reason != last:
                 log.warning("%s cannot be reached: %s", self.node, reason)
                 last = reason
             with suppress(TimeoutError):
                 async with asyncio.timeout(self.random.uniform(pause / 2, pause)):
-                    await self.is_back.wait()
-            self.is_back.clear()
+                    await self.peer_connected.wait()
+            self.peer_connected.clear()
 
     async def connect(self) -> str:
         """Connect once, and return why the connection has ended."""
         try:
             async with asyncio.timeout(HANDSHAKE):
-                new = await dial(parse(self.address), self.certificates)
+                connection = await dial(parse(self.address), self.certificates)
         except OSError as error:
             return error.strerror or str(error) or "timed out"
-        if self.certificates and (name := certified_name(new.transport)) != self.node:
-            new.close()
+        if self.certificates and (name := certified_name(connection.transport)) != self.node:
+            connection.close()
             return f"the certificate there is for {name}"
         closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
-        new.closed = lambda reason: None if closed.done() else closed.set_result(reason)
-        new.receive = lambda content: new.close(decode_refusal(content).reason)
-        new.send(self.hello)
-        self.connection = new
+        connection.closed = lambda reason: None if closed.done() else closed.set_result(reason)
+        connection.receive = lambda content: connection.close(decode_refusal(content).reason)
+        connection.send(self.hello)
+        self.connection = connection
         try:
-            return new.reason if new.is_closed else await closed
+            return connection.reason if connection.is_closed else await closed
         finally:
             self.connection = None
-            new.close()
+            connection.close()

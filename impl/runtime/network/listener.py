@@ -2,7 +2,7 @@
 
 asyncio's own servers accept without limit, before any handshake. Here a connection is *pending*
 until its protocol admits it. A pending connection has a deadline, and the oldest is closed to make
-room for a new one, so strangers can neither exhaust the descriptors nor hold all the slots.
+room for a new one, so unauthenticated peers cannot exhaust the descriptors or the slots.
 """
 
 import asyncio
@@ -16,7 +16,7 @@ from ssl import SSLContext
 
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
-from paxiom.impl.runtime.network.frames import STRANGER, Connection, tune
+from paxiom.impl.runtime.network.frames import MAX_HANDSHAKE_FRAME, Connection, tune
 
 MAX_PENDING, MAX_CLIENTS = 256, 1_000
 HANDSHAKE = 10.0  # seconds for TLS and the Hello
@@ -46,8 +46,8 @@ class Listener:
         """Accept at ``address``. ``protocol`` gets the function that ends the pending state."""
         servers, problem = [], OSError()
         try:
-            found = socket.getaddrinfo(*parse(address), type=socket.SOCK_STREAM)
-            for family, at in dict.fromkeys((each[0], each[4]) for each in found):
+            candidates = socket.getaddrinfo(*parse(address), type=socket.SOCK_STREAM)
+            for family, at in dict.fromkeys((each[0], each[4]) for each in candidates):
                 try:
                     servers.append(socket.create_server(at, family=family, backlog=1024))
                     self.sockets.append(servers[-1])
@@ -74,8 +74,8 @@ class Listener:
             return
         except OSError:  # the host application has used up the descriptors
             self.loop.remove_reader(server)
-            again = partial(self.loop.add_reader, server, self.accept, server, protocol, tls)
-            self.retries[server] = self.loop.call_later(PAUSE, again)
+            retry = partial(self.loop.add_reader, server, self.accept, server, protocol, tls)
+            self.retries[server] = self.loop.call_later(PAUSE, retry)
             return
         if len(self.pending) >= share_of_descriptors(8, MAX_PENDING):
             oldest = next(
@@ -86,7 +86,7 @@ class Listener:
         admitted = asyncio.Event()
         connection = protocol(admitted.set)
         task = self.loop.create_task(self.handshake(accepted, connection, admitted, tls))
-        task.add_done_callback(partial(self.settle, accepted, connection, admitted))
+        task.add_done_callback(partial(self.end_handshake, accepted, connection, admitted))
         self.pending[task] = False
 
     async def handshake(
@@ -96,14 +96,14 @@ class Listener:
         admitted: asyncio.Event,
         tls: SSLContext | None,
     ) -> None:
-        """Wait until the connection is admitted, has failed, or is out of time."""
+        """Wait until the connection is admitted, has failed, or has timed out."""
         with suppress(OSError):
             async with asyncio.timeout(HANDSHAKE):
                 tune(accepted)
                 await self.loop.connect_accepted_socket(lambda: connection, accepted, ssl=tls)
                 await admitted.wait()
 
-    def settle(
+    def end_handshake(
         self,
         accepted: socket.socket,
         connection: Connection,
@@ -130,7 +130,7 @@ class Listener:
 
 
 class Scrape(Connection):
-    """Answers one HTTP request for ``/metrics`` with ``page()``; it is pending until it closes."""
+    """Serves one HTTP request for ``/metrics`` with ``page()``; it is pending until it closes."""
 
     def __init__(self, page: Callable[[], str], admit: Admit) -> None:
         super().__init__()
@@ -138,13 +138,15 @@ class Scrape(Connection):
 
     def take_frames(self) -> None:
         """Respond once the request is complete."""
-        if b"\r\n\r\n" in self.arrived:
-            found = self.arrived.startswith(b"GET /metrics ")
-            status, body = ("200 OK", self.page()) if found else ("404 Not Found", "GET /metrics\n")
+        if b"\r\n\r\n" in self.inbox:
+            is_metrics = self.inbox.startswith(b"GET /metrics ")
+            status, body = (
+                ("200 OK", self.page()) if is_metrics else ("404 Not Found", "GET /metrics\n")
+            )
             self.transport.write(
                 f"HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4\r\n"
                 f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n{body}".encode()
             )
             self.transport.close()
-        elif len(self.arrived) > STRANGER:
+        elif len(self.inbox) > MAX_HANDSHAKE_FRAME:
             self.close()

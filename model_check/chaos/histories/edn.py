@@ -49,10 +49,10 @@ Tokens = Iterator[tuple[int, str]]
 
 
 def _tokens(text: str, line: int) -> Tokens:
-    for found in TOKEN.finditer(text):
-        if found[1]:
-            yield line, found[1]
-        line += found[0].count("\n")
+    for match in TOKEN.finditer(text):
+        if match[1]:
+            yield line, match[1]
+        line += match[0].count("\n")
 
 
 def _elements(line: int, bracket: str, tokens: Tokens) -> Iterator[tuple[int, Any]]:

@@ -176,20 +176,20 @@ def _from_log(text: str) -> Iterator[tuple[int, Any]]:
     """
     in_analysis = False
     for number, line in enumerate(text.split("\n"), 1):
-        found = LOG_EVENT.search(line)
+        match = LOG_EVENT.search(line)
         in_analysis |= bool(LOG_ANALYSIS.search(line))
-        if found and in_analysis:
+        if match and in_analysis:
             raise ValueError(
                 f"line {number}: this event is quoted by Jepsen's analysis, or belongs to another "
                 "test; check history.edn instead"
             )
-        if not found:
+        if not match:
             if not in_analysis and LIKE_LOG_EVENT.search(line):
                 raise ValueError(f"line {number}: not like 3 :invoke :write 7; fix or remove it")
             continue
-        process, kind, function, rest = found.groups()
+        process, kind, function, rest = match.groups()
         fields = {"process": next(read_edn(process, number), (0, None))[1], "type": kind}
-        if stamp := LOG_TIME.search(line, 0, found.start()):
+        if stamp := LOG_TIME.search(line, 0, match.start()):
             with suppress(ValueError):
                 fields["time"] = round(datetime.fromisoformat(f"{stamp[0]}Z").timestamp() * SECOND)
         yield number, {**fields, "f": function, **_log_columns(number, kind, rest)}
@@ -247,10 +247,10 @@ def to_log(event: Event) -> str:
     """Return ``event`` as a line of Jepsen's log, without its time and index."""
     value = None if event.value is UNSET else event.value
     value = value if event.key is None else (event.key, value)
-    shown = (
+    values = (
         [value] if event.error is None or event.type in {"invoke", "ok"} else [value, event.error]
     )
-    columns = [f":{event.type}", f":{event.f}", *map(write_edn, shown)]
+    columns = [f":{event.type}", f":{event.f}", *map(write_edn, values)]
     return "\t".join([f"INFO  jepsen.util - {write_edn(event.process)}", *columns])
 
 

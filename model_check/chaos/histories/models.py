@@ -70,17 +70,17 @@ def check_history(history: History) -> tuple[list[Recorded], LinearizabilityResu
     results = [
         (
             check_linearizability(_with_traced_appends(ordered), Variable()),
-            order_doubt or value_doubt,
+            order_ambiguity or value_ambiguity,
         )
-        for valued, value_doubt in _empty_values(history, calls)
-        for ordered, order_doubt in _orders(history, valued)
+        for normalized, value_ambiguity in _empty_values(history, calls)
+        for ordered, order_ambiguity in _orders(history, normalized)
     ]
     first, _ = results[0]
-    for result, doubt in results:
+    for result, ambiguity in results:
         if result.undecided:
             return calls, result
-        if doubt and bool(result.violation) != bool(first.violation):
-            raise doubt
+        if ambiguity and bool(result.violation) != bool(first.violation):
+            raise ambiguity
     return calls, first
 
 
@@ -134,12 +134,16 @@ def _client_events(history: History) -> dict[int, Event]:
         if event.f not in FUNCTIONS:
             supported = ", ".join(sorted(FUNCTIONS))
             raise history.error(at, f"unsupported function {event.f!r}; supported are {supported}")
-    invoked = [each for each in events.values() if each.type == "invoke"]
-    if any(each.key is not None for each in invoked):
+    invocations = [each for each in events.values() if each.type == "invoke"]
+    if any(each.key is not None for each in invocations):
         return events
-    pairs = [each for each in invoked if _is_pair(each.value)]
+    pairs = [each for each in invocations if _is_pair(each.value)]
     if not any(each.f not in WRITES and each.value[1] is None for each in pairs):
-        if pairs and pairs == invoked and all(e.f != "cas" or _is_pair(e.value[1]) for e in pairs):
+        if (
+            pairs
+            and pairs == invocations
+            and all(e.f != "cas" or _is_pair(e.value[1]) for e in pairs)
+        ):
             reason = "this may be [key value] or a plain value; give the key in a field 'key'"
             raise history.error(min(events), reason)
         return events
@@ -221,21 +225,22 @@ def _orders(history: History, calls: list[Recorded]) -> Interpretations:
     for field in ("time", "index"):
         stamps = {at: getattr(history.events[at], field) for at in ends}
         stamped = [at for at in ends if stamps[at] is not None]
-        early = next((b for a, b in pairwise(stamped) if stamps[b] < stamps[a]), None)
-        if early is None:
+        inversion = next((b for a, b in pairwise(stamped) if stamps[b] < stamps[a]), None)
+        if inversion is None:
             continue
-        doubt = history.error(
-            early, f"{field} contradicts the order of lines; sort the events by it, or remove it"
+        ambiguity = history.error(
+            inversion,
+            f"{field} contradicts the order of lines; sort the events by it, or remove it",
         )
         rank: dict[float, int] = {
             at: n for n, at in enumerate(sorted(stamped, key=stamps.__getitem__))
         }
         if stamped != ends or any(rank.get(c.returned, inf) < rank[c.called] for c in calls):
-            raise doubt
-        moved = [
+            raise ambiguity
+        reordered = [
             replace(c, called=rank[c.called], returned=rank.get(c.returned, inf)) for c in calls
         ]
-        yield moved, doubt
+        yield reordered, ambiguity
 
 
 def _empty_values(history: History, calls: list[Recorded]) -> Interpretations:

@@ -25,7 +25,7 @@ class NotLinearizableError(AssertionError):
 
 
 @dataclass(frozen=True, slots=True)
-class Tolerant:
+class CatchingService:
     """A ``service`` that returns its exceptions as results, as its clients see them."""
 
     service: Service
@@ -36,7 +36,7 @@ class Tolerant:
         return self.service.initial
 
     def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
-        """Apply an operation, or change nothing."""
+        """Apply an operation; if it raises, leave the state unchanged."""
         return attempt(self.service, state, operation)
 
 
@@ -48,7 +48,7 @@ class Recorder:
     """
 
     def __init__(self, service: Service, codec: Codec | None = None) -> None:
-        self.service = Tolerant(Checked(service, codec) if codec else service)
+        self.service = CatchingService(Checked(service, codec) if codec else service)
         self.key_of = getattr(service, "key", lambda _: None)
         self.events: list[Event] = []
         self.calls: dict[int, Recorded] = {}
@@ -69,24 +69,24 @@ class Recorder:
         )
         return number
 
-    def answer(self, number: int, answer: Any, time: float) -> None:
+    def complete(self, number: int, value: Any, time: float) -> None:
         """Record the result of a call.
 
         As in Jepsen's histories, an operation whose result is False fails, and one without a result
         repeats its argument.
         """
-        result = Returned(answer)
+        result = Returned(value)
         self.calls[number] = replace(self.calls[number], returned=len(self.events), result=result)
         call = self.events[number]
-        has_value = answer is not None and not isinstance(answer, bool)
+        has_value = value is not None and not isinstance(value, bool)
         self.events.append(
             Event(
                 process=call.process,
-                type="fail" if answer is False else "ok",
+                type="fail" if value is False else "ok",
                 f=call.f,
-                value=to_json(answer) if has_value else call.value,
+                value=to_json(value) if has_value else call.value,
                 key=call.key,
-                error=RETURNED_FALSE if answer is False else None,
+                error=RETURNED_FALSE if value is False else None,
                 time=round(time * SECOND),
             )
         )
@@ -97,12 +97,12 @@ class Recorder:
 
     def require_linearizable(self) -> None:
         """Raise NotLinearizableError, with the offending calls, if the check fails."""
-        if found := self.check().violation:
-            raise NotLinearizableError(self.explained(found))
+        if violation := self.check().violation:
+            raise NotLinearizableError(self.explain(violation))
 
-    def explained(self, found: NonLinearizable) -> str:
+    def explain(self, violation: NonLinearizable) -> str:
         """Format the calls that are not linearizable."""
-        return as_text(non_linearizable_lines(found, self.when, WIDTH_PIPED))
+        return as_text(non_linearizable_lines(violation, self.when, WIDTH_PIPED))
 
     def when(self, call: Recorded) -> str:
         """Format the times of a call's invocation and response."""

@@ -19,16 +19,16 @@ LONG = 60  # characters
 When = Callable[[Recorded], str]  # where in the recording a call is
 
 
-def verdict_on(calls: Sequence[Recorded], judgement: LinearizabilityResult) -> str:
+def verdict_on(calls: Sequence[Recorded], result: LinearizabilityResult) -> str:
     """Return the name of the verdict."""
-    if judgement.violation:
+    if result.violation:
         return VIOLATED
-    decided = not judgement.undecided and any(call.returned < inf for call in calls)
+    decided = not result.undecided and any(call.returned < inf for call in calls)
     return LINEARIZABLE if decided else INCOMPLETE
 
 
 def history_lines(
-    history: History, calls: Sequence[Recorded], judgement: LinearizabilityResult, width: int
+    history: History, calls: Sequence[Recorded], result: LinearizabilityResult, width: int
 ) -> Iterator[Text]:
     """Print the verdict on the ``calls`` of a history, what was skipped, and any violation."""
 
@@ -37,13 +37,15 @@ def history_lines(
             return f"line {history.lines[call.called]}"
         return f"lines {history.lines[call.called]}-{history.lines[int(call.returned)]}"
 
-    verdict = verdict_on(calls, judgement)
+    verdict = verdict_on(calls, result)
     keys = {call.key for call in calls}
-    read = sum(each.type == "invoke" and not is_nemesis(each) for each in history.events)
-    facts = f"{count(read, 'operation')} read" + (
+    invocations = sum(each.type == "invoke" and not is_nemesis(each) for each in history.events)
+    summary = f"{count(invocations, 'operation')} read" + (
         f" on {len(keys):,} keys" if len(keys) > 1 else ""
     )
-    facts += f", {read - len(calls):,} skipped" + (" (failed)" if read > len(calls) else "")
+    summary += f", {invocations - len(calls):,} skipped" + (
+        " (failed)" if invocations > len(calls) else ""
+    )
     others = {
         "nemesis event": sum(map(is_nemesis, history.events)),
         "other line": history.other_lines,
@@ -51,16 +53,18 @@ def history_lines(
     ignored = [count(number, noun) for noun, number in others.items() if number]
     ignored += [f"field :{plain(name)}" for name in history.other_fields]
     if ignored:
-        facts += f"; ignored {', '.join(ignored)}"
-    if judgement.undecided:
-        where = f" on {', '.join(map(write_edn, judgement.undecided))}" if len(keys) > 1 else ""
-        facts += f"; too many orders to try{plain(where)}"
+        summary += f"; ignored {', '.join(ignored)}"
+    if result.undecided:
+        where = f" on {', '.join(map(write_edn, result.undecided))}" if len(keys) > 1 else ""
+        summary += f"; too many orders to try{plain(where)}"
     elif verdict == INCOMPLETE:
-        facts += "; no operation succeeded"
-    yield from hang(Text(f"{verdict}  ", STYLES[verdict]), f"{plain(history.name)}: {facts}", width)
-    if judgement.violation:
+        summary += "; no operation succeeded"
+    yield from hang(
+        Text(f"{verdict}  ", STYLES[verdict]), f"{plain(history.name)}: {summary}", width
+    )
+    if result.violation:
         yield Text()
-        yield from non_linearizable_lines(judgement.violation, when, width, write_edn)
+        yield from non_linearizable_lines(result.violation, when, width, write_edn)
 
 
 def _python(value: object) -> str:
@@ -68,26 +72,26 @@ def _python(value: object) -> str:
 
 
 def non_linearizable_lines(
-    found: NonLinearizable, when: When, width: int, write: Callable[[object], str] = _python
+    violation: NonLinearizable, when: When, width: int, write: Callable[[object], str] = _python
 ) -> Iterator[Text]:
     """Print calls that are not linearizable; ``write`` formats their values."""
 
-    def shown(value: object) -> str:
+    def abbreviate(value: object) -> str:
         text = plain(write(value))
         return text if len(text) <= LONG else f"{text[: LONG // 3]} ... {text[-LONG // 2 :]}"
 
-    key = "" if found.impossible.key is None else f" on {shown(found.impossible.key)}"
+    key = "" if violation.impossible.key is None else f" on {abbreviate(violation.impossible.key)}"
     yield Text(f"These calls{key} are not linearizable", HEAD)
-    facts = [("before", f"the value is {' or '.join(sorted(map(shown, found.states)))}")]
-    lost = []
-    for call in found.calls:
+    entries = [("before", f"the value is {' or '.join(sorted(map(abbreviate, violation.states)))}")]
+    pending = []
+    for call in violation.calls:
         if call.returned < inf:
-            note = ", which is impossible" if call == found.impossible else ""
-            result = "" if call.result is None else f" returns {shown(call.result.value)}"
+            note = ", which is impossible" if call == violation.impossible else ""
+            result = "" if call.result is None else f" returns {abbreviate(call.result.value)}"
             operation = f"process {plain(str(call.client))}: {short(to_json(call.operation))}"
-            facts.append((when(call), f"{operation}{result}{note}"))
+            entries.append((when(call), f"{operation}{result}{note}"))
         else:
-            lost.append(f"{short(to_json(call.operation))} ({when(call)})")
-    if lost:
-        facts.append(("any time", f"or never, as they did not return: {', '.join(lost)}"))
-    yield from rows(facts, width)
+            pending.append(f"{short(to_json(call.operation))} ({when(call)})")
+    if pending:
+        entries.append(("any time", f"or never, as they did not return: {', '.join(pending)}"))
+    yield from rows(entries, width)

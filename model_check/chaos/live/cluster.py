@@ -20,7 +20,7 @@ from paxiom.impl.runtime.deploy.local import Processes
 from paxiom.model_check.chaos.histories.history import SECOND
 from paxiom.model_check.chaos.histories.recorder import Recorder
 from paxiom.model_check.chaos.live.faulty_node import MachineFault
-from paxiom.model_check.chaos.live.flight_recorder import flight
+from paxiom.model_check.chaos.live.flight_recorder import replay_recordings
 from paxiom.model_check.chaos.live.proxies import HOST, Proxies
 from paxiom.model_check.chaos.tracing import trace_of
 from paxiom.model_check.explore.result import Verdict
@@ -31,10 +31,10 @@ CLIENTS = 5
 TIMEOUT = 3.0  # seconds until a client gives up
 PAUSE = 0.0, 0.1  # seconds between two calls of a client
 QUIET = 1.0, 3.0  # seconds from the end of a fault to the next one
-LASTING = 0.5, 4.0  # seconds that a fault lasts
+DURATION = 0.5, 4.0  # seconds that a fault lasts
 PERIOD = 0.2  # seconds between two status polls
 START = 30.0  # seconds until there must be a leader
-FIRST = "from paxiom.model_check.chaos.live.faulty_node import install; install(); "
+PRELUDE = "from paxiom.model_check.chaos.live.faulty_node import install; install(); "
 
 
 @dataclass
@@ -44,18 +44,22 @@ class ChaosResult:
     recorder: Recorder
     faults: list[tuple[float, str, NodeId]] = field(default_factory=list)
     leaders: dict[int, NodeId] = field(default_factory=dict)  # by term
-    silence: float = 0  # the longest unavailability, in seconds
-    answered: int = 0
-    judgement: LinearizabilityResult = field(default_factory=LinearizabilityResult)
-    ended: NodeId | None = None  # a node that has exited on its own
+    max_unavailability: float = 0  # seconds
+    completed_calls: int = 0
+    linearizability: LinearizabilityResult = field(default_factory=LinearizabilityResult)
+    exited_node: NodeId | None = None  # a node that has exited on its own
 
     @property
     def verdict(self) -> Verdict:
         """PASSED only if a leader was lost, and calls have overlapped."""
-        if self.judgement.violation or self.ended:
+        if self.linearizability.violation or self.exited_node:
             return Verdict.VIOLATED
-        tells = len(self.leaders) > 1 and overlap(self.recorder.calls.values())
-        return Verdict.PASSED if tells and not self.judgement.undecided else Verdict.INCOMPLETE
+        is_conclusive = len(self.leaders) > 1 and overlap(self.recorder.calls.values())
+        return (
+            Verdict.PASSED
+            if is_conclusive and not self.linearizability.undecided
+            else Verdict.INCOMPLETE
+        )
 
 
 class Chaos:
@@ -78,10 +82,10 @@ class Chaos:
             node: f"{HOST}:{port}" for node, port in zip(node_ids(3), free_ports(3), strict=True)
         }
         self.report = report
-        self.processes = Processes(args, self.addresses, data, FIRST)
+        self.processes = Processes(args, self.addresses, data, PRELUDE)
         self.proxies = Proxies(self.addresses)
         self.outcome = ChaosResult(Recorder(self.service, cluster.codec_of_service))
-        self.began = self.heard = time.monotonic()
+        self.start_time = self.last_response = time.monotonic()
 
     async def run(self, seconds: float, operations: Iterator[Any]) -> ChaosResult:
         """Run clients and inject faults for ``seconds``; then heal, and let all calls finish."""
@@ -90,25 +94,27 @@ class Chaos:
             for node in self.addresses:
                 self.processes.start(node, self.peers[node])
             await self.wait_for_leader()
-            self.began = self.heard = time.monotonic()
+            self.start_time = self.last_response = time.monotonic()
             async with asyncio.TaskGroup() as tasks:
                 for number in range(CLIENTS):
                     tasks.create_task(self.call(number, operations, seconds))
-                watching = tasks.create_task(self.watch())
-                await self.inject_fault(seconds)
+                watcher = tasks.create_task(self.watch())
+                await self.inject_faults(seconds)
                 await asyncio.sleep(2 * TIMEOUT)
-                watching.cancel()
+                watcher.cancel()
         finally:
             self.processes.stop()
             await self.proxies.close()
-        self.outcome.judgement = self.outcome.recorder.check()
+        self.outcome.linearizability = self.outcome.recorder.check()
         return self.outcome
 
     def trace(self) -> TraceDocument:
         """Return the trace up to the first response that is not linearizable."""
         recorder = self.outcome.recorder
-        times = [self.began + (event.time or 0) / SECOND for event in recorder.events]
-        return trace_of(self.cluster, recorder, flight(self.cluster, self.processes.data, times))
+        times = [self.start_time + (event.time or 0) / SECOND for event in recorder.events]
+        return trace_of(
+            self.cluster, recorder, replay_recordings(self.cluster, self.processes.data, times)
+        )
 
     async def wait_for_leader(self) -> None:
         """Wait until all nodes are up and there is a leader."""
@@ -118,15 +124,17 @@ class Chaos:
         ):
             while True:
                 with suppress(OSError):
-                    found = await service.status()
-                    if all(found.values()) and any(each and each.leader for each in found.values()):
+                    statuses = await service.status()
+                    if all(statuses.values()) and any(
+                        each and each.leader for each in statuses.values()
+                    ):
                         return
                 await asyncio.sleep(PERIOD)
 
     @property
     def now(self) -> float:
         """Seconds since the first call."""
-        return time.monotonic() - self.began
+        return time.monotonic() - self.start_time
 
     # Clients.
 
@@ -139,16 +147,18 @@ class Chaos:
                 operation = next(operations)
                 call = recorder.call(number, operation, self.now)
                 try:
-                    answer = await service.call(operation)
+                    result = await service.call(operation)
                 except OperationError as error:
-                    answer = error.failure
+                    result = error.failure
                 except (UnknownOutcome, OSError):
                     number += CLIENTS
                     continue
-                recorder.answer(call, answer, self.now)
-                outcome.answered += 1
-                outcome.silence = max(outcome.silence, time.monotonic() - self.heard)
-                self.heard = time.monotonic()
+                recorder.complete(call, result, self.now)
+                outcome.completed_calls += 1
+                outcome.max_unavailability = max(
+                    outcome.max_unavailability, time.monotonic() - self.last_response
+                )
+                self.last_response = time.monotonic()
                 await asyncio.sleep(self.random.uniform(*PAUSE))
 
     async def watch(self) -> None:
@@ -161,18 +171,18 @@ class Chaos:
                             self.outcome.leaders[status.term] = status.node
                 for node, process in self.processes.running.items():
                     if (process.poll() or 0) > 0:
-                        self.outcome.ended = node
+                        self.outcome.exited_node = node
                 await asyncio.sleep(PERIOD)
 
     # Faults.
 
-    async def inject_fault(self, seconds: float) -> None:
+    async def inject_faults(self, seconds: float) -> None:
         """Inject faults one at a time, preferring the leader."""
         faults = self.faults()
         order: list[str] = []
         while self.now < seconds:
             order = order or self.random.sample(sorted(faults), len(faults))
-            name, lasting = order.pop(), self.random.uniform(*LASTING)
+            name, duration = order.pop(), self.random.uniform(*DURATION)
             node = self.random.choice(list(self.addresses))
             if self.outcome.leaders and self.random.random() < 1 / 2:
                 node = self.outcome.leaders[max(self.outcome.leaders)]
@@ -180,13 +190,13 @@ class Chaos:
             self.report(f"{self.now:5.1f} s  {name}: {node}")
             begin, end = faults[name]
             begin(node)
-            await asyncio.sleep(lasting)
+            await asyncio.sleep(duration)
             end(node)
             await asyncio.sleep(self.random.uniform(*QUIET))
 
     def faults(self) -> dict[str, tuple[Callable[[NodeId], object], Callable[[NodeId], object]]]:
         """Return the functions that start and end each kind of fault."""
-        paused, resumed = (partial(self.send, each) for each in (signal.SIGSTOP, signal.SIGCONT))
+        pause, resume = (partial(self.send, each) for each in (signal.SIGSTOP, signal.SIGCONT))
         cut = {
             "partition": lambda source, to, node: node in (source, to),
             "outbound partition": lambda source, _, node: node == source,
@@ -200,11 +210,11 @@ class Chaos:
         }
         return {
             "kill -9": (partial(self.send, signal.SIGKILL), self.restart),
-            "pause": (paused, resumed),
+            "pause": (pause, resume),
             "slow links": (self.slow_down, lambda _: self.proxies.heal()),
             **{
-                name: (partial(self.cut, which), lambda _: self.proxies.heal())
-                for name, which in cut.items()
+                name: (partial(self.cut, selects), lambda _: self.proxies.heal())
+                for name, selects in cut.items()
             },
             **{
                 name: (partial(self.break_machine, fault), self.repair)
@@ -221,10 +231,10 @@ class Chaos:
         if self.processes.running[node].poll() is not None:
             self.processes.start(node, self.peers[node])
 
-    def cut(self, which: Callable[[NodeId, NodeId, NodeId], bool], node: NodeId) -> None:
+    def cut(self, selects: Callable[[NodeId, NodeId, NodeId], bool], node: NodeId) -> None:
         """Cut some of the connections of a node."""
         for (source, to), proxy in self.proxies.between.items():
-            if which(source, to, node):
+            if selects(source, to, node):
                 proxy.cut()
 
     def slow_down(self, node: NodeId) -> None:

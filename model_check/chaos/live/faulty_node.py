@@ -1,6 +1,6 @@
 """A node as ``paxiom cluster start`` runs it, on a disk and with a clock that can fail.
 
-What is wrong is in the file ``fault`` beside the node's data: see :class:`MachineFault`.
+The current fault is read from the file ``fault`` in the data directory: see :class:`MachineFault`.
 """
 
 import os
@@ -75,6 +75,6 @@ class FaultyClock(LoopClock):
 def install() -> None:
     """Give this process's node the faulty disk and clock, early compaction and a recorder."""
     FaultyClock.directory = Path(sys.argv[sys.argv.index("--data") + 1])
-    own = {"FileDisk": FaultyDisk, "LoopClock": FaultyClock}
-    vars(node).update(own, Server=FlightRecorder)
+    replacements = {"FileDisk": FaultyDisk, "LoopClock": FaultyClock}
+    vars(node).update(replacements, Server=FlightRecorder)
     vars(upgrade).update(Journal=ShortJournal)

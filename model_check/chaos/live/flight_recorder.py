@@ -22,7 +22,7 @@ from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Replicated
 from paxiom.model_check.chaos.short_logs import with_short_log
-from paxiom.model_check.chaos.tracing import CRASH, Moment, seen, watch
+from paxiom.model_check.chaos.tracing import CRASH, NodeStep, checker_event, watch
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.semantics.environment import Fail, LocalState
 
@@ -41,50 +41,50 @@ class FlightRecorder(Server):
 
     def note(self, event: driver.Event | None) -> None:
         """Record an event, or a restart with the recovered record."""
-        what: tuple[Hashable, ...]
+        record: tuple[Hashable, ...]
         match event:
             case driver.Receive(source, message):
-                what = "receive", str(source), message
+                record = "receive", str(source), message
             case driver.ClientCommand(command):
-                what = "request", command
+                record = "request", command
             case driver.TimerFired(timer):
-                what = "fire", repr(timer)
+                record = "fire", repr(timer)
             case driver.Tick():
-                what = ("tick",)
+                record = ("tick",)
             case None:
-                what = "restart", self.driver.journal.record
+                record = "restart", self.driver.journal.record
             case _:
                 assert_never(event)
-        content = self.codec.encode((time.monotonic(), *what))
+        content = self.codec.encode((time.monotonic(), *record))
         self.file.write(SIZE.pack(len(content)) + content)
 
 
-def flight(cluster: Cluster, data: Path, times: Sequence[float]) -> list[Moment]:
+def replay_recordings(cluster: Cluster, data: Path, times: Sequence[float]) -> list[NodeStep]:
     """Return the steps of all nodes with directories in ``data``, in time order.
 
     ``times`` are the times of the events in the clients' history.
     """
-    nodes = [moments_of(cluster, node, data / node / FILE) for node in cluster.log.nodes]
+    nodes = [replay_node(cluster, node, data / node / FILE) for node in cluster.log.nodes]
     return [
-        replace(moment, events=bisect(times, when))
-        for when, moment in merge(*nodes, key=itemgetter(0))
+        replace(node_step, events=bisect(times, when))
+        for when, node_step in merge(*nodes, key=itemgetter(0))
     ]
 
 
-def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[float, Moment]]:
+def replay_node(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[float, NodeStep]]:
     """Replay the recorded events of a node."""
     protocol = with_short_log(cluster.replicated)
     state: Any = None
     disk: Hashable = None
-    for when, *what in notes(file, cluster.codec):
+    for when, *record in read_records(file, cluster.codec):
         event: driver.Event | None = None
         step: Step[Any] | None
-        match what:
+        match record:
             case "restart", disk:
                 if state is not None:
                     yield (
                         when,
-                        Moment(node, Fail(CRASH.label), LocalState(CRASH.status, None, disk)),
+                        NodeStep(node, Fail(CRASH.label), LocalState(CRASH.status, None, disk)),
                     )
                 step = protocol.start(node) if disk is None else protocol.recover(node, disk)
             case "receive", source, message:
@@ -97,7 +97,9 @@ def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[flo
                 event, step = driver.Tick(), protocol.tick(state)
             case _:  # a timer
                 timers = protocol.timers(state)
-                event = driver.TimerFired(next(timer for timer in timers if repr(timer) == what[1]))
+                event = driver.TimerFired(
+                    next(timer for timer in timers if repr(timer) == record[1])
+                )
                 step = protocol.fire(state, event.timer)
         if step:
             state = step.state
@@ -105,10 +107,10 @@ def moments_of(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[flo
                 if isinstance(effect, Persist):
                     disk = effect.record
             local = LocalState(Status.UP, state, disk)
-            yield when, Moment(node, seen(node, event), local, step.effects)
+            yield when, NodeStep(node, checker_event(node, event), local, step.effects)
 
 
-def notes(file: Path, codec: Codec) -> Iterator[Any]:
+def read_records(file: Path, codec: Codec) -> Iterator[Any]:
     """Read a node's recorded events; the last one may be torn."""
     content, decode, at = file.read_bytes(), codec.decoder(Any), 0
     while at + SIZE.size <= len(content):

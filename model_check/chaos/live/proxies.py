@@ -32,15 +32,17 @@ class Proxy:
         self.tasks.add(task)
         self.writers.add(writer)
         with suppress(OSError):  # the target is down
-            there, out = await asyncio.open_connection(*self.target)
-            self.writers.add(out)
+            target_reader, target_writer = await asyncio.open_connection(*self.target)
+            self.writers.add(target_writer)
             if self.is_cut:
                 self.close_all()
-            await asyncio.gather(self.pass_on(reader, out), self.pass_on(there, writer))
+            await asyncio.gather(
+                self.forward(reader, target_writer), self.forward(target_reader, writer)
+            )
         writer.close()
         self.tasks.discard(task)
 
-    async def pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def forward(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """Forward data until the connection ends."""
         with suppress(OSError):
             while content := await reader.read(CHUNK):
@@ -74,10 +76,10 @@ class Proxies:
 
     async def open(self) -> dict[NodeId, dict[NodeId, str]]:
         """Start all proxies, and return each node's addresses for its peers."""
-        found: dict[NodeId, dict[NodeId, str]] = {source: {} for source, _ in self.between}
+        addresses: dict[NodeId, dict[NodeId, str]] = {source: {} for source, _ in self.between}
         for (source, to), proxy in self.between.items():
-            found[source][to] = await proxy.open()
-        return found
+            addresses[source][to] = await proxy.open()
+        return addresses
 
     def heal(self) -> None:
         """Remove all partitions and delays."""

@@ -33,7 +33,7 @@ class SimulatedClient:
 
     @property
     def is_free(self) -> bool:
-        """Return whether no call is under way."""
+        """Return whether no call is pending."""
         return not self.core.calls
 
     def connect(self, address: str) -> None:
@@ -41,7 +41,7 @@ class SimulatedClient:
         new = self.connections[address] = SimulatedConnection(
             self, self.simulation.machines[NodeId(address)]
         )
-        self.simulation.carry(self.name, address, None, new.accept, is_reliable=True)
+        self.simulation.transmit(self.name, address, None, new.accept, is_reliable=True)
 
     def send(self, address: str, message: Hashable) -> None:
         """Send a request."""
@@ -49,7 +49,7 @@ class SimulatedClient:
         connection = self.connections[address]
         handle = partial(connection.request, message)
         arrive = partial(connection.machine.do, handle, self.group)
-        self.simulation.carry(self.name, address, message, arrive)
+        self.simulation.transmit(self.name, address, message, arrive)
 
     def close(self, address: str) -> None:
         """End a connection."""
@@ -86,7 +86,7 @@ class SimulatedConnection:
         """Send a message to the client."""
         ends, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
         is_reliable = isinstance(message, Welcome)
-        self.client.simulation.carry(*ends, message, arrive, is_reliable=is_reliable)
+        self.client.simulation.transmit(*ends, message, arrive, is_reliable=is_reliable)
 
     def receive(self, message: Hashable) -> None:
         """Pass a message to the client's core."""
@@ -99,4 +99,4 @@ class SimulatedConnection:
             self.is_open, client, node = False, self.client, self.machine.name
             self.machine.do(lambda server: server.disconnect(self), client.group)
             reset = partial(client.core.disconnected, node, "connection reset")
-            client.simulation.carry(node, client.name, None, reset, is_reliable=True)
+            client.simulation.transmit(node, client.name, None, reset, is_reliable=True)

@@ -24,7 +24,7 @@ from paxiom.model_check.chaos.simulated.world import Action, Process, SimulatedD
 
 DELAY, SYNC = (0.0002, 0.005), (0.001, 0.03)  # seconds for a message and a write, on average
 STEP = 0.1  # seconds between two checks of a condition
-LOST, LOST_AT_WORST = 0.01, 0.3  # shares of messages
+LOSS_RATE, DISTURBED_LOSS_RATE = 0.01, 0.3  # fractions of messages
 DRIFT = 0.02  # the largest clock drift, as a fraction
 SKEW = 7_200  # the largest clock skew, in seconds
 BANDWIDTH, LATENCY = (5e3, 1e6), (0.01, 0.7)  # of a slow link: bytes per second, and seconds
@@ -55,9 +55,9 @@ class Machine:
         self.process: Process | None = None
         self.connections: list[SimulatedConnection] = []
         self.intact: bytes | None = None
-        self.expected: tuple[type[Exception], ...] = ()  # with which the node may stop
+        self.expected: tuple[type[Exception], ...] = ()  # errors with which the node may stop
         self.restored: int | None = None  # the sequence number of the old copy
-        self.seen: dict[tuple[NodeId, int], int] = {}  # those of peers, by node and group
+        self.peer_sequences: dict[tuple[NodeId, int], int] = {}  # by node and group
         self.start()
 
     def start(self) -> None:
@@ -66,7 +66,7 @@ class Machine:
             world = self.simulation.world
             rate = world.random.uniform(1 - DRIFT, 1 + DRIFT)
             self.process = Process(world, world.random.uniform(0, 1_000), rate, self.end)
-            self.disk.process, self.seen = self.process, {}
+            self.disk.process, self.peer_sequences = self.process, {}
             self.process.do(self.boot)
 
     def boot(self) -> None:
@@ -86,7 +86,7 @@ class Machine:
             self.name,
             cluster.timing,
             clock=self.process,
-            network=Wires(self, group),
+            network=SimulatedNetwork(self, group),
             journal=journal,
             random=self.simulation.world.random,
             respond=lambda connection, response: connection and connection.respond(response),
@@ -121,17 +121,17 @@ class Machine:
     def send(self, to: NodeId, message: Any, group: int) -> None:
         """Send a message to another node."""
         arrive = partial(self.deliver, to, message, group, self.restored)
-        self.simulation.carry(self.name, to, message, arrive)
+        self.simulation.transmit(self.name, to, message, arrive)
 
     def deliver(self, to: NodeId, message: Any, group: int, restored: int | None) -> None:
         """Pass a message to a peer. For one from a ``restored`` disk, see :meth:`restore_disk`."""
         peer = self.simulation.machines[to]
 
         def receive(server: Server) -> None:
-            seen = peer.seen.get((self.name, group), 0)
+            synced = peer.peer_sequences.get((self.name, group), 0)
             if restored is None:
-                peer.seen[self.name, group] = max(seen, message[0].synced)
-            if restored is None or restored < seen:
+                peer.peer_sequences[self.name, group] = max(synced, message[0].synced)
+            if restored is None or restored < synced:
                 server.receive(self.name, message)
 
         peer.do(receive, group)
@@ -182,21 +182,21 @@ class Machine:
             content = self.simulation.world.random.choice(self.disk.versions or [b""])
         sequence = self.read(content).sequence
         peers = [each for each in self.simulation.machines.values() if each.process]
-        if any(each.seen.get((self.name, 0), 0) > sequence for each in peers):
+        if any(each.peer_sequences.get((self.name, 0), 0) > sequence for each in peers):
             self.restored = sequence
             self.restart_with(content, RolledBackError)
 
     def restart_with(self, content: bytes, expected: type[Exception]) -> None:
         """Start the node on the wrong ``content``; it is ``expected`` to stop."""
         self.intact, self.expected = self.disk.content, (expected,)
-        self.disk.content = self.disk.coming = content
+        self.disk.content = self.disk.pending_content = content
         self.start()
 
     def repair_disk(self) -> None:
         """Stop the node and put the true content back, if the disk has another."""
         if self.intact is not None:
             self.cut_power()
-            self.disk.content = self.disk.coming = self.intact
+            self.disk.content = self.disk.pending_content = self.intact
             self.intact, self.expected, self.restored = None, (), None
 
     def restart_after_snapshot(self) -> None:
@@ -214,7 +214,7 @@ class Machine:
     def slow_links(self) -> None:
         """Limit the bandwidth and raise the latency, to and from all nodes and clients."""
         simulation = self.simulation
-        link = SlowLink(simulation.between(*BANDWIDTH), simulation.between(*LATENCY))
+        link = SlowLink(simulation.log_uniform(*BANDWIDTH), simulation.log_uniform(*LATENCY))
         for other in (*simulation.machines, *(each[0].name for each in simulation.clients)):
             simulation.slow |= {(self.name, other): copy(link), (other, self.name): copy(link)}
 
@@ -286,7 +286,7 @@ class Machine:
 
 
 @dataclass(frozen=True, slots=True)
-class Wires:
+class SimulatedNetwork:
     """The :class:`~paxiom.impl.runtime.ports.Network` of a ``group`` of a machine."""
 
     machine: Machine
@@ -310,9 +310,9 @@ class Simulation:
     ) -> None:
         self.cluster, self.server = with_short_log(cluster), server
         self.world = World(Random(seed))  # noqa: S311 - the same numbers for the same seed
-        self.delay, self.sync = self.between(*DELAY), self.between(*SYNC)
+        self.delay, self.sync = self.log_uniform(*DELAY), self.log_uniform(*SYNC)
         self.is_disturbed = False
-        self.after_answer: list[Action] = []
+        self.after_response: list[Action] = []
         self.cuts = set[tuple[str, str]]()  # directions in which no message arrives
         self.slow: dict[tuple[str, str], SlowLink] = {}
         self.elections: list[Election] = []
@@ -321,13 +321,13 @@ class Simulation:
         self.machines: dict[NodeId, Machine] = {}
         for node in cluster.log.nodes:
             self.machines[node] = self.machine(self, node)
-        self.clients = [  # each with one for each group
+        self.clients = [  # by client, then by group
             [SimulatedClient(self, str(number), group) for group in range(cluster.groups)]
             for number in range(clients)
         ]
 
     def heal(self) -> None:
-        """End all faults, and wait until no call is under way."""
+        """End all faults, and wait until no call is pending."""
         for machine in self.machines.values():
             machine.heal()
         while not all(map(self.is_free, range(len(self.clients)))):
@@ -347,31 +347,33 @@ class Simulation:
         while len({election.group for election in self.elections}) < self.cluster.groups:
             self.world.run(STEP)
 
-    def between(self, least: float, most: float) -> float:
+    def log_uniform(self, low: float, high: float) -> float:
         """Draw a number between these two, log-uniformly."""
-        return exp(self.world.random.uniform(log(least), log(most)))
+        return exp(self.world.random.uniform(log(low), log(high)))
 
     # The network.
 
-    def carry(
+    def transmit(
         self, source: str, to: str, message: Any, arrive: Action, *, is_reliable: bool = False
     ) -> None:
         """Deliver a message late, out of order, or not at all; in order on a slow link."""
         world, cluster = self.world, self.cluster
-        lost, delay = (LOST_AT_WORST, 10 * self.delay) if self.is_disturbed else (LOST, self.delay)
+        loss_rate, delay = (
+            (DISTURBED_LOSS_RATE, 10 * self.delay) if self.is_disturbed else (LOSS_RATE, self.delay)
+        )
         if (source, to) in self.cuts and not is_reliable:
             return
         if link := self.slow.get((source, to)):
             is_peer = source in self.machines and to in self.machines
             codec = cluster.codec if is_peer else cluster.codec_of_clients
             world.call_at(link.transmit(world.now, len(codec.encode(message))), arrive)
-        elif is_reliable or world.random.random() >= lost:
+        elif is_reliable or world.random.random() >= loss_rate:
             world.call_at(world.now + world.random.expovariate(1 / delay), arrive)
 
     # The clients.
 
     def is_free(self, client: int) -> bool:
-        """Return whether no call of a client is under way."""
+        """Return whether no call of a client is pending."""
         return all(each.is_free for each in self.clients[client])
 
     def call(self, client: int, operation: Any, timeout: float = TIMEOUT) -> None:
@@ -380,25 +382,27 @@ class Simulation:
             group = group_of(self.cluster.service, operation, self.cluster.groups)
             assert isinstance(group, int), group
             number = self.recorder.call(client, operation, self.world.now)
-            self.clients[client][group].core.call(operation, timeout, partial(self.answer, number))
+            self.clients[client][group].core.call(
+                operation, timeout, partial(self.complete, number)
+            )
 
-    def answer(self, number: int, answer: Any, error: Exception | None) -> None:
+    def complete(self, number: int, result: Any, error: Exception | None) -> None:
         """Record a result, and run the actions that wait for one. A failed call stays pending."""
         if error:
             return
-        self.recorder.answer(number, answer, self.world.now)
-        for action in list(self.after_answer):
+        self.recorder.complete(number, result, self.world.now)
+        for action in list(self.after_response):
             self.run_once(action)
 
-    def at_next_answer(self, action: Action) -> None:
+    def at_next_response(self, action: Action) -> None:
         """Run ``action`` when a client next gets a result, or after a second."""
-        self.after_answer.append(action)
+        self.after_response.append(action)
         self.world.call_at(self.world.now + 1, partial(self.run_once, action))
 
     def run_once(self, action: Action) -> None:
         """Run ``action``, unless it has already run."""
-        if action in self.after_answer:
-            self.after_answer.remove(action)
+        if action in self.after_response:
+            self.after_response.remove(action)
             action()
 
     @property

@@ -23,10 +23,10 @@ from paxiom.model_check.chaos.workloads import KEYS, calls_of
 from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, overlap
 
 CLIENTS, CALLS, FAULT_COUNT = 5, 200, 7
-SECONDS, REST = 20.0, 5.0  # seconds with faults, and for recovery after them
+SECONDS, RECOVERY = 20.0, 5.0  # seconds with faults, and for recovery after them
 FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after that
-TOGETHER = 0.005  # seconds within which all clients call
-SOON = 0.01  # seconds until a busy client is asked again
+JITTER = 0.005  # seconds within which all clients call
+RETRY_DELAY = 0.01  # seconds until a busy client is tried again
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,13 +61,15 @@ def schedule(service: Service, seed: int) -> Schedule:
     interval = SECONDS * CLIENTS / CALLS
     calls = [
         ScheduledCall(
-            number // CLIENTS * interval + random.uniform(0, TOGETHER), number % CLIENTS, each
+            number // CLIENTS * interval + random.uniform(0, JITTER), number % CLIENTS, each
         )
         for number, each in enumerate(islice(operations, CALLS))
     ]
     is_store = isinstance(service, KeyValueStore)  # final reads detect lost writes
     final = map(Get, KEYS) if is_store else islice(operations, CLIENTS)
-    calls += [ScheduledCall(SECONDS + REST, at % CLIENTS, each) for at, each in enumerate(final)]
+    calls += [
+        ScheduledCall(SECONDS + RECOVERY, at % CLIENTS, each) for at, each in enumerate(final)
+    ]
     others = [name for name in FAULTS if name != "outage"]
     faults = ["outage", *random.sample(others, FAULT_COUNT - 1)]
     fault_events = [
@@ -91,14 +93,14 @@ class SimulationResult:
 
     simulation: Simulation
     faults: list[tuple[float, str, NodeId]]
-    judgement: LinearizabilityResult
+    linearizability: LinearizabilityResult
     final: list[Recorded]
 
     @property
     def is_stuck(self) -> bool:
         """Whether a final read, or every final call, is unanswered.
 
-        A single write may be: its outcome is unknown if it is retried in an expired session.
+        One unanswered write is fine: its outcome is unknown if it is retried in an expired session.
         """
         unanswered = [each for each in self.final if each.result is None]
         return 0 < len(unanswered) == len(self.final) or any(
@@ -106,13 +108,13 @@ class SimulationResult:
         )
 
     @property
-    def is_wrong(self) -> bool:
+    def has_failed(self) -> bool:
         """Whether the history is not linearizable, a node has failed, or the cluster is stuck."""
-        return bool(self.judgement.violation or self.simulation.failures or self.is_stuck)
+        return bool(self.linearizability.violation or self.simulation.failures or self.is_stuck)
 
     @property
-    def is_meaningful(self) -> bool:
-        """Whether the run was meaningful: it had a failover and concurrent conflicting calls."""
+    def has_failover_and_concurrency(self) -> bool:
+        """Whether the run had a failover and concurrent conflicting calls."""
         simulation = self.simulation
         return len(simulation.elections) > simulation.cluster.groups and overlap(
             simulation.recorder.calls.values()
@@ -122,43 +124,45 @@ class SimulationResult:
 def run(
     cluster: Cluster,
     seed: int,
-    given: Schedule | None = None,
+    entries: Schedule | None = None,
     server: type[Server] = Server,
-    kind: type[Simulation] = Simulation,
+    simulation_class: type[Simulation] = Simulation,
 ) -> SimulationResult:
-    """Run the schedule of a seed, or the one ``given``."""
-    simulation = kind(cluster, seed, clients=CLIENTS, server=server)
+    """Run the schedule of a seed, or the given ``entries``."""
+    simulation = simulation_class(cluster, seed, clients=CLIENTS, server=server)
     world, machines = simulation.world, list(simulation.machines.values())
     faults: list[tuple[float, str, NodeId]] = []
     final: list[int] = []  # numbers of calls
 
-    def call(it: ScheduledCall) -> None:
-        if simulation.is_free(it.client):
-            is_final = it.at >= SECONDS + REST
+    def call(entry: ScheduledCall) -> None:
+        if simulation.is_free(entry.client):
+            is_final = entry.at >= SECONDS + RECOVERY
             if is_final:
                 final.append(len(simulation.recorder.events))
-            simulation.call(it.client, it.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
+            simulation.call(entry.client, entry.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
         else:
-            world.call_at(world.now + SOON, partial(call, it))
+            world.call_at(world.now + RETRY_DELAY, partial(call, entry))
 
-    def inject_fault(it: FaultEvent) -> None:
-        machine = simulation.leader if it.node is None else machines[it.node % len(machines)]
-        if not simulation.inject(it.fault, machine):
+    def inject_fault(entry: FaultEvent) -> None:
+        machine = simulation.leader if entry.node is None else machines[entry.node % len(machines)]
+        if not simulation.inject(entry.fault, machine):
             return
-        faults.append((world.now, it.fault, machine.name))
-        for each in machines if it.fault in EVERYWHERE else [machine]:
-            if each is machine or simulation.inject(it.fault, each):
-                world.call_at(world.now + it.seconds * world.random.uniform(0.8, 1), each.heal)
+        faults.append((world.now, entry.fault, machine.name))
+        for each in machines if entry.fault in EVERYWHERE else [machine]:
+            if each is machine or simulation.inject(entry.fault, each):
+                world.call_at(world.now + entry.seconds * world.random.uniform(0.8, 1), each.heal)
 
-    given = schedule(cluster.service, seed) if given is None else given
-    for each in given:
+    entries = schedule(cluster.service, seed) if entries is None else entries
+    for each in entries:
         if isinstance(each, ScheduledCall):
             world.call_at(each.at, partial(call, each))
         else:
-            world.call_at(each.at, partial(simulation.at_next_answer, partial(inject_fault, each)))
-    world.run(min(SECONDS, REST + max((each.at for each in given), default=0)))
+            world.call_at(
+                each.at, partial(simulation.at_next_response, partial(inject_fault, each))
+            )
+    world.run(min(SECONDS, RECOVERY + max((each.at for each in entries), default=0)))
     simulation.heal()
-    while len(simulation.recorder.calls) < sum(isinstance(each, ScheduledCall) for each in given):
+    while len(simulation.recorder.calls) < sum(isinstance(each, ScheduledCall) for each in entries):
         world.run(STEP)
     simulation.heal()
     recorder = simulation.recorder
@@ -167,15 +171,15 @@ def run(
     )
 
 
-def shortened(given: Schedule, is_enough: Callable[[Schedule], bool]) -> Schedule:
-    """Shrink a schedule by delta debugging, as long as the rest ``is_enough``."""
-    size = len(given)
+def shrink_schedule(entries: Schedule, still_fails: Callable[[Schedule], bool]) -> Schedule:
+    """Shrink a schedule by delta debugging, as long as the remainder ``still_fails``."""
+    size = len(entries)
     while size := size // 2:
         start = 0
-        while start < len(given):
-            rest = given[:start] + given[start + size :]
-            if is_enough(rest):
-                given = rest
+        while start < len(entries):
+            rest = entries[:start] + entries[start + size :]
+            if still_fails(rest):
+                entries = rest
             else:
                 start += size
-    return given
+    return entries

@@ -38,19 +38,19 @@ def simulated(
         >>> class TestStore(simulated(KeyValueStore()).TestCase):
         ...     pass
     """
-    running = cluster or presets.cluster(service, type(service).__name__, node_ids(NODES))
-    drawn = st.from_type(hints_of(service)[0]) if operations is None else operations
-    nodes = st.sampled_from(running.log.nodes)
+    target = cluster or presets.cluster(service, type(service).__name__, node_ids(NODES))
+    strategy = st.from_type(hints_of(service)[0]) if operations is None else operations
+    nodes = st.sampled_from(target.log.nodes)
 
     class SimulatedCluster(RuleBasedStateMachine):
         """Each example starts once there is a leader."""
 
         @initialize(seed=st.integers(0, 1_000))
         def start(self, seed: int) -> None:
-            self.simulation = Simulation(running, seed, clients=CLIENTS, server=server)
+            self.simulation = Simulation(target, seed, clients=CLIENTS, server=server)
             self.simulation.elect()
 
-        @rule(client=st.integers(0, CLIENTS - 1), operation=drawn)
+        @rule(client=st.integers(0, CLIENTS - 1), operation=strategy)
         def call(self, client: int, operation: Any) -> None:
             self.simulation.call(client, operation)
 

@@ -6,13 +6,13 @@ from paxiom.impl.protocol import Effect
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.server import Server
 from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
-from paxiom.model_check.chaos.simulated.schedules import Schedule, run, schedule, shortened
-from paxiom.model_check.chaos.tracing import CRASH, Moment, seen, trace_of, watch
+from paxiom.model_check.chaos.simulated.schedules import Schedule, run, schedule, shrink_schedule
+from paxiom.model_check.chaos.tracing import CRASH, NodeStep, checker_event, trace_of, watch
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.semantics.environment import Event, Fail, LocalState, Recover
 from paxiom.model_check.traces.format import TraceDocument
 
-OTHERS = 6  # seeds
+OTHER_SEEDS = 6
 
 
 class TracedMachine(Machine):
@@ -26,14 +26,14 @@ class TracedMachine(Machine):
         self.note(Recover())
         watch(
             self.servers[0].driver,
-            lambda event, step: self.note(seen(self.name, event), step.effects),
+            lambda event, step: self.note(checker_event(self.name, event), step.effects),
         )
 
     def cut_power(self) -> None:
         """Crash the node."""
-        runs = self.process is not None
+        was_running = self.process is not None
         super().cut_power()
-        if runs:
+        if was_running:
             self.note(Fail(CRASH.label))
 
     def note(self, event: Event, effects: tuple[Effect, ...] = ()) -> None:
@@ -46,7 +46,7 @@ class TracedMachine(Machine):
             content = self.disk.content if self.intact is None else self.intact
             local = LocalState(CRASH.status, None, self.read(content).record)
         events = len(self.simulation.recorder.events)
-        self.simulation.moments.append(Moment(self.name, event, local, effects, events))
+        self.simulation.node_steps.append(NodeStep(self.name, event, local, effects, events))
 
 
 class TracedSimulation(Simulation):
@@ -55,26 +55,26 @@ class TracedSimulation(Simulation):
     machine = TracedMachine
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
-        self.moments: list[Moment] = []
+        self.node_steps: list[NodeStep] = []
         super().__init__(*arguments, **options)
 
 
-def shortened_trace(cluster: Cluster, seed: int, server: type[Server] = Server) -> TraceDocument:
+def shrunk_trace(cluster: Cluster, seed: int, server: type[Server] = Server) -> TraceDocument:
     """Shrink the failing run of ``seed`` to few calls and faults, and return its trace.
 
     Removing a call shifts the timing of everything after it, so each smaller schedule is also tried
     with other seeds.
     """
-    seeds = [seed, *range(OTHERS)]
+    seeds = [seed, *range(OTHER_SEEDS)]
 
-    def goes_wrong(shorter: Schedule) -> bool:
+    def is_violated(shorter: Schedule) -> bool:
         for each in seeds:
-            if run(cluster, each, shorter, server).judgement.violation:
+            if run(cluster, each, shorter, server).linearizability.violation:
                 seeds[0] = each
                 return True
         return False
 
-    shortest = shortened(schedule(cluster.service, seed), goes_wrong)
-    found = run(cluster, seeds[0], shortest, server, TracedSimulation).simulation
-    assert isinstance(found, TracedSimulation)
-    return trace_of(cluster, found.recorder, found.moments)
+    shortest = shrink_schedule(schedule(cluster.service, seed), is_violated)
+    simulation = run(cluster, seeds[0], shortest, server, TracedSimulation).simulation
+    assert isinstance(simulation, TracedSimulation)
+    return trace_of(cluster, simulation.recorder, simulation.node_steps)

@@ -49,10 +49,10 @@ class Process:
     world: World
     ahead: float
     rate: float
-    ended: Callable[[Exception], object]
+    on_error: Callable[[Exception], object]
     error: float = 0  # skew of the wall clock, in seconds
     is_alive: bool = True
-    held: list[Action] | None = None
+    deferred: list[Action] | None = None
 
     def now(self) -> float:
         """Return the time."""
@@ -73,23 +73,23 @@ class Process:
 
     def do(self, action: Action) -> None:
         """Run ``action`` now, or when the process resumes."""
-        if self.held is not None:
-            self.held.append(action)
+        if self.deferred is not None:
+            self.deferred.append(action)
         elif self.is_alive:
             try:
                 action()
             except Exception as error:  # noqa: BLE001 - a real node ends, too
                 self.is_alive = False
-                self.ended(error)
+                self.on_error(error)
 
     def pause(self) -> None:
         """Suspend the process."""
-        self.held = self.held or []
+        self.deferred = self.deferred or []
 
     def resume(self) -> None:
         """Run the actions that became due during the pause."""
-        held, self.held = self.held or [], None
-        for action in held:
+        deferred, self.deferred = self.deferred or [], None
+        for action in deferred:
             self.do(action)
 
 
@@ -120,8 +120,8 @@ class SimulatedDisk:
     process: Process
 
     def __init__(self, world: World, seconds: float) -> None:
-        self.world, self.seconds = world, seconds  # that a write takes, on average
-        self.content, self.coming = b"", b""  # the latter once the write under way is done
+        self.world, self.seconds = world, seconds  # the mean duration of a write
+        self.content, self.pending_content = b"", b""  # before and after the pending write
         self.is_slow = self.is_full = self.is_broken = False
         self.has_reserve = True
         self.versions: list[bytes] = []
@@ -158,23 +158,23 @@ class SimulatedDisk:
         elif self.is_full and self.has_reserve:
             error, self.has_reserve = OSError(ENOSPC, "the disk is full"), False
         else:
-            self.coming = content
+            self.pending_content = content
         wait = self.world.random.expovariate(1 / self.seconds) + (STALL if self.is_slow else 0)
         finish = partial(self.finish, self.process, content, partial(done, error))
         self.world.call_at(self.world.now + wait, finish)
 
     def finish(self, process: Process, content: bytes, done: Action) -> None:
         """End a write, unless a power cut has ended it."""
-        if content is self.coming:
+        if content is self.pending_content:
             self.content = content
             self.versions.append(content)
         process.do(done)
 
     def cut_power(self) -> None:
         """Keep a prefix of a pending append; a pending replacement is atomic."""
-        if self.coming.startswith(self.content):
-            end = self.world.random.randint(len(self.content), len(self.coming))
-            self.content = self.coming[:end]
+        if self.pending_content.startswith(self.content):
+            end = self.world.random.randint(len(self.content), len(self.pending_content))
+            self.content = self.pending_content[:end]
         else:
-            self.content = self.world.random.choice([self.content, self.coming])
-        self.coming = self.content
+            self.content = self.world.random.choice([self.content, self.pending_content])
+        self.pending_content = self.content

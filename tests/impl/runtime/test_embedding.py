@@ -13,7 +13,7 @@ from paxiom import RefusedError, connect, serve
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime.disk import disk
-from paxiom.impl.runtime.disk.data_dir import founders_of
+from paxiom.impl.runtime.disk.data_dir import read_initial_members
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.targets.models import import_file
 from support.command import Run
@@ -135,4 +135,4 @@ def test_a_restart_may_name_the_current_members_instead_of_the_founders(tmp_path
 
     asyncio.run(host("n2", gone))
     asyncio.run(host("n3", new))
-    assert founders_of(tmp_path) == ("n1", "n2")
+    assert read_initial_members(tmp_path) == ("n1", "n2")

@@ -77,7 +77,7 @@ def shared(world: FakeWorld) -> SharedJournal:
 
 def test_records_of_one_batch_are_synced_together() -> None:
     world, told = FakeWorld(), list[Any]()
-    first, second, third = shared(world).parts
+    first, second, third = shared(world).views
     first.write(Stable(0), lambda _: told.append(0))
     second.write(Stable(1), lambda _: told.append(1))
     third.write(Stable(2), lambda _: told.append(2))
@@ -87,12 +87,12 @@ def test_records_of_one_batch_are_synced_together() -> None:
     world.sync()
     assert (second.record, len(world.writes), told) == (Stable(1), 1, [0, 1, 2])
     world.sync()
-    assert [part.record for part in shared(world).parts] == [Stable(0), Stable(7), Stable(2)]
+    assert [part.record for part in shared(world).views] == [Stable(0), Stable(7), Stable(2)]
 
 
 def test_a_change_of_one_group_is_a_small_write() -> None:
     world = FakeWorld()
-    first, second, _ = shared(world).parts
+    first, second, _ = shared(world).views
     long = Stable(1, None, tuple(Entry(1, number) for number in range(1000)))
     for part in (first, second):
         part.write(long, lambda _: None)
@@ -107,7 +107,7 @@ def test_a_change_of_one_group_is_a_small_write() -> None:
 
 def test_a_full_disk_is_reported_to_each_group() -> None:
     world, told = FakeWorld(), list[Any]()
-    first, second, _ = shared(world).parts
+    first, second, _ = shared(world).views
     for part in (first, second):
         part.write(Stable(1), told.append)
     world.advance(0)
@@ -124,7 +124,7 @@ def test_a_full_disk_is_reported_to_each_group() -> None:
 def test_every_group_takes_one_snapshot_for_each_file() -> None:
     """Including a group that rarely writes, and never when the file is full."""
     world = FakeWorld()
-    often, seldom, _ = shared(world).parts
+    often, seldom, _ = shared(world).views
 
     def write(part: Any) -> bool:
         was_full: bool = part.is_full

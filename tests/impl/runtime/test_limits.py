@@ -22,8 +22,8 @@ from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.messages import (
-    MAX_ANSWER,
     MAX_OPERATION,
+    MAX_RESULT,
     VERSION,
     Hello,
     Refusal,
@@ -174,7 +174,7 @@ def nested(depth: int) -> Any:
 
 def test_bad_requests_fail_at_once_and_change_nothing(tmp_path: Path) -> None:
     (where,) = configs(tmp_path, 1)
-    bad = [bytes(MAX_OPERATION), MAX_ANSWER, 2**62, nested(100), nested(5_000), nan, "\ud800", [1]]
+    bad = [bytes(MAX_OPERATION), MAX_RESULT, 2**62, nested(100), nested(5_000), nan, "\ud800", [1]]
 
     async def run() -> None:
         async with (
@@ -189,7 +189,7 @@ def test_bad_requests_fail_at_once_and_change_nothing(tmp_path: Path) -> None:
                 with pytest.raises(RefusedError, match="is not an address"):
                     await client.change(ConfChange(addresses=((N1, address),)))
             await client.call(bytes(MAX_OPERATION - 5))
-            assert len(await client.call(MAX_ANSWER - 5)) == MAX_ANSWER - 5
+            assert len(await client.call(MAX_RESULT - 5)) == MAX_RESULT - 5
 
     asyncio.run(run())
 
@@ -232,7 +232,7 @@ def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_sta
             await until(lambda: any(each.is_congested for each in node.gateway.clients))
             assert await store.call(Get("y")) is None
             assert sum(each.buffered for each in node.gateway.clients) < 3_000_000
-            assert sum(len(each.leaving) for each in node.gateway.clients) <= handlers.WINDOW
+            assert sum(len(each.outbox) for each in node.gateway.clients) <= handlers.WINDOW
             greedy.close()
 
     asyncio.run(run())

@@ -241,7 +241,7 @@ def test_a_timeout_is_reported_as_an_unknown_outcome(tmp_path: Path) -> None:
         where = NodeConfig(node=N1, peers={N1: here, N2: there}, listen=here, data=tmp_path / "n1")
         async with running(with_short_timeouts(node_ids(2)), where):
             async with connect(KeyValueStore, here, timeout=0.1) as store:
-                with pytest.raises(UnknownOutcome, match="no answer within"):
+                with pytest.raises(UnknownOutcome, match="no response within"):
                     await store.call(Put("x", "1"))
             async with connect(KeyValueStore, here) as store:
                 assert await store.call(Get("x"), stale=True) is None
@@ -355,7 +355,7 @@ def test_a_data_directory_belongs_to_one_node(tmp_path: Path) -> None:
 
     other = replace(cluster, protocol="vr")
     assert "has the data of another cluster: test on raft, nodes n1; this" in refused(data, other)
-    bad = replace(cluster, without="raft.may_commit")
+    bad = replace(cluster, removed_rule="raft.may_commit")
     assert "this one is test on raft without raft.may_commit, nodes n1" in refused(data, bad)
     held = DataDirectory(data, str(cluster), N1, (N1,))
     assert refused(data, cluster) == f"{data} is in use: n1 seems to be running"
@@ -380,12 +380,12 @@ def test_a_damaged_journal_is_left_alone(tmp_path: Path) -> None:
     content = file.read_bytes()
     broken = content[:50] + bytes([content[50] ^ 1]) + content[51:]
     file.write_bytes(broken)
-    assert "is broken. Do not repair it: n1 may have acknowledged what is lost" in refused(
+    assert "is corrupt. Do not repair it: n1 may have acknowledged what is lost" in refused(
         data, cluster
     )
     assert file.read_bytes() == broken
     file.unlink()
-    assert "is damaged: it is gone" in refused(data, cluster)
+    assert "is damaged: it is missing" in refused(data, cluster)
 
 
 def test_a_port_in_use(tmp_path: Path) -> None:

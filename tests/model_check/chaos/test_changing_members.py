@@ -63,7 +63,7 @@ class Reconfiguring(Simulation):
 
 def kv(protocol: type[Membership] = FullRaft) -> Cluster:
     """Return a cluster that begins with three of five nodes."""
-    made = cluster(KeyValueStore(), "kv", NODES, without=("a rule", protocol))
+    made = cluster(KeyValueStore(), "kv", NODES, mutant=("a rule", protocol))
     assert isinstance(made.log, FullRaft)
     return replace(made, log=replace(made.log, quorum=majority(NODES[:3])))
 
@@ -82,14 +82,14 @@ def reconfiguring(seed: int, protocol: type[Membership] = FullRaft) -> Simulatio
 def test_the_history_is_linearizable_across_membership_changes(seed: int) -> None:
     ran = reconfiguring(seed)
 
-    assert not ran.is_wrong
+    assert not ran.has_failed
     assert isinstance(ran.simulation, Reconfiguring)
     assert ran.simulation.changes > 5
 
 
 @pytest.mark.slow
 def test_300_schedules() -> None:
-    assert not [seed for seed in range(300) if reconfiguring(seed).is_wrong]
+    assert not [seed for seed in range(300) if reconfiguring(seed).has_failed]
 
 
 @pytest.mark.thorough
@@ -98,4 +98,4 @@ def test_300_schedules() -> None:
 )
 def test_a_missing_rule_is_detected(protocol: type[Membership], seed: int) -> None:
     """J06 and S11."""
-    assert reconfiguring(seed, protocol).is_wrong
+    assert reconfiguring(seed, protocol).has_failed

@@ -31,7 +31,7 @@ def chaos(directory: Path, seconds: float) -> tuple[Chaos, ChaosResult]:
 def test_the_history_of_a_live_cluster_is_linearizable(tmp_path: Path) -> None:
     running, found = chaos(tmp_path, 5)
 
-    assert found.answered > 0
+    assert found.completed_calls > 0
     assert found.verdict is not Verdict.VIOLATED
     assert_replayable(running)
     assert_violation_has_a_trace(running)

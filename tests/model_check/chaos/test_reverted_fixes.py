@@ -70,7 +70,7 @@ class Scenario(Simulation):
 
 @pytest.fixture
 def no_random_loss(monkeypatch: Patch) -> None:
-    monkeypatch.setattr(simulator, "LOST", 0)
+    monkeypatch.setattr(simulator, "LOSS_RATE", 0)
 
 
 # --- states and requests ------------------------------------------------------------------------
@@ -288,14 +288,14 @@ def a_session_expires_before_a_retry() -> None:
 
 
 def clients_retry_in_a_new_session(patch: Patch) -> None:
-    answered = ClientCore.answered
+    on_response = ClientCore.on_response
 
     def careless(core: ClientCore, call: Call, operation: Any, answer: Response) -> None:
         if isinstance(answer.value, SessionExpired):
             call.sends = 1
-        answered(core, call, operation, answer)
+        on_response(core, call, operation, answer)
 
-    patch.setattr(ClientCore, "answered", careless)
+    patch.setattr(ClientCore, "on_response", careless)
 
 
 def a_client_is_closed() -> None:
@@ -418,7 +418,7 @@ def test_a_random_schedule_finds_it_too(
 ) -> None:
     revert(monkeypatch)
 
-    assert run(presets.cluster(KeyValueStore(), "kv", node_ids(3)), seed).is_wrong
+    assert run(presets.cluster(KeyValueStore(), "kv", node_ids(3)), seed).has_failed
 
 
 @pytest.mark.usefixtures("no_random_loss")

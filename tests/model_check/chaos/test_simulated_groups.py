@@ -71,9 +71,9 @@ def test_the_history_is_linearizable(seed: int) -> None:
     """Under all faults; each group loses its leader at least once, as all machines do."""
     ran = run(STORE, seed)
 
-    assert ran.judgement == LinearizabilityResult()
+    assert ran.linearizability == LinearizabilityResult()
     assert ran.simulation.failures == []
-    assert ran.is_meaningful
+    assert ran.has_failover_and_concurrency
 
 
 @pytest.mark.thorough
@@ -85,4 +85,4 @@ def test_a_response_before_the_shared_write_is_detected(monkeypatch: pytest.Monk
         shared.clock.call_at(shared.clock.now(), partial(done, None))
 
     monkeypatch.setattr(SharedJournal, "write", answer_first)
-    assert run(STORE, 8).is_wrong
+    assert run(STORE, 8).has_failed

@@ -25,7 +25,7 @@ class Skewed(Simulation):
 
     def __init__(self, seed: int, ratio: float) -> None:
         careless = cluster(
-            KeyValueStore(), "kv", node_ids(3), "raft-leases", without=("a rule", SkipsCheckQuorum)
+            KeyValueStore(), "kv", node_ids(3), "raft-leases", mutant=("a rule", SkipsCheckQuorum)
         )
         impatient = replace(careless.timing, interval=0.01, election_timeout=(0.02, 0.04))
         super().__init__(replace(careless, timing=impatient), seed, clients=2)
@@ -45,7 +45,7 @@ class Skewed(Simulation):
     def keep_calling(self, client: int, machine: Machine) -> None:
         """Call this machine repeatedly."""
         if self.is_free(client):
-            self.clients[client][0].core.best = machine.name
+            self.clients[client][0].core.preferred = machine.name
             self.call(client, Put("x", str(self.world.now)) if client else Get("x"))
         if self.world.now < self.end:
             self.world.call_at(self.world.now + 0.002, partial(self.keep_calling, client, machine))

@@ -16,8 +16,8 @@ STORE = cluster(KeyValueStore(), "kv", NODES, witnesses=(LAST,))
 def test_the_history_is_linearizable(seed: int) -> None:
     ran = run(STORE, seed)
 
-    assert not ran.is_wrong
-    assert ran.is_meaningful
+    assert not ran.has_failed
+    assert ran.has_failover_and_concurrency
     log = ran.simulation.machines[LAST].servers[0].driver.state.server.log
     assert len(log) > 100
     assert {entry.command for entry in log.entries} == {None}

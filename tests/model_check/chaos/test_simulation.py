@@ -39,8 +39,8 @@ from support.command import Run
 
 
 def kv(nodes: int = 3, protocol: AnyProtocol | None = None, **options: Any) -> Cluster:
-    without = ("a rule", protocol) if protocol else None
-    return cluster(KeyValueStore(), "kv", node_ids(nodes), without=without, **options)
+    mutant = ("a rule", protocol) if protocol else None
+    return cluster(KeyValueStore(), "kv", node_ids(nodes), mutant=mutant, **options)
 
 
 class ReadsItsOwnState(Server):
@@ -66,11 +66,11 @@ def test_the_history_is_linearizable(protocol: str, seed: int) -> None:
     """Each schedule has 200 calls and 7 faults, and ends with a read of every key."""
     ran = run(cluster(KeyValueStore(), "kv", node_ids(3), protocol), seed)
 
-    assert ran.judgement == LinearizabilityResult()
+    assert ran.linearizability == LinearizabilityResult()
     assert ran.simulation.failures == []
     assert {call.operation for call in ran.final if call.result} == set(map(Get, KEYS))
     if protocol != "vr":  # which is spared a crash while another node is down
-        assert ran.is_meaningful
+        assert ran.has_failover_and_concurrency
         assert len(ran.faults) == 7
 
 
@@ -102,8 +102,8 @@ def test_a_run_fails_if_a_final_read_is_not_answered() -> None:
     )
     ran = run(kv(nodes=1), 0, calls, IgnoresReads)
 
-    assert ran.judgement == LinearizabilityResult()
-    assert ran.is_wrong
+    assert ran.linearizability == LinearizabilityResult()
+    assert ran.has_failed
 
 
 RUN_ONCE = """
@@ -161,7 +161,7 @@ def test_a_missing_rule_is_detected(rule: str) -> None:
     """Some of the first 200 schedules catch each mutant."""
     running, server = WITHOUT_A_RULE[rule]
 
-    assert any(run(running, seed, server=server).is_wrong for seed in range(200))
+    assert any(run(running, seed, server=server).has_failed for seed in range(200))
 
 
 # --- by hand and by Hypothesis ------------------------------------------------------------------

@@ -8,7 +8,7 @@ import pytest
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.chaos.simulated.schedules import ScheduledCall, shortened
+from paxiom.model_check.chaos.simulated.schedules import ScheduledCall, shrink_schedule
 from paxiom.model_check.chaos.simulated.traced import TracedSimulation
 from paxiom.model_check.chaos.tracing import trace_of
 from paxiom.model_check.protocols.raft.bugs.elections import RespondsBeforePersisting
@@ -20,7 +20,7 @@ from support.command import Run
 @pytest.mark.thorough
 def test_a_lost_write_becomes_a_trace(tmp_path: Path) -> None:
     """All nodes lose power after a client gets its response, but before their writes finish."""
-    running = cluster(KeyValueStore(), "kv", node_ids(3), without=("R13", RespondsBeforePersisting))
+    running = cluster(KeyValueStore(), "kv", node_ids(3), mutant=("R13", RespondsBeforePersisting))
     simulation = TracedSimulation(running, seed=1, clients=1)
     simulation.elect()
     simulation.call(0, Get("x"))
@@ -31,7 +31,7 @@ def test_a_lost_write_becomes_a_trace(tmp_path: Path) -> None:
     simulation.leader.disk.seconds = 0.001
     simulation.call(0, Put("x", "lost"))
     for machine in simulation.machines.values():
-        simulation.at_next_answer(machine.cut_power)
+        simulation.at_next_response(machine.cut_power)
     simulation.world.run(3)
     for machine in machines:  # the leader stays down, with the only copy
         machine.disk.seconds = 0.001
@@ -78,7 +78,7 @@ def test_a_schedule_is_shrunk() -> None:
     calls = tuple(ScheduledCall(number, 0, None) for number in range(40))
     needed = calls[3], calls[17]
 
-    assert shortened(calls, lambda rest: set(needed) <= set(rest)) == needed
+    assert shrink_schedule(calls, lambda rest: set(needed) <= set(rest)) == needed
 
 
 @pytest.mark.slow

@@ -118,7 +118,7 @@ def test_a_call_to_an_unreachable_endpoint_is_reported(paxiom: Run) -> None:
     (address,) = free_addresses(1)
     for args in (("call", "Get('x')"), ("status",)):
         ran = paxiom("cluster", *args, "--endpoints", address)
-        assert refused(ran).startswith(f"error: no node answers at {address}: Connect call failed")
+        assert refused(ran).startswith(f"error: no node responds at {address}: Connect call failed")
 
 
 @pytest.mark.thorough
@@ -135,7 +135,7 @@ def test_a_user_defined_service(tmp_path: Path) -> None:
         first = retry_until_up(lambda: paxiom("cluster", "call", "Add(5)"))
         assert first.out == "5\n"
         assert paxiom("cluster", "call", "Add(amount=2)").out == "7\n"
-        assert "there are Add(amount)" in refused(paxiom("cluster", "call", "Sub(1)"))
+        assert "expected one of Add(amount)" in refused(paxiom("cluster", "call", "Sub(1)"))
         (nodes,) = json.loads(paxiom("cluster", "status", "--json").out)
         assert set(nodes) == {"n1", "n2", "n3"}
         assert len({each["leader"] for each in nodes.values()}) == 1

@@ -16,7 +16,7 @@ from support.running import free_addresses
         ("member replace n1", "write add NAME=HOST:PORT, remove NAME"),
         ("member add n4=here", "'here' is not an address: write HOST:PORT"),
         ("member swap n1 n4=127.0.0.1:1", 'invalid value "swap"'),
-        ("recover kv --data there", "name the surviving node with --name"),
+        ("recover kv --data there", "specify the surviving node with --name"),
         ("recover kv --data there --name n1 --listen 127.0.0.1:1", "there has no data of n1"),
         (
             "recover kv --data there --name n1 --listen 127.0.0.1:1 --protocol vr",
@@ -32,4 +32,4 @@ def test_an_invalid_request_is_rejected(paxiom: Run, words: str, message: str) -
 def test_an_unreachable_service_is_reported(paxiom: Run) -> None:
     (address,) = free_addresses(1)
     ran = paxiom("cluster", "member", "remove", "n1", "--endpoints", address)
-    assert refused(ran).startswith(f"error: no node answers at {address}")
+    assert refused(ran).startswith(f"error: no node responds at {address}")

@@ -41,18 +41,18 @@ class Connection:
 
     def client(self, codec: Codec) -> AsyncClient:
         """Return a client."""
-        known = Certificates(self.certificates) if self.certificates else None
-        return AsyncClient(codec, self.endpoints.split(","), known, self.timeout)
+        tls = Certificates(self.certificates) if self.certificates else None
+        return AsyncClient(codec, self.endpoints.split(","), tls, self.timeout)
 
     @contextmanager
-    def explained(self) -> Iterator[None]:
+    def user_errors(self) -> Iterator[None]:
         """Turn connection errors and rejected requests into UserError."""
         try:
             yield
         except OSError as error:
             reason = error.strerror or error
             raise UserError(
-                f"no node answers at {self.endpoints}: {reason}; --endpoints names one"
+                f"no node responds at {self.endpoints}: {reason}; specify one with --endpoints"
             ) from None
         except (RefusedError, UnsupportedTypeError) as error:
             raise UserError(str(error)) from None
@@ -75,7 +75,7 @@ def call(
     :param stale: Serve a read from one node's local state, which may be stale.
     """
     try:
-        with connection.explained():
+        with connection.user_errors():
             result = asyncio.run(_call(operation, connection, stale=stale))
     except OperationError as error:
         notify(f"{operation} raised {error}")
@@ -109,16 +109,16 @@ def _class_of(schema: Schema) -> type:
     name = schema.kind.removeprefix(".")
     if schema.kind in ("NodeId", "Client"):  # the runtime's own messages have them too
         return NodeId if name == "NodeId" else Client
-    made: type
+    cls: type
     if schema.form == "dataclass":
-        made = make_dataclass(name, [(each, Any) for each in schema.names], frozen=True)
+        cls = make_dataclass(name, [(each, Any) for each in schema.names], frozen=True)
     elif schema.form == "enum":
         base: Any = _Enum
-        made = base(name, list(schema.names))
+        cls = base(name, list(schema.names))
     else:
-        made = type(name, (Label,), {})
-    made.__module__ = __name__ if schema.kind == name else ""  # see kind_of
-    return made
+        cls = type(name, (Label,), {})
+    cls.__module__ = __name__ if schema.kind == name else ""  # see wire_name
+    return cls
 
 
 def parse_operation(text: str, known: Mapping[str, Any]) -> Any:
@@ -150,5 +150,5 @@ def parse_operation(text: str, known: Mapping[str, Any]) -> Any:
             for name, cls in known.items()
             if is_dataclass(cls)
         ]
-        hint = f"; there are {', '.join(calls)}" if calls else ""
+        hint = f"; expected one of {', '.join(calls)}" if calls else ""
         raise UserError(f"{text!r} is not an operation of this service{hint}") from None

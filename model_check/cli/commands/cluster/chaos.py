@@ -21,7 +21,7 @@ from paxiom.model_check.chaos.histories.history import FORMS
 from paxiom.model_check.chaos.histories.text import non_linearizable_lines
 from paxiom.model_check.chaos.live.cluster import Chaos, ChaosResult
 from paxiom.model_check.chaos.simulated import schedules
-from paxiom.model_check.chaos.simulated.traced import shortened_trace
+from paxiom.model_check.chaos.simulated.traced import shrunk_trace
 from paxiom.model_check.chaos.workloads import calls_of
 from paxiom.model_check.cli.commands.cluster.start import ServiceName
 from paxiom.model_check.cli.exit_codes import exit_code
@@ -72,18 +72,18 @@ def chaos(
     """
     if runs and not deterministic:
         raise UserError("--runs needs --deterministic")
-    title, made = find_service(service)
+    title, instance = find_service(service)
     mutated = find_mutant(mutant, protocol) if mutant else None
-    running = cluster(made, title, node_ids(3), protocol, mutated)
+    target = cluster(instance, title, node_ids(3), protocol, mutated)
     logging.disable(logging.WARNING)
     if deterministic:
-        return _simulate(running, range(seed, seed + (runs or 1)), output)
+        return _simulate(target, range(seed, seed + (runs or 1)), output)
     args = [service, "--protocol", protocol, *(("--mutant", mutant) if mutant else ())]
-    calls = calls_of(made, Random(seed))  # noqa: S311 - the same calls for the same seed
+    calls = calls_of(instance, Random(seed))  # noqa: S311 - the same calls for the same seed
     with TemporaryDirectory(prefix="paxiom-") as directory:
-        chaos = Chaos(running, args, Path(directory), seed, notify)
+        chaos = Chaos(target, args, Path(directory), seed, notify)
         outcome = asyncio.run(chaos.run(seconds, calls))
-        document = chaos.trace() if outcome.judgement.violation else None
+        document = chaos.trace() if outcome.linearizability.violation else None
     show(lambda width: _lines(outcome, width))
     if document and not output.trace:
         output = replace(output, trace=Path(f"chaos-{seed}.json"))
@@ -98,41 +98,41 @@ def chaos(
     return exit_code(outcome.verdict.value)
 
 
-def _simulate(running: Cluster, seeds: range, how: TraceOptions) -> int:
+def _simulate(target: Cluster, seeds: range, output: TraceOptions) -> int:
     """Run one deterministic simulation per seed, and report the first failure."""
     calls = faults = meaningful = undecided = 0
     for seed in track(seeds, console=Console(stderr=True), transient=True):
-        ran = schedules.run(running, seed)
-        if ran.judgement.violation:
+        result = schedules.run(target, seed)
+        if result.linearizability.violation:
             notify(f"seed {seed} fails; shrinking the schedule")
-            return _show_trace(shortened_trace(running, seed), how)
-        for node, error in ran.simulation.failures:
+            return _show_trace(shrunk_trace(target, seed), output)
+        for node, error in result.simulation.failures:
             notify(f"seed {seed} fails: {node} has failed, {type(error).__name__}: {error}")
             return exit_code(Verdict.VIOLATED.value)
-        if ran.is_stuck:
+        if result.is_stuck:
             notify(f"seed {seed} fails: calls still get no response after all faults have healed")
             return exit_code(Verdict.VIOLATED.value)
-        calls, faults = calls + len(ran.simulation.recorder.calls), faults + len(ran.faults)
+        calls, faults = calls + len(result.simulation.recorder.calls), faults + len(result.faults)
         meaningful, undecided = (
-            meaningful + ran.is_meaningful,
-            undecided + bool(ran.judgement.undecided),
+            meaningful + result.has_failover_and_concurrency,
+            undecided + bool(result.linearizability.undecided),
         )
-    save_trace(how, None, page_of)
+    save_trace(output, None, page_of)
     verdict = Verdict.PASSED if meaningful and not undecided else Verdict.INCOMPLETE
-    facts = [
+    summary = [
         f"{verdict.value}  {count(len(seeds), 'simulated run')}",
         count(calls, "call"),
         count(faults, "fault"),
         f"{meaningful:,} with a leader failure and concurrent calls",
         *([f"{undecided:,} with too many calls to check"] if undecided else []),
     ]
-    show(lambda width: hang("", Text(", ".join(facts), "bold"), width))
+    show(lambda width: hang("", Text(", ".join(summary), "bold"), width))
     return exit_code(verdict.value)
 
 
-def _show_trace(document: TraceDocument, how: TraceOptions) -> int:
-    save_trace(how, document, page_of)
-    show(lambda width: trace_lines(document, width, view_of(how.detail)))
+def _show_trace(document: TraceDocument, output: TraceOptions) -> int:
+    save_trace(output, document, page_of)
+    show(lambda width: trace_lines(document, width, view_of(output.detail)))
     return exit_code(document.verdict)
 
 
@@ -140,15 +140,16 @@ def _lines(outcome: ChaosResult, width: int) -> Iterator[Text]:
     """Summarize a test with real processes."""
     kinds = Counter(name for _, name, _ in outcome.faults)
     yield Text(
-        f"{outcome.verdict.value}  {outcome.answered:,} calls, {len(outcome.faults)} faults", "bold"
+        f"{outcome.verdict.value}  {outcome.completed_calls:,} calls, {len(outcome.faults)} faults",
+        "bold",
     )
     faults = ", ".join(f"{name} {count}" for name, count in sorted(kinds.items()))
     yield from hang("  faults       ", faults, width)
     yield from hang(
         "  leaders      ", ", ".join(node for _, node in sorted(outcome.leaders.items())), width
     )
-    yield from hang("  unavailable  ", f"for at most {outcome.silence:.1f} s", width)
-    if outcome.ended:
-        yield from hang("  exited       ", f"{outcome.ended}, unexpectedly", width)
-    if found := outcome.judgement.violation:
-        yield from non_linearizable_lines(found, outcome.recorder.when, width)
+    yield from hang("  unavailable  ", f"for at most {outcome.max_unavailability:.1f} s", width)
+    if outcome.exited_node:
+        yield from hang("  exited       ", f"{outcome.exited_node}, unexpectedly", width)
+    if violation := outcome.linearizability.violation:
+        yield from non_linearizable_lines(violation, outcome.recorder.when, width)

@@ -43,7 +43,7 @@ def member(
     new = tuple((NodeId(name), address) for name, address in pairs)
     if (len(old), len(new)) != {"add": (0, 1), "remove": (1, 0), "replace": (1, 1)}[action]:
         raise UserError("write add NAME=HOST:PORT, remove NAME, or replace OLD NAME=HOST:PORT")
-    with connection.explained():
+    with connection.user_errors():
         asyncio.run(_change(connection, frozenset(old), new))
     notify("done")
     return SUCCESS
@@ -90,8 +90,8 @@ async def _has_applied(
     with suppress(TimeoutError):
         async with asyncio.timeout(client.timeout):
             while True:
-                found = await client.status_at(address, group)
-                if found and found.node == node and found.applied >= index:
+                status = await client.status_at(address, group)
+                if status and status.node == node and status.applied >= index:
                     return True
                 await asyncio.sleep(POLL_SECONDS)
     return False

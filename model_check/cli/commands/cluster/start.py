@@ -15,10 +15,15 @@ from cyclopts import Parameter
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.cluster import Cluster
-from paxiom.impl.runtime.deploy.embedding import founders
-from paxiom.impl.runtime.deploy.local import FIXED_ORDER, Processes, command, parent_is_gone
+from paxiom.impl.runtime.deploy.embedding import find_initial_members
+from paxiom.impl.runtime.deploy.local import (
+    FIXED_HASH_SEED,
+    Processes,
+    command,
+    wait_for_parent_exit,
+)
 from paxiom.impl.runtime.digests import DivergedError
-from paxiom.impl.runtime.disk.data_dir import RefusedError, founders_of
+from paxiom.impl.runtime.disk.data_dir import RefusedError, read_initial_members
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig, new_event_loop
@@ -39,7 +44,7 @@ ServiceName = Annotated[
 
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
-class OneNode:
+class NodeOptions:
     """Options for running a single node of a cluster."""
 
     name: str | None = None
@@ -68,9 +73,9 @@ class OneNode:
                 raise UserError(f"--peers has {each!r}; write NAME=HOST:PORT")
             parse(address)
             peers[NodeId(node)] = address
-        own = self.advertise or peers.get(NodeId(name)) or self.listen
-        listen = self.listen or own
-        if not own:
+        own_address = self.advertise or peers.get(NodeId(name)) or self.listen
+        listen = self.listen or own_address
+        if not own_address:
             raise UserError(f"--peers has no address for {name}; add {name}=HOST:PORT")
         if not (is_local(parse(listen)[0]) or self.certificates or self.insecure):
             raise UserError(
@@ -80,10 +85,10 @@ class OneNode:
         if self.metrics and not (is_local(parse(self.metrics)[0]) or self.insecure):
             raise UserError(f"other machines can reach {self.metrics}: allow it with --insecure")
         certificates = Certificates(self.certificates) if self.certificates else None
-        everywhere = {**peers, NodeId(name): own}
+        addresses = {**peers, NodeId(name): own_address}
         return NodeConfig(
             node=NodeId(name),
-            peers={node: everywhere[node] for node in sorted(everywhere)},
+            peers={node: addresses[node] for node in sorted(addresses)},
             listen=listen,
             data=data,
             certificates=certificates,
@@ -99,8 +104,8 @@ def start(
     port: Annotated[int, within(1, 65_000)] = 7001,
     data: Path | None = None,
     upgrade: bool = False,
-    how: Replication = Replication(),
-    one: OneNode = OneNode(),
+    replication: Replication = Replication(),
+    options: NodeOptions = NodeOptions(),
 ) -> int:
     """Start a replicated SERVICE.
 
@@ -114,28 +119,32 @@ def start(
     :param data: The data directory; default: SERVICE-data.
     :param upgrade: Accept data written by another version of SERVICE (docs/how-to/members.md).
     """
-    if one.name is None and one != OneNode():
+    if options.name is None and options != NodeOptions():
         raise UserError("options such as --listen apply to a single node: add --name")
-    title, made = find_service(service)
+    title, instance = find_service(service)
     directory = data or Path(f"{title.rpartition(':')[2]}-data")
     try:
-        config = one.config(one.name, data or directory / one.name) if one.name else None
+        config = (
+            options.config(options.name, data or directory / options.name) if options.name else None
+        )
         names = node_ids(nodes)
         if config:
-            names, config = asyncio.run(founders(config, one.join))
-        elif (first := founders_of(directory / names[0])) and set(first) != set(names):
+            names, config = asyncio.run(find_initial_members(config, options.join))
+        elif (initial_members := read_initial_members(directory / names[0])) and set(
+            initial_members
+        ) != set(names):
             raise UserError(
-                f"{directory} has the data of another cluster, with nodes {', '.join(first)}. Name "
-                "another directory with --data"
+                f"{directory} has the data of another cluster, with nodes "
+                f"{', '.join(initial_members)}. Specify another directory with --data"
             )
-        running = how.cluster(title, made, names)
-        running.code  # noqa: B018 - rejects an invalid service before any process starts
+        cluster = replication.cluster(title, instance, names)
+        cluster.code  # noqa: B018 - rejects an invalid service before any process starts
         if config:
-            return _run_one(running, config, upgrade=upgrade)
+            return _run_one(cluster, config, upgrade=upgrade)
     except (RefusedError, UnsupportedTypeError) as error:
         raise UserError(str(error)) from None
     addresses = {node: f"{HOST}:{port + number}" for number, node in enumerate(names)}
-    args = [service, *how.args, *(["--upgrade"] if upgrade else [])]
+    args = [service, *replication.args, *(["--upgrade"] if upgrade else [])]
     return _run_all(Processes(args, addresses, directory))
 
 
@@ -146,7 +155,7 @@ def _run_all(processes: Processes) -> int:
         for node, address in processes.addresses.items():
             processes.start(node)
             notify(f"{node} at {address}, process {processes.running[node].pid}")
-        notify(f"data in {processes.data}; Ctrl-C ends all")
+        notify(f"data in {processes.data}; Ctrl-C stops all nodes")
         while True:
             time.sleep(0.5)
             for node, process in processes.running.items():
@@ -163,17 +172,17 @@ def _run_all(processes: Processes) -> int:
         processes.stop()
 
 
-def _run_one(running: Cluster, config: NodeConfig, *, upgrade: bool) -> int:
+def _run_one(cluster: Cluster, config: NodeConfig, *, upgrade: bool) -> int:
     """Run a node until a signal ends it."""
-    if not FIXED_ORDER.items() <= os.environ.items():
-        os.execve(sys.executable, command(*sys.argv[1:]), {**os.environ, **FIXED_ORDER})  # noqa: S606 - it is paxiom
+    if not FIXED_HASH_SEED.items() <= os.environ.items():
+        os.execve(sys.executable, command(*sys.argv[1:]), {**os.environ, **FIXED_HASH_SEED})  # noqa: S606 - it is paxiom
     logging.basicConfig(level=logging.INFO, format="%(message)s")
 
     async def serve() -> None:
-        node, loop = Node(running, config, upgrade=upgrade), asyncio.get_running_loop()
+        node, loop = Node(cluster, config, upgrade=upgrade), asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGINT, node.stop)
         loop.add_signal_handler(signal.SIGTERM, node.leave)
-        orphaned = loop.create_task(parent_is_gone())
+        orphaned = loop.create_task(wait_for_parent_exit())
         orphaned.add_done_callback(lambda _: node.stop())
         gc.freeze()  # exclude long-lived start-up objects from garbage collection
         await node.run()

@@ -34,52 +34,52 @@ def status(*, as_json: AsJson = False, connection: Connection = Connection()) ->
     Exit codes: 0 all nodes respond, agree on the leader and have intact data, 1 they do not, 2 no
     node is reachable.
     """
-    with connection.explained():
-        found = asyncio.run(_poll(connection, watch=Console().is_terminal and not as_json))
-    plain = to_builtins(found, enc_hook=str)
-    show_result(plain, lambda _: lines(found), as_json=as_json)
-    leaders = [{each and each.leader for each in group.values()} for group in found]
+    with connection.user_errors():
+        statuses = asyncio.run(_poll(connection, watch=Console().is_terminal and not as_json))
+    plain = to_builtins(statuses, enc_hook=str)
+    show_result(plain, lambda _: lines(statuses), as_json=as_json)
+    leaders = [{each and each.leader for each in group.values()} for group in statuses]
     agree = all(len(each) == 1 and None not in each for each in leaders)
-    return SUCCESS if agree and not any(map(problems, found)) else VIOLATED
+    return SUCCESS if agree and not any(map(problems, statuses)) else VIOLATED
 
 
 async def _poll(connection: Connection, *, watch: bool) -> Statuses:
     """Poll all nodes once, or with ``watch`` until Ctrl-C is pressed."""
     async with connection.client(codec_of_clients()) as client:
         groups = range((await client.welcome()).groups)
-        found = [await client.status(group) for group in groups]
+        statuses = [await client.status(group) for group in groups]
         if watch:
             with suppress(asyncio.CancelledError), Live(transient=True) as live:
                 while True:
-                    live.update(Group(*lines(found)))
+                    live.update(Group(*lines(statuses)))
                     await asyncio.sleep(PERIOD)
-                    found = [await client.status(group) for group in groups]
-        return found
+                    statuses = [await client.status(group) for group in groups]
+        return statuses
 
 
-def lines(found: Statuses) -> Iterator[Text]:
+def lines(statuses: Statuses) -> Iterator[Text]:
     """Write a line for each node, in each group if there are several."""
-    rows, good = [], []
-    for number, group in enumerate(found):
+    rows, is_healthy = [], []
+    for number, group in enumerate(statuses):
         for row in rows_of(group):
-            rows.append((str(number), *row) if len(found) > 1 else row)
-            good.append(row[1] != UNREACHABLE and row[0] not in problems(group))
-    yield from table(("group", *HEADS) if len(found) > 1 else HEADS, rows, good)
-    for line in dict.fromkeys(each for group in found for each in problems(group).values()):
+            rows.append((str(number), *row) if len(statuses) > 1 else row)
+            is_healthy.append(row[1] != UNREACHABLE and row[0] not in problems(group))
+    yield from table(("group", *HEADS) if len(statuses) > 1 else HEADS, rows, is_healthy)
+    for line in dict.fromkeys(each for group in statuses for each in problems(group).values()):
         yield Text(line, "red")
 
 
 def problems(group: Mapping[NodeId, Status | None]) -> dict[str, str]:
     """Describe each member that has lost data or diverged."""
-    found: dict[str, str] = {}
+    descriptions: dict[str, str] = {}
     for node, status in group.items():
         if status and status.divergence:
-            found[node] = f"{node}: {status.divergence}"
+            descriptions[node] = f"{node}: {status.divergence}"
         for other in group.keys() & set(status.rolled_back if status else ()):
-            found[other] = (
+            descriptions[other] = (
                 f"{other} has lost data that it had synced: replace it with paxiom cluster member"
             )
-    return found
+    return descriptions
 
 
 def rows_of(group: Mapping[NodeId, Status | None]) -> Iterator[tuple[str, ...]]:
