@@ -19,5 +19,5 @@ def ballot_above(node: NodeId, known: Iterable[Ballot | None]) -> Ballot:
     highest = max((ballot for ballot in known if ballot), default=None)
     if highest is None:
         return Ballot(1, node)
-    own = Ballot(highest.round, node)
-    return own if own > highest else Ballot(highest.round + 1, node)
+    same_round = Ballot(highest.round, node)
+    return same_round if same_round > highest else Ballot(highest.round + 1, node)

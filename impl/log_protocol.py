@@ -48,7 +48,7 @@ class LogProtocol(Protocol[State, Message]):
 
     def rejection(self, state: State, change: ConfChange) -> Rejection | None:
         """Return the reason to reject a configuration change, or None if it can be proposed."""
-        return Rejection("the protocol of this cluster cannot change its nodes")
+        return Rejection("this cluster's protocol does not support membership changes")
 
     def leader_hint(self, state: State) -> NodeId | None:
         """Return the leader, if this node knows it, so that clients can be redirected."""

@@ -54,7 +54,7 @@ class Prepare:
 
 @dataclass(frozen=True, slots=True)
 class Promise:
-    """1b, acceptor to proposer: promised, and this is the last vote I cast, if any."""
+    """1b, acceptor to proposer: a promise, with the last vote cast, if any."""
 
     ballot: Ballot
     accepted: Vote | None
@@ -70,7 +70,7 @@ class Accept:
 
 @dataclass(frozen=True, slots=True)
 class Accepted:
-    """2b, acceptor to learners: I voted for this value in this ballot."""
+    """2b, acceptor to learners: a vote was cast."""
 
     vote: Vote
 

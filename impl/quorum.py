@@ -65,19 +65,19 @@ class Threshold:
 
 @dataclass(frozen=True, slots=True)
 class Weighted:
-    """Members with a total weight of at least ``least`` are a quorum (Gifford 1979)."""
+    """Members with a total weight of at least ``threshold`` are a quorum (Gifford 1979)."""
 
     weights: tuple[tuple[NodeId, int], ...]
-    least: int
+    threshold: int
 
     def __post_init__(self) -> None:
         """Reject negative weights, and a threshold that makes every set a quorum, or none."""
         total = sum(weight for _, weight in self.weights)
-        if light := [str(node) for node, weight in self.weights if weight < 0]:
-            raise ValueError(f"{', '.join(light)} weighs less than 0")
-        if not 1 <= self.least <= total:
+        if negative := [str(node) for node, weight in self.weights if weight < 0]:
+            raise ValueError(f"{', '.join(negative)} has a negative weight")
+        if not 1 <= self.threshold <= total:
             raise ValueError(
-                f"a quorum of weight {self.least} out of {total}: choose 1 to {total}, none below 0"
+                f"a quorum of weight {self.threshold} out of {total}: choose 1 to {total}"
             )
 
     @property
@@ -87,7 +87,7 @@ class Weighted:
 
     def is_quorum(self, nodes: AbstractSet[NodeId]) -> bool:
         """Return whether the weights of ``nodes`` reach the threshold."""
-        return sum(weight for node, weight in self.weights if node in nodes) >= self.least
+        return sum(weight for node, weight in self.weights if node in nodes) >= self.threshold
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,8 +156,7 @@ def majority(members: Nodes) -> Threshold:
 class QuorumPair:
     """Two quorum systems: the intersection of one quorum of each must be a quorum of ``shared``.
 
-    Only
-    :meth:`require_intersection` checks the intersection, so that a pair may be wrong on purpose.
+    Only :meth:`require_intersection` checks this, so that a model may use an unsafe pair.
 
     Attributes:
         first: The quorums of phase 1, or of reads.
@@ -189,8 +188,8 @@ class QuorumPair:
 
     def require_intersection(self) -> None:
         """Raise QuorumError unless all quorums intersect as required."""
-        if found := self.mismatch():
-            ours, theirs = found
+        if mismatch := self.mismatch():
+            ours, theirs = mismatch
             common = f"only {_set(ours & theirs)}" if ours & theirs else "no node"
             raise QuorumError(
                 f"the quorums {_set(ours)} and {_set(theirs)} share {common}, not {self.shared}"
@@ -250,8 +249,8 @@ def grid_protocol(rows: tuple[Nodes, ...]) -> QuorumPair:
 
 def weighted_majorities(weights: tuple[tuple[NodeId, int], ...]) -> QuorumPair:
     """Return more than half of the total weight for both phases (Gifford 1979)."""
-    heavy = Weighted(weights, sum(weight for _, weight in weights) // 2 + 1)
-    return QuorumPair(heavy, heavy, Threshold(heavy.members, 1))
+    system = Weighted(weights, sum(weight for _, weight in weights) // 2 + 1)
+    return QuorumPair(system, system, Threshold(system.members, 1))
 
 
 def with_witnesses(data: Nodes, witnesses: Nodes) -> QuorumPair:
@@ -271,8 +270,8 @@ def byzantine(members: Nodes) -> QuorumPair:
     OSDI 1999).
     """
     faulty = max_byzantine(len(members))
-    enough = Threshold(members, (len(members) + faulty) // 2 + 1)
-    return QuorumPair(enough, enough, Threshold(members, faulty + 1))
+    system = Threshold(members, (len(members) + faulty) // 2 + 1)
+    return QuorumPair(system, system, Threshold(members, faulty + 1))
 
 
 def max_byzantine(count: int) -> int:
@@ -280,7 +279,7 @@ def max_byzantine(count: int) -> int:
     return (count - 1) // 3
 
 
-# --- questions about systems --------------------------------------------------------------------
+# --- properties of systems --------------------------------------------------------------------
 
 
 def minimal_quorums(system: QuorumSystem) -> tuple[frozenset[NodeId], ...]:
@@ -288,20 +287,22 @@ def minimal_quorums(system: QuorumSystem) -> tuple[frozenset[NodeId], ...]:
 
     This enumerates all subsets of the members, so it suits only small clusters.
     """
-    found: list[frozenset[NodeId]] = []
+    quorums: list[frozenset[NodeId]] = []
     for size in range(len(system.members) + 1):
         for chosen in map(frozenset, combinations(system.members, size)):
-            if system.is_quorum(chosen) and not any(chosen >= less for less in found):
-                found.append(chosen)
-    return tuple(found)
+            if system.is_quorum(chosen) and not any(chosen >= smaller for smaller in quorums):
+                quorums.append(chosen)
+    return tuple(quorums)
 
 
 def tolerates(system: QuorumSystem) -> int:
     """Return the number of crash-stop faults that always leaves a quorum."""
     members = frozenset(system.members)
-    for lost in range(1, len(members) + 1):
-        if not all(system.is_quorum(members - set(gone)) for gone in combinations(members, lost)):
-            return lost - 1
+    for failures in range(1, len(members) + 1):
+        if not all(
+            system.is_quorum(members - set(failed)) for failed in combinations(members, failures)
+        ):
+            return failures - 1
     return len(members)
 
 

@@ -52,10 +52,10 @@ def newer(one: Stamped, other: Stamped) -> bool:
 
 def newest(responses: Responses) -> Stamped:
     """Return the value with the highest stamp."""
-    found = Stamped()
+    latest = Stamped()
     for _, stamped in responses:
-        found = stamped if newer(stamped, found) else found
-    return found
+        latest = stamped if newer(stamped, latest) else latest
+    return latest
 
 
 # --- messages ---------------------------------------------------------------------------------
@@ -172,22 +172,22 @@ class QuorumRegister(Protocol[Server, Message]):
         server = replace(state, calls=state.calls + 1, call=Querying(command))
         return Step(server, broadcast(self.nodes, Query(server.calls)))
 
-    def on_answer(
-        self, server: Server, source: NodeId, answer: QueryResponse
+    def on_response(
+        self, server: Server, source: NodeId, response: QueryResponse
     ) -> Step[Server] | None:
         """With responses from a quorum, store the value to write or to return."""
-        if answer.call != server.calls or not isinstance(server.call, Querying):
+        if response.call != server.calls or not isinstance(server.call, Querying):
             return None
-        call = replace(server.call, responses=server.call.responses | {(source, answer.stored)})
+        call = replace(server.call, responses=server.call.responses | {(source, response.stored)})
         if not self.has_queried(call):
             return Step(replace(server, call=call))
         if isinstance(call.command, Write):
             stamped = Stamped(self.next_stamp(server, call.responses), call.command.value)
             return self.store(server, Storing(stamped, result=None))
-        found = newest(call.responses)
+        latest = newest(call.responses)
         if not self.must_write_back(call.responses):
-            return Step(replace(server, call=None), (Reply(found.value),))
-        return self.store(server, Storing(found, result=found.value))
+            return Step(replace(server, call=None), (Reply(latest.value),))
+        return self.store(server, Storing(latest, result=latest.value))
 
     def store(self, server: Server, call: Storing) -> Step[Server]:
         """Start the second phase."""
@@ -208,8 +208,8 @@ class QuorumRegister(Protocol[Server, Message]):
     def on_store(self, server: Server, source: NodeId, store: Store) -> Step[Server]:
         """Persist the newer value before responding."""
         kept = self.value_to_keep(server.stored, store.stamped)
-        answer = broadcast([source], Stored(store.call))
-        return Step(replace(server, stored=kept), (Persist(kept), *answer))
+        response = broadcast([source], Stored(store.call))
+        return Step(replace(server, stored=kept), (Persist(kept), *response))
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Call the handler of a message."""
@@ -217,7 +217,7 @@ class QuorumRegister(Protocol[Server, Message]):
             case Query(call):
                 return Step(state, broadcast([source], QueryResponse(call, state.stored)))
             case QueryResponse():
-                return self.on_answer(state, source, message)
+                return self.on_response(state, source, message)
             case Store():
                 return self.on_store(state, source, message)
             case Stored():

@@ -22,8 +22,8 @@ class Request:
     operation: Hashable = None
 
     def __str__(self) -> str:
-        what = "" if self.operation is None else f" {self.operation}"
-        return f"{self.client}#{self.number}{what}"
+        suffix = "" if self.operation is None else f" {self.operation}"
+        return f"{self.client}#{self.number}{suffix}"
 
 
 # --- the members of a cluster --------------------------------------------------------------------

@@ -32,7 +32,7 @@ MAX_SESSIONS = 10_000
 class Service(Interface):
     """A state machine, as one client at a time sees it.
 
-    States, operations and answers are immutable values. ``apply`` must be deterministic: no clock,
+    States, operations and results are immutable values. ``apply`` must be deterministic: no clock,
     no random numbers, no I/O, and nothing that depends on the order of a set.
     """
 
@@ -42,7 +42,7 @@ class Service(Interface):
         ...
 
     def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
-        """Return the state after ``operation``, and the answer to the client."""
+        """Return the state after ``operation``, and its result."""
         ...
 
 
@@ -65,11 +65,11 @@ class Failure:
 def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
     """Apply ``operation``; on an exception, keep the state and return a Failure."""
     try:
-        after, answer = service.apply(state, operation)
+        after, result = service.apply(state, operation)
         if not getattr(operation, "read_only", False):
-            return after, answer
+            return after, result
         if after is state or after == state:
-            return state, answer
+            return state, result
         return state, Failure(
             "ValueError", f"{operation} is declared read-only, but changes the state"
         )
@@ -135,7 +135,7 @@ def read_only(command: Any) -> bool:
     )
 
 
-# --- copies -------------------------------------------------------------------------------------
+# --- replicas -----------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
@@ -209,7 +209,7 @@ class Replicated(LogProtocol[Replica, Any]):
         return self.log.members(state.server)
 
     def rejection(self, state: Replica, change: ConfChange) -> Rejection | None:
-        """Return why the log does not change its nodes."""
+        """Return the log protocol's reason to reject a configuration change, or None."""
         return self.log.rejection(state.server, change)
 
     def leader_hint(self, state: Replica) -> NodeId | None:
@@ -220,7 +220,7 @@ class Replicated(LogProtocol[Replica, Any]):
         """Apply the entries that a step of the log protocol commits, and reply."""
         machine, applied = replica.machine, replica.applied
         effects: list[Effect] = []
-        answered: list[Hashable] = []
+        commands: list[Hashable] = []
         for effect in step.effects:
             match effect:
                 case Restore(applied, machine):
@@ -228,12 +228,12 @@ class Replicated(LogProtocol[Replica, Any]):
                 case Apply(applied, entry):
                     effects.append(effect)
                     command = self.command(entry)
-                    answered.append(command)
+                    commands.append(command)
                     for operation in operations_in(command):
-                        machine, answer = attempt(self.service, machine, operation)
-                        effects.append(Reply(answer))
+                        machine, result = attempt(self.service, machine, operation)
+                        effects.append(Reply(result))
                     effects += self.after_entry(applied, machine)
-                case Reply(command) if command in answered:
+                case Reply(command) if command in commands:
                     pass  # some protocols emit Reply for an applied command themselves
                 case Reply(command):
                     effects += (
@@ -288,7 +288,7 @@ class SessionExpired:
 CLOCK: Final = Client("clock")
 
 
-def time_is(now: int) -> Request:
+def time_request(now: int) -> Request:
     """Return the request that records the time in the log, so that all replicas agree on it."""
     return Request(CLOCK, now)
 
@@ -338,7 +338,7 @@ class Sessions:
         """Apply a request only if it is later than the client's last (OD §6.3)."""
         return request.number <= session.last.number
 
-    def answer_again(self, session: Session, request: Request) -> Response:
+    def cached_response(self, session: Session, request: Request) -> Response:
         """Repeat the cached response; the client no longer waits for earlier ones (OD §6.3)."""
         if request.number == session.last.number:
             return session.last
@@ -360,11 +360,11 @@ class Sessions:
         if session is None:
             return state, Response(client, number, SessionExpired())
         if self.is_repeated(session, operation):
-            return state, self.answer_again(session, operation)
+            return state, self.cached_response(session, operation)
         machine, value = attempt(self.service, state.machine, operation.operation)
-        answer = Response(client, number, value)
-        sessions = state.sessions.insert(client, Session(answer, state.time))
-        return Table(machine, sessions, state.opened, state.time), answer
+        response = Response(client, number, value)
+        sessions = state.sessions.insert(client, Session(response, state.time))
+        return Table(machine, sessions, state.opened, state.time), response
 
     def open(self, table: Table, request: Request) -> tuple[Table, Response]:
         """Open a session under a name that no client has had (OD §6.3).

@@ -77,8 +77,8 @@ class ChainedHotStuff(HotStuff):
             return None
         after, effects = self.learn(replica, block)
         if not self.is_safe(replica, block):
-            left = self.give_up(after)
-            return Step(left.state, (*effects, *left.effects))
+            step = self.next_view(after)
+            return Step(step.state, (*effects, *step.effects))
         after = replace(after, view=block.view + 1, leading=Leading())
         vote = Send(self.leader(after.view), Vote(Phase.PREPARE, block))
         return Step(after, (*effects, vote))
@@ -97,7 +97,7 @@ class ChainedHotStuff(HotStuff):
         """Next leader: a replica that votes in a view has entered the next one."""
         return self.on_new_view(leader, source, vote.block.view + 1, vote.block)
 
-    def shown(self, vote: Vote) -> Iterator[Message]:
+    def messages_enabled_by(self, vote: Vote) -> Iterator[Message]:
         """Return the messages that a Byzantine leader can send with a certificate."""
         yield from self.proposals(vote.block)
 

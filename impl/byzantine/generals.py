@@ -23,24 +23,24 @@ class Order(Enum):
 # --- oral messages -----------------------------------------------------------------------------
 
 # The order that the last general of a chain relays to another general.
-Tell = Callable[[Generals, NodeId, Order], Order]
+Relay = Callable[[Generals, NodeId, Order], Order]
 
 
 def oral(
-    rounds: int, chain: Generals, lieutenants: Generals, order: Order, relay: Tell
+    rounds: int, chain: Generals, lieutenants: Generals, order: Order, relay: Relay
 ) -> dict[NodeId, Order]:
     """Run OM(``rounds``), commanded by the last of ``chain``; return the orders obeyed (§3)."""
     received = {each: relay(chain, each, order) for each in lieutenants}
     if rounds == 0:
         return received
-    heard = {each: [received[each]] for each in lieutenants}
+    reports = {each: [received[each]] for each in lieutenants}
     for other in lieutenants:
         rest = tuple(each for each in lieutenants if each != other)
         for each, relayed in oral(
             rounds - 1, (*chain, other), rest, received[other], relay
         ).items():
-            heard[each].append(relayed)
-    return {each: majority(orders) for each, orders in heard.items()}
+            reports[each].append(relayed)
+    return {each: majority(orders) for each, orders in reports.items()}
 
 
 def majority(orders: Iterable[Order]) -> Order:
@@ -74,22 +74,22 @@ def signed(
         (each, (order, (commander,))) for each in lieutenants if commander not in traitors
     ]
     for signatures in range(1, rounds + 2):
-        following: Post = []
+        relayed: Post = []
         for to, letter in [*post, *forge(signatures, post, held)]:
             if to in held and letter[0] not in held[to]:
                 held[to].add(letter[0])
-                following += sign(rounds, to, letter, lieutenants)
-        post = following
+                relayed += sign(rounds, to, letter, lieutenants)
+        post = relayed
     return {each: choice(orders) for each, orders in held.items()}
 
 
-def sign(rounds: int, by: NodeId, letter: Letter, lieutenants: Iterable[NodeId]) -> Post:
+def sign(rounds: int, signer: NodeId, letter: Letter, lieutenants: Iterable[NodeId]) -> Post:
     """Relay a new order to all who have not signed it, up to m signatures (§4, step 2B)."""
     order, signatures = letter
     if len(signatures) > rounds:
         return []
-    now = (*signatures, by)
-    return [(each, (order, now)) for each in lieutenants if each not in now]
+    signers = (*signatures, signer)
+    return [(each, (order, signers)) for each in lieutenants if each not in signers]
 
 
 def choice(orders: Collection[Order]) -> Order:

@@ -14,7 +14,7 @@ view has at most one certificate for each phase. When a block is decided, a quor
 and votes for a conflicting block only if that has a certificate from a later view.
 
 Departures. A block names its view, so there is one certificate for each block and phase. A replica
-may change views at any time: see :meth:`HotStuff.give_up`. Signatures are the names of senders.
+may change views at any time: see :meth:`HotStuff.next_view`. Signatures are the names of senders.
 
 Left out: view synchronization (the pacemaker of section 6), clients.
 """
@@ -46,8 +46,8 @@ class Block:
         """Name the blocks of the branch by their views: b1(a)<-b3(b)."""
         if self.parent is None:
             return "genesis"
-        own = f"b{self.view}({self.command})" if self.command else f"b{self.view}"
-        return f"{self.parent}<-{own}" if self.parent.parent else own
+        name = f"b{self.view}({self.command})" if self.command else f"b{self.view}"
+        return f"{self.parent}<-{name}" if self.parent.parent else name
 
     @property
     def branch(self) -> tuple["Block", ...]:
@@ -234,9 +234,9 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
 
     def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
         """Handle the view's timeout."""
-        return self.give_up(state)
+        return self.next_view(state)
 
-    def give_up(self, replica: Replica) -> Step[Replica]:
+    def next_view(self, replica: Replica) -> Step[Replica]:
         """Advance to the next view (Algorithm 2, nextView interrupt)."""
         return self.enter_view(replica, replica.view + 1)
 
@@ -258,10 +258,8 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
 
     def waits_for(self, leader: Replica, view: int, phase: Phase) -> bool:
         """Whether a node leads ``view`` and is in ``phase``."""
-        return leader.id == self.leader(view) and (leader.view, leader.leading.phase) == (
-            view,
-            phase,
-        )
+        is_leader = leader.id == self.leader(view)
+        return is_leader and (leader.view, leader.leading.phase) == (view, phase)
 
     def on_new_view(
         self, leader: Replica, source: NodeId, view: int, prepared: Block
@@ -298,9 +296,9 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         leader = replace(leader, leading=Leading(self.phase_after(vote.phase)))
         return Step(leader, broadcast(self.nodes, Certificate(vote)))
 
-    def on_certificate(self, replica: Replica, seen: Vote) -> Step[Replica] | None:
+    def on_certificate(self, replica: Replica, certified: Vote) -> Step[Replica] | None:
         """Replica: remember the certificate, and vote in the next phase."""
-        block, vote = seen.block, Vote(self.phase_after(seen.phase), seen.block)
+        block, vote = certified.block, Vote(self.phase_after(certified.phase), certified.block)
         if not self.may_vote(replica, vote):
             return None
         match vote.phase:
@@ -317,7 +315,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         after = replace(replica, phase=Phase.DECIDE, decided=block)
         return Step(after, tuple(execute(replica.decided, block, replica.view)))
 
-    # Lies.
+    # Byzantine behaviour.
 
     def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
         """Propose conflicting blocks, and report no prepared block."""
@@ -332,7 +330,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Vote for every block, and show every certificate."""
+        """Vote for every block, and publish every certificate."""
         match message:
             case Proposal(block):
                 phases = (Phase.PREPARE, Phase.PRE_COMMIT, Phase.COMMIT)
@@ -354,16 +352,16 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         It is enough to know the votes of one phase, since none depends on a later one.
         """
         latest = max((each.time for _, each in votes), default=vote.time)
-        signers = (*(each for each, known in votes if known == vote), node, node)
+        signers = (*(each for each, signed in votes if signed == vote), node, node)
         if vote.time < latest or self.is_certificate(signers):
             return None
         votes = frozenset(each for each in votes if each[1].time == vote.time) | {(source, vote)}
         if not self.is_certificate((source, *signers)):
             return Step(votes)
-        shown = (broadcast(self.others(node), each) for each in self.shown(vote))
-        return Step(votes, tuple(chain.from_iterable(shown)))
+        sends = (broadcast(self.others(node), each) for each in self.messages_enabled_by(vote))
+        return Step(votes, tuple(chain.from_iterable(sends)))
 
-    def shown(self, vote: Vote) -> Iterator[Message]:
+    def messages_enabled_by(self, vote: Vote) -> Iterator[Message]:
         """Return the messages that the certificate for a vote makes possible."""
         yield Certificate(vote)
         if vote.phase is Phase.PREPARE:

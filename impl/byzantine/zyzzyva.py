@@ -227,7 +227,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
             case OrderRequest():
                 return self.on_order(state, source, message)
             case SpecResponse():
-                return self.on_answer(state, source, message)
+                return self.on_response(state, source, message)
             case ViewChange():
                 return self.on_view_change(state, source, message)
         assert_never(message)
@@ -245,30 +245,30 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
 
         A certificate for another request is outdated, and is dropped.
         """
-        answer, certificate = SpecResponse(order.view, order.request), replica.certificate
+        response, certificate = SpecResponse(order.view, order.request), replica.certificate
         if certificate and certificate.request != order.request:
             certificate = None
         after = replace(
             replica, status=Executed(frozenset({replica.id})), order=order, certificate=certificate
         )
-        messages = (order, answer) if self.primary(order.view) == replica.id else (answer,)
-        return Step(after, (*self.send_all(replica.id, *messages), Reply(answer)))
+        messages = (order, response) if self.primary(order.view) == replica.id else (response,)
+        return Step(after, (*self.send_all(replica.id, *messages), Reply(response)))
 
-    def on_answer(
-        self, replica: Replica, source: NodeId, answer: SpecResponse
+    def on_response(
+        self, replica: Replica, source: NodeId, response: SpecResponse
     ) -> Step[Replica] | None:
         """Count matching responses, and acknowledge the certificate (ZYZ 3, agreement)."""
         status = replica.status
         if (
             not isinstance(status, Executed)
             or source in status.equal
-            or replica.order != OrderRequest(answer.view, answer.request)
+            or replica.order != OrderRequest(response.view, response.request)
         ):
             return None
         equal = status.equal | {source}
         if not self.is_certificate(equal):
             return Step(replace(replica, status=Executed(equal)))
-        certificate = Certificate(answer.view, answer.request)
+        certificate = Certificate(response.view, response.request)
         committed = replace(replica, status=Committed(), certificate=certificate)
         return Step(committed, (Reply(LocalCommit(certificate)),))
 
@@ -312,7 +312,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         """Send messages to all other nodes."""
         return tuple(each for message in messages for each in broadcast(self.others(node), message))
 
-    # Faulty replicas.
+    # Byzantine behaviour.
 
     def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
         """Return all orders, responses and reports that need no signature of another node."""

@@ -318,8 +318,8 @@ class MultiPaxos(LogProtocol[Server, Message]):
         if not isinstance(leader, Leader) or not self.may_propose(state, leader.next):
             return None
         accept = Accept(leader.next, leader.ballot, command)
-        following = self.next_slot(leader)
-        leader = replace(leader, next=following, open=leader.open | {accept})
+        next_slot = self.next_slot(leader)
+        leader = replace(leader, next=next_slot, open=leader.open | {accept})
         return Step(replace(state, role=leader), broadcast(self.nodes, accept))
 
     def leader_hint(self, server: Server) -> NodeId | None:
@@ -411,10 +411,10 @@ class MultiPaxos(LogProtocol[Server, Message]):
         """Resend the undecided proposals, and the decisions of this ballot."""
         leader = server.role
         assert isinstance(leader, Leader), f"{server.id} does not lead"
-        own = [vote for vote in server.decided if vote.ballot == leader.ballot]
-        announced = [] if self.learners else [Decided(v) for v in sorted(own, key=_slot)]
-        again = [*sorted(leader.open, key=_slot), *announced]
-        return tuple(send for message in again for send in broadcast(self.nodes, message))
+        decisions = [vote for vote in server.decided if vote.ballot == leader.ballot]
+        announced = [] if self.learners else [Decided(v) for v in sorted(decisions, key=_slot)]
+        messages = [*sorted(leader.open, key=_slot), *announced]
+        return tuple(send for message in messages for send in broadcast(self.nodes, message))
 
     def on_accept(self, server: Server, accept: Accept) -> Step[Server] | None:
         """Phase 2b: vote, and inform the leader and the learners."""
@@ -459,5 +459,5 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return Step(server, broadcast(others, Decided(vote)))
 
 
-def _slot(of: Accept | Decided | Vote) -> int:
-    return of.vote.slot if isinstance(of, Decided) else of.slot
+def _slot(message: Accept | Decided | Vote) -> int:
+    return message.vote.slot if isinstance(message, Decided) else message.slot

@@ -212,8 +212,8 @@ class LeasedMultiPaxos(MultiPaxos):
             return after, effects
         assert isinstance(leader, Leader)
         slots = {vote.slot for vote in after.decided if vote.ballot == leader.ballot}
-        answer = (Reply(None),) if after.call in slots else ()
-        return replace(after, call=None), (*effects, *answer)
+        reply = (Reply(None),) if after.call in slots else ()
+        return replace(after, call=None), (*effects, *reply)
 
     # Acceptors.
 

@@ -86,7 +86,7 @@ class CompactedServer(Server):
     stable: CompactedStable = CompactedStable()
 
     @property
-    def forgotten(self) -> int:
+    def snapshot_slot(self) -> int:
         """The last slot in the snapshot."""
         return self.stable.snapshot.slot
 
@@ -94,7 +94,7 @@ class CompactedServer(Server):
     def first_undecided(self) -> int:
         """The first slot whose decision this node does not know."""
         known = {vote.slot for vote in self.decided}
-        slot = self.forgotten + 1
+        slot = self.snapshot_slot + 1
         while slot in known:
             slot += 1
         return slot
@@ -113,7 +113,7 @@ class SnapshotPaxos(MultiPaxos):
 
     def has_all_votes(self, server: CompactedServer, prepare: Prepare) -> bool:
         """Promise only if none of the requested votes has been compacted (PMMC §4.2)."""
-        return prepare.first > server.forgotten
+        return prepare.first > server.snapshot_slot
 
     def last_compactible_slot(self, server: CompactedServer) -> int:
         """Compact only slots that the state machine has applied (PMMC §4.2)."""
@@ -144,7 +144,7 @@ class SnapshotPaxos(MultiPaxos):
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Take a snapshot once enough slots have been applied."""
         assert isinstance(state, CompactedServer)
-        due = self.last_compactible_slot(state) >= state.forgotten + self.snapshot_every
+        due = self.last_compactible_slot(state) >= state.snapshot_slot + self.snapshot_every
         return (*super().timers(state), *((SNAPSHOT,) if due else ()))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
@@ -168,7 +168,7 @@ class SnapshotPaxos(MultiPaxos):
             case Prepare(_, first) if not self.has_all_votes(server, message):
                 return Step(server, (Send(source, self.catch_up_for(server, first - 1)),))
             case Accept(slot) | Accepted(core.Vote(slot)) | Decided(core.Vote(slot)) if (
-                slot <= server.forgotten
+                slot <= server.snapshot_slot
             ):
                 return None
             case _:
@@ -191,7 +191,7 @@ class SnapshotPaxos(MultiPaxos):
     def slots_to_fill(self, server: Server, candidate: Candidate) -> set[int]:
         """Propose as in Multi-Paxos, except in slots that have been compacted since."""
         assert isinstance(server, CompactedServer)
-        return {s for s in super().slots_to_fill(server, candidate) if s > server.forgotten}
+        return {s for s in super().slots_to_fill(server, candidate) if s > server.snapshot_slot}
 
     # Catching up.
 
@@ -200,8 +200,8 @@ class SnapshotPaxos(MultiPaxos):
         leader = server.role
         assert isinstance(leader, core.Leader), f"{server.id} does not lead"
         accepts = sorted(leader.open, key=lambda accept: accept.slot)
-        again = tuple(send for accept in accepts for send in broadcast(self.nodes, accept))
-        return (*again, *broadcast(self.others(server.id), Progress(server.applied)))
+        sends = tuple(send for accept in accepts for send in broadcast(self.nodes, accept))
+        return (*sends, *broadcast(self.others(server.id), Progress(server.applied)))
 
     def on_progress(
         self, server: CompactedServer, source: NodeId, slot: int
@@ -210,23 +210,23 @@ class SnapshotPaxos(MultiPaxos):
         if slot == server.applied:
             return None
         behind = slot < server.applied
-        answer = self.catch_up_for(server, slot) if behind else Progress(server.applied)
-        return Step(server, (Send(source, answer),))
+        response = self.catch_up_for(server, slot) if behind else Progress(server.applied)
+        return Step(server, (Send(source, response),))
 
     def catch_up_for(self, server: CompactedServer, applied: int) -> CatchUp:
         """Return the catch-up message for a node that has applied the slots up to ``applied``."""
-        if applied < server.forgotten:
+        if applied < server.snapshot_slot:
             return CatchUp(frozenset(), server.stable.snapshot)
-        following = range(applied + 1, applied + 1 + self.window)
-        return CatchUp(frozenset(vote for vote in server.decided if vote.slot in following))
+        slots = range(applied + 1, applied + 1 + self.window)
+        return CatchUp(frozenset(vote for vote in server.decided if vote.slot in slots))
 
-    def on_catch_up(self, server: CompactedServer, news: CatchUp) -> Step[Server] | None:
+    def on_catch_up(self, server: CompactedServer, catch_up: CatchUp) -> Step[Server] | None:
         """Install the snapshot, and learn the decisions."""
-        if news.snapshot and self.is_needed(server, news.snapshot):
-            return self.install(server, news.snapshot)
+        if catch_up.snapshot and self.is_needed(server, catch_up.snapshot):
+            return self.install(server, catch_up.snapshot)
         effects: list[Any] = []
         after: Server = server
-        for vote in sorted(news.votes, key=lambda vote: vote.slot):
+        for vote in sorted(catch_up.votes, key=lambda vote: vote.slot):
             if vote.slot > server.applied and (step := self.learn(after, vote)):
                 after = step.state
                 effects += step.effects

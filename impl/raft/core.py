@@ -247,8 +247,8 @@ class Raft(LogProtocol[Server, Message]):
 
     def is_up_to_date(self, log: Log, request: RequestVote) -> bool:
         """Compare the terms of the last entries; if they are equal, the lengths (RAFT §5.4.1)."""
-        own = term_at(log, len(log)), len(log)
-        return (request.last_term, request.last_index) >= own
+        last_entry = term_at(log, len(log)), len(log)
+        return (request.last_term, request.last_index) >= last_entry
 
     def is_current_vote(self, server: Server, vote: RequestVoteResponse) -> bool:
         """Count only votes from the current term (RAFT §5.2)."""
@@ -465,9 +465,9 @@ class Raft(LogProtocol[Server, Message]):
         server = replace(server, stable=stable, role=Candidate(frozenset({server.id})))
         if self.wins(server, Candidate(frozenset({server.id}))):
             return self.become_leader(server)
-        return Step(server, self.ask_all(server, request))
+        return Step(server, self.request_votes(server, request))
 
-    def ask_all(self, server: Server, request: type[RequestVote]) -> tuple[Send, ...]:
+    def request_votes(self, server: Server, request: type[RequestVote]) -> tuple[Send, ...]:
         """Broadcast a vote request with the last log index and term (RAFT §5.4.1)."""
         index = server.last_index
         message = request(server.term, index, term_at(server.log, index))
@@ -548,17 +548,17 @@ class Raft(LogProtocol[Server, Message]):
         )
 
     def on_append_response(
-        self, server: Server, source: NodeId, answer: AppendEntriesResponse
+        self, server: Server, source: NodeId, response: AppendEntriesResponse
     ) -> Step[Server] | None:
         """Update the peer's indexes, commit what a quorum stores, send what is missing (§5.3)."""
-        if not isinstance(server.role, Leader) or answer.term != server.term:
+        if not isinstance(server.role, Leader) or response.term != server.term:
             return None
-        known = next(peer for peer in server.role.peers if peer.node == source)
-        update = self.after_success if answer.success else self.after_rejection
-        peer = update(known, answer.index)
-        if peer == known:
+        before = next(peer for peer in server.role.peers if peer.node == source)
+        update = self.after_success if response.success else self.after_rejection
+        peer = update(before, response.index)
+        if peer == before:
             return None
-        leader = Leader(server.role.peers - {known} | {peer})
+        leader = Leader(server.role.peers - {before} | {peer})
         server = self.advance_commit_index(replace(server, role=leader))
         missing = peer.next <= server.last_index
         return Step(server, (self.replicate_to(server, peer),) if missing else ())

@@ -97,8 +97,8 @@ class LeaseRaft(ReadIndexRaft):
 
     def read(self, state: Server, command: Hashable) -> Step[Server] | None:
         """Leader: serve the read under a lease; otherwise start a round, which renews the lease."""
-        now = PendingRead(command, 0, self.read_index(state))
-        if self.holds_lease(leased(state)) and self.is_applied(state, now):
+        read = PendingRead(command, 0, self.read_index(state))
+        if self.holds_lease(leased(state)) and self.is_applied(state, read):
             return Step(state, (Reply(command),))
         return super().read(state, command)
 
@@ -112,13 +112,13 @@ class LeaseRaft(ReadIndexRaft):
         """Request a lease with each round."""
         step = super().begin(server, command, index)
         after = leased(step.state)
-        asked = (after.rounds, self.lease_duration())
-        return Step(replace(after, requested=after.requested | {asked}), step.effects)
+        requested = (after.rounds, self.lease_duration())
+        return Step(replace(after, requested=after.requested | {requested}), step.effects)
 
-    def on_confirm(self, server: Server, source: NodeId, question: Confirm) -> Step[Server]:
+    def on_confirm(self, server: Server, source: NodeId, request: Confirm) -> Step[Server]:
         """Grant a lease with each confirmation."""
-        step = super().on_confirm(server, source, question)
-        granted = question.term == server.term
+        step = super().on_confirm(server, source, request)
+        granted = request.term == server.term
         return (
             Step(replace(leased(step.state), grant=self.lease_ticks), step.effects)
             if granted
@@ -126,10 +126,10 @@ class LeaseRaft(ReadIndexRaft):
         )
 
     def on_confirmed(
-        self, server: Server, source: NodeId, answer: Confirmed
+        self, server: Server, source: NodeId, response: Confirmed
     ) -> Step[Server] | None:
         """Hold the lease that a quorum has granted."""
-        step = super().on_confirmed(server, source, answer)
+        step = super().on_confirmed(server, source, response)
         if step is None:
             return None
         after = leased(step.state)

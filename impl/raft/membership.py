@@ -94,7 +94,7 @@ class Membership(Raft):
     state: ClassVar[type[Server]] = MemberServer
 
     @cached_property
-    def first(self) -> Configuration:
+    def initial_members(self) -> Configuration:
         """The initial configuration."""
         return Configuration(frozenset(self.quorum.members))
 
@@ -107,7 +107,7 @@ class Membership(Raft):
     def settled_members(self, server: Server) -> Configuration:
         """Return the last applied configuration."""
         assert isinstance(server, MemberServer)
-        return server.members or self.first
+        return server.members or self.initial_members
 
     def members_for_snapshot(self, server: Server) -> Configuration | None:
         """A snapshot stores the configuration as of its last entry (OD §5.1)."""
@@ -129,9 +129,9 @@ class Membership(Raft):
 
     # Rules: changes.
 
-    def may_switch_at_once(self, now: Nodes, then: Nodes) -> bool:
+    def may_switch_at_once(self, old: Nodes, new: Nodes) -> bool:
         """Majorities intersect if they differ by one server; else use joint consensus (OD §4.1)."""
-        return len(now ^ then) <= 1
+        return len(old ^ new) <= 1
 
     def is_settled(self, server: Server) -> bool:
         """Begin a change only when the one before is committed (OD §4.1)."""
@@ -149,7 +149,7 @@ class Membership(Raft):
         joint = bool(self.members_of(server).outgoing)
         return joint and self.is_settled(server) and self.has_committed(server)
 
-    def is_out(self, server: Server) -> bool:
+    def is_removed(self, server: Server) -> bool:
         """A removed leader steps down once its removal is committed (RAFT §6)."""
         return server.id not in self.members_of(server).voters and self.is_settled(server)
 
@@ -181,14 +181,14 @@ class Membership(Raft):
 
     def rejection(self, state: Server, change: ConfChange) -> Rejection | None:
         """Return the reason to reject a configuration change, or None."""
-        now = self.members_of(state)
-        then = now.after(change)
-        if not then.voters:
+        old = self.members_of(state)
+        new = old.after(change)
+        if not new.voters:
             return Rejection("the last voter cannot be removed: add another one first")
         if not self.is_settled(state):
             return Rejection("another configuration change is not committed yet", retryable=True)
-        has_moved = not {*change.addresses} <= {*now.addresses}
-        if (then.voters, then.learners) == (now.voters, now.learners) and not has_moved:
+        has_moved = not {*change.addresses} <= {*old.addresses}
+        if (new.voters, new.learners) == (old.voters, old.learners) and not has_moved:
             return DONE
         if not self.has_committed(state):
             return Rejection(
@@ -198,13 +198,13 @@ class Membership(Raft):
 
     def next_members(self, server: Server, change: ConfChange) -> Configuration:
         """Return the next configuration, which is joint if necessary (RAFT §6)."""
-        now = self.members_of(server)
-        then = now.after(change)
-        if self.may_switch_at_once(now.voters, then.voters):
-            return then
-        return replace(then, outgoing=now.voters, removed=then.removed - now.voters)
+        old = self.members_of(server)
+        new = old.after(change)
+        if self.may_switch_at_once(old.voters, new.voters):
+            return new
+        return replace(new, outgoing=old.voters, removed=new.removed - old.voters)
 
-    def alone(self, node: NodeId, stable: Stable) -> Stable:
+    def force_new_cluster(self, node: NodeId, stable: Stable) -> Stable:
         """Return the persistent state with which a stopped server restarts as the only member.
 
         This is for the permanent loss of a majority. If that majority is alive, the logs diverge.
@@ -226,13 +226,17 @@ class Membership(Raft):
         server = step.state
         if isinstance(server.role, Leader):
             if self.may_leave_joint(server):
-                more = self.append(server, after_joint(self.members_of(server)))
-                return self.finish_step(before, Step(more.state, (*step.effects, *more.effects)))
-            if self.is_out(server):
+                appended = self.append(server, after_joint(self.members_of(server)))
+                return self.finish_step(
+                    before, Step(appended.state, (*step.effects, *appended.effects))
+                )
+            if self.is_removed(server):
                 step = replace(step, state=self.step_down(server))
-        done = super().finish_step(before, step)
-        members = latest(done.state.log, before.applied, done.state.applied)
-        return replace(done, state=self.with_members(done.state, members)) if members else done
+        result = super().finish_step(before, step)
+        members = latest(result.state.log, before.applied, result.state.applied)
+        return (
+            replace(result, state=self.with_members(result.state, members)) if members else result
+        )
 
     def with_members(self, server: Server, members: Hashable) -> Server:
         """Record the last applied configuration."""

@@ -132,10 +132,12 @@ class PreVoteRaft(Raft):
 
     def time_out(self, server: Server) -> Step[Server]:
         """Request pre-votes without incrementing the term (OD §9.6)."""
-        asking = PreCandidate(votes=frozenset({server.id}))
-        if not self.needs_pre_votes(server) or self.quorum_of(server).is_quorum(asking.votes):
+        pre_candidate = PreCandidate(votes=frozenset({server.id}))
+        if not self.needs_pre_votes(server) or self.quorum_of(server).is_quorum(
+            pre_candidate.votes
+        ):
             return self.start_election(server)
-        return Step(replace(server, role=asking), self.ask_all(server, RequestPreVote))
+        return Step(replace(server, role=pre_candidate), self.request_votes(server, RequestPreVote))
 
     def on_request_pre_vote(
         self, server: Server, source: NodeId, request: RequestPreVote
@@ -150,10 +152,10 @@ class PreVoteRaft(Raft):
         """Count the pre-vote; with a quorum, start an election."""
         if not isinstance(server.role, PreCandidate) or vote != PreVote(server.term, granted=True):
             return None
-        asking = PreCandidate(votes=server.role.votes | {source})
-        if self.quorum_of(server).is_quorum(asking.votes):
+        pre_candidate = PreCandidate(votes=server.role.votes | {source})
+        if self.quorum_of(server).is_quorum(pre_candidate.votes):
             return self.start_election(server)
-        return Step(replace(server, role=asking)) if asking != server.role else None
+        return Step(replace(server, role=pre_candidate)) if pre_candidate != server.role else None
 
     # Check-quorum.
 

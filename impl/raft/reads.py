@@ -110,8 +110,8 @@ class ReadIndexRaft(Raft):
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         """A quorum has confirmed the read's round, or a later one (OD §6.4)."""
-        loyal = {node for node, number in server.confirmed if number >= read.number}
-        return self.quorum_of(server).is_quorum({server.id, *loyal})
+        confirmers = {node for node, number in server.confirmed if number >= read.number}
+        return self.quorum_of(server).is_quorum({server.id, *confirmers})
 
     def is_applied(self, server: Server, read: PendingRead) -> bool:
         """The state machine has applied the log up to the read index (OD §6.4)."""
@@ -128,14 +128,14 @@ class ReadIndexRaft(Raft):
     def begin(self, server: Server, command: Hashable, index: int) -> Step[Server]:
         """Leader: start a confirmation round for a read."""
         server = with_read(server, command, index)
-        return Step(server, self.ask_to_confirm(server))
+        return Step(server, self.request_confirmations(server))
 
     def fire(self, state: Server, timer: Hashable) -> Step[Server]:
         """Repeat the last round with each heartbeat if reads still wait."""
         step = super().fire(state, timer)
-        if timer is not Timer.HEARTBEAT or not reading(state).reads:
+        if timer is not Timer.HEARTBEAT or not as_read_server(state).reads:
             return step
-        return Step(step.state, (*step.effects, *self.ask_to_confirm(reading(state))))
+        return Step(step.state, (*step.effects, *self.request_confirmations(as_read_server(state))))
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
@@ -154,50 +154,50 @@ class ReadIndexRaft(Raft):
     def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
         """Serve the reads that are confirmed and applied."""
         step = super().finish_step(before, step)
-        server = reading(step.state)
+        server = as_read_server(step.state)
         ready = [
             r for r in server.reads if self.is_confirmed(server, r) and self.is_applied(server, r)
         ]
         if not ready:
             return step
         waiting = tuple(each for each in server.reads if each not in ready)
-        answers = tuple(self.answer(server, each) for each in ready)
-        return Step(replace(server, reads=waiting), (*step.effects, *answers))
+        replies = tuple(self.serve_read(server, each) for each in ready)
+        return Step(replace(server, reads=waiting), (*step.effects, *replies))
 
-    def answer(self, server: Server, read: PendingRead) -> Effect:
+    def serve_read(self, server: Server, read: PendingRead) -> Effect:
         """Emit the reply to a read."""
         return Reply(read.command)
 
     def step_down(self, server: Server) -> Server:
         """Drop the pending reads; clients retry at the next leader."""
         return replace(
-            reading(super().step_down(server)), rounds=0, confirmed=frozenset(), reads=()
+            as_read_server(super().step_down(server)), rounds=0, confirmed=frozenset(), reads=()
         )
 
     # Rounds.
 
-    def ask_to_confirm(self, server: ReadServer) -> tuple[Send, ...]:
+    def request_confirmations(self, server: ReadServer) -> tuple[Send, ...]:
         """Broadcast a request to confirm this server's leadership (OD §6.4)."""
-        question = Confirm(server.term, server.rounds)
-        return tuple(Send(node, question) for node in self.peers_of(server))
+        request = Confirm(server.term, server.rounds)
+        return tuple(Send(node, request) for node in self.peers_of(server))
 
-    def on_confirm(self, server: Server, source: NodeId, question: Confirm) -> Step[Server]:
+    def on_confirm(self, server: Server, source: NodeId, request: Confirm) -> Step[Server]:
         """Treat the request as a heartbeat, and respond with the current term."""
-        if question.term == server.term:
+        if request.term == server.term:
             server = self.follow(server, source)
-        return Step(server, (Send(source, Confirmed(server.term, question.number)),))
+        return Step(server, (Send(source, Confirmed(server.term, request.number)),))
 
     def on_confirmed(
-        self, server: Server, source: NodeId, answer: Confirmed
+        self, server: Server, source: NodeId, response: Confirmed
     ) -> Step[Server] | None:
         """Leader: record the last round that a peer has confirmed."""
-        if not isinstance(server.role, Leader) or answer.term != server.term:
+        if not isinstance(server.role, Leader) or response.term != server.term:
             return None
-        leader = reading(server)
+        leader = as_read_server(server)
         known = dict(leader.confirmed)
-        if answer.number <= known.get(source, 0):
+        if response.number <= known.get(source, 0):
             return None
-        known[source] = answer.number
+        known[source] = response.number
         return Step(replace(leader, confirmed=frozenset(known.items())))
 
 
@@ -229,9 +229,9 @@ class FollowerReadRaft(ReadIndexRaft):
         """A follower's read is confirmed once it has a read index."""
         return not isinstance(server.role, Leader) or super().is_confirmed(server, read)
 
-    def is_covered_by(self, read: PendingRead, answer: ReadIndexResponse) -> bool:
+    def is_covered_by(self, read: PendingRead, response: ReadIndexResponse) -> bool:
         """A response covers every read that started no later than its request."""
-        return read.index is None and read.number <= answer.number
+        return read.index is None and read.number <= response.number
 
     def receive(
         self, state: Server, source: NodeId, message: Message | ReadIndex | ReadIndexResponse
@@ -248,18 +248,18 @@ class FollowerReadRaft(ReadIndexRaft):
         ):
             return None
         if isinstance(message, ReadIndex):
-            question = ForwardedRead(source, message.number)
-            return self.begin(server, question, self.read_index(server))
+            request = ForwardedRead(source, message.number)
+            return self.begin(server, request, self.read_index(server))
         reads = tuple(
             replace(each, index=message.index) if self.is_covered_by(each, message) else each
-            for each in reading(server).reads
+            for each in as_read_server(server).reads
         )
-        return Step(replace(reading(server), reads=reads))
+        return Step(replace(as_read_server(server), reads=reads))
 
-    def answer(self, server: Server, read: PendingRead) -> Effect:
+    def serve_read(self, server: Server, read: PendingRead) -> Effect:
         """Reply to the client, or send the read index to the follower."""
         if not isinstance(read.command, ForwardedRead):
-            return super().answer(server, read)
+            return super().serve_read(server, read)
         assert read.index is not None
         source, number = read.command.source, read.command.number
         return Send(source, ReadIndexResponse(server.term, number, read.index))
@@ -273,12 +273,12 @@ class FollowerReadRaft(ReadIndexRaft):
 
 def with_read(server: Server, command: Hashable, index: int | None) -> ReadServer:
     """Return ``server`` with another pending read, in a new round."""
-    before = reading(server)
+    before = as_read_server(server)
     read = PendingRead(command, before.rounds + 1, index)
     return replace(before, rounds=read.number, reads=(*before.reads, read))
 
 
-def reading(server: Server) -> ReadServer:
+def as_read_server(server: Server) -> ReadServer:
     """Narrow the type of ``server``."""
     assert isinstance(server, ReadServer), f"{server.id} is not a ReadServer"
     return server

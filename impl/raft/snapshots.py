@@ -110,14 +110,11 @@ class CompactedLog:
     def __getitem__(self, at: slice) -> "Log | CompactedLog": ...
     def __getitem__(self, at: int | slice) -> "Entry | Log | CompactedLog":
         if isinstance(at, slice):
-            found = self.entries[
-                max(0, (at.start or 0) - self.last_included_index) : max(
-                    0, at.stop - self.last_included_index
-                )
-            ]
-            return replace(self, entries=found) if at.start is None else found
+            offset = self.last_included_index
+            entries = self.entries[max(0, (at.start or 0) - offset) : max(0, at.stop - offset)]
+            return replace(self, entries=entries) if at.start is None else entries
         if at < self.last_included_index - 1:
-            raise IndexError(f"entry {at + 1} is gone, as all up to {self.last_included_index}")
+            raise IndexError(f"entry {at + 1} has been compacted")
         return (
             Entry(self.term)
             if at < self.last_included_index
@@ -185,9 +182,8 @@ class SnapshotRaft(Raft):
 
     def has_previous_entry(self, log: Log, append: AppendEntries) -> bool:
         """Compacted entries are committed, so they match the leader's (RAFT §7)."""
-        return append.prev_index < compacted(log).last_included_index or super().has_previous_entry(
-            log, append
-        )
+        is_compacted = append.prev_index < compacted(log).last_included_index
+        return is_compacted or super().has_previous_entry(log, append)
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
         """Skip entries that have been compacted."""
@@ -216,8 +212,10 @@ class SnapshotRaft(Raft):
 
     def log_after_install(self, log: Log, snapshot: Snapshot) -> CompactedLog:
         """Keep the entries after the snapshot if its last entry is in the log (RAFT Figure 13)."""
-        is_there = snapshot.index <= len(log) and log[snapshot.index - 1].term == snapshot.term
-        rest = log[snapshot.index : len(log)] if is_there else ()
+        has_last_entry = (
+            snapshot.index <= len(log) and log[snapshot.index - 1].term == snapshot.term
+        )
+        rest = log[snapshot.index : len(log)] if has_last_entry else ()
         return CompactedLog(snapshot.index, snapshot.term, rest, snapshot)
 
     def stable_after_install(self, stable: CompactedStable, log: CompactedLog) -> CompactedStable:
@@ -258,13 +256,15 @@ class SnapshotRaft(Raft):
         last_included_index = max(
             state.stable.log.last_included_index, index - self.trailing_entries
         )
-        left = CompactedLog(
+        remaining = CompactedLog(
             last_included_index,
             core.term_at(log, last_included_index),
             log[last_included_index : len(log)],
             snapshot,
         )
-        return self.finish_step(state, Step(replace(state, stable=replace(state.stable, log=left))))
+        return self.finish_step(
+            state, Step(replace(state, stable=replace(state.stable, log=remaining)))
+        )
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
@@ -276,7 +276,7 @@ class SnapshotRaft(Raft):
             case InstallSnapshot():
                 return self.on_install_snapshot(server, source, message)
             case InstallSnapshotResponse():
-                return self.on_received(server, source, message)
+                return self.on_snapshot_response(server, source, message)
             case _:
                 return super().dispatch(server, source, message)
 
@@ -288,18 +288,18 @@ class SnapshotRaft(Raft):
             return super().replicate_to(server, peer)
         return Send(peer.node, self.offer(server))
 
-    def on_received(
-        self, server: Server, source: NodeId, answer: InstallSnapshotResponse
+    def on_snapshot_response(
+        self, server: Server, source: NodeId, response: InstallSnapshotResponse
     ) -> Step[Server] | None:
         """Leader: send the next chunk, or the first of a newer snapshot (RAFT Figure 13)."""
-        if not isinstance(server.role, Leader) or answer.term != server.term:
+        if not isinstance(server.role, Leader) or response.term != server.term:
             return None
         peer = next(each for each in server.role.peers if each.node == source)
         if not self.needs_snapshot(server.log, peer):
             return None
         snapshot = compacted(server.log).snapshot
         chunks = self.cut(snapshot.machine)
-        number = answer.chunks if answer.index == snapshot.index else 0
+        number = response.chunks if response.index == snapshot.index else 0
         done = number == len(chunks) - 1
         chunk = self.offer(server, number=number, chunk=chunks[number], done=done)
         return Step(server, (Send(source, chunk),))
@@ -323,8 +323,8 @@ class SnapshotRaft(Raft):
         server = self.follow(server, source)
         assert isinstance(server, SnapshotServer)
         if not self.is_needed(server, install):
-            answer = AppendEntriesResponse(server.term, success=True, index=server.commit)
-            return Step(server, (Send(source, answer),))
+            response = AppendEntriesResponse(server.term, success=True, index=server.commit)
+            return Step(server, (Send(source, response),))
         return self.take_chunk(server, source, install)
 
     def take_chunk(
@@ -356,6 +356,6 @@ class SnapshotRaft(Raft):
             server.stable, self.log_after_install(server.log, snapshot)
         )
         server = replace(server, stable=stable, commit=index, applied=index, part=None)
-        answer = AppendEntriesResponse(server.term, success=True, index=index)
+        response = AppendEntriesResponse(server.term, success=True, index=index)
         installed = self.with_members(server, snapshot.members)
-        return Step(installed, (Restore(index, snapshot.machine), Send(source, answer)))
+        return Step(installed, (Restore(index, snapshot.machine), Send(source, response)))

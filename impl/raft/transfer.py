@@ -86,7 +86,7 @@ class TransferRaft(PreVoteRaft):
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
         """Leader: start a transfer, or append a command unless one is in progress."""
-        server = transferring(state)
+        server = as_transfer_server(state)
         if not isinstance(command, TransferLeadership):
             return super().request(state, command) if self.accepts_requests(server) else None
         if isinstance(server.role, Leader) and server.role.peers:
@@ -101,16 +101,16 @@ class TransferRaft(PreVoteRaft):
         """Call the handler of a message."""
         if not isinstance(message, TimeoutNow):
             return super().dispatch(server, source, message)
-        stands = message.term == server.term and isinstance(server.role, Follower)
-        return self.take_over(server) if stands else None
+        may_campaign = message.term == server.term and isinstance(server.role, Follower)
+        return self.take_over(server) if may_campaign else None
 
     def on_append_response(
-        self, server: Server, source: NodeId, answer: AppendEntriesResponse
+        self, server: Server, source: NodeId, response: AppendEntriesResponse
     ) -> Step[Server] | None:
         """Leader: send, or resend, TimeoutNow to the first server that has caught up."""
-        step = super().on_append_response(server, source, answer)
-        after = transferring(step.state if step else server)
-        if not after.leaving or answer.term != after.term:
+        step = super().on_append_response(server, source, response)
+        after = as_transfer_server(step.state if step else server)
+        if not after.leaving or response.term != after.term:
             return step
         assert isinstance(after.role, Leader)
         peer = next(each for each in after.role.peers if each.node == source)
@@ -121,17 +121,19 @@ class TransferRaft(PreVoteRaft):
 
     def check_quorum(self, server: Server) -> Step[Server]:
         """Abort the transfer if no transferee was chosen; otherwise step down."""
-        leader = transferring(server)
+        leader = as_transfer_server(server)
         if not self.may_resume(leader):
             return Step(self.step_down(server))
         return super().check_quorum(replace(leader, leaving=False))
 
     def step_down(self, server: Server) -> Server:
         """Clear the state of the transfer."""
-        return replace(transferring(super().step_down(server)), leaving=False, transferee=None)
+        return replace(
+            as_transfer_server(super().step_down(server)), leaving=False, transferee=None
+        )
 
 
-def transferring(server: Server) -> TransferServer:
+def as_transfer_server(server: Server) -> TransferServer:
     """Narrow the type of ``server``."""
     assert isinstance(server, TransferServer), f"{server.id} is not a TransferServer"
     return server

@@ -37,7 +37,7 @@ from paxiom.impl.service import (
     Response,
     attempt,
     read_only,
-    time_is,
+    time_request,
 )
 
 log = logging.getLogger("paxiom")
@@ -143,7 +143,7 @@ class Server:
         date = self.clock.date()
         if writes and (self.leader != self.node or date > self.last_logged_date + MINUTE):
             self.last_logged_date = date
-            writes.insert(0, (time_is(int(date)), 0))
+            writes.insert(0, (time_request(int(date)), 0))
         for batch in (*batches(writes), *batches(reads)):
             self.batches += 1
             self.driver.add(driver.ClientCommand(Request(self.name, self.batches, batch)))

@@ -273,9 +273,9 @@ class Replication(LogProtocol[Replica, Message]):
 
     # Rules: view changes.
 
-    def may_send_log(self, status: ViewChange, own: NodeId) -> bool:
+    def may_send_log(self, status: ViewChange, node_id: NodeId) -> bool:
         """Send DoViewChange after StartViewChange from f others (VRR 4.2, step 2)."""
-        return self.quorum.is_quorum(status.ready | {own})
+        return self.quorum.is_quorum(status.ready | {node_id})
 
     def may_start_view(self, logs: Logs) -> bool:
         """Start a view with DoViewChange from f + 1 replicas (VRR 4.2, step 3)."""
@@ -378,12 +378,12 @@ class Replication(LogProtocol[Replica, Message]):
         """Add the step's Persist effect; execute newly committed requests, and reply."""
         after = step.state
         durable = self.persist(before.stable, after.stable)
-        done: list[Effect] = []
+        effects: list[Effect] = []
         for op in range(before.commit + 1, min(after.commit, after.op) + 1):
-            done.append(Apply(op, after.log[op - 1], after.view))
+            effects.append(Apply(op, after.log[op - 1], after.view))
             if self.is_primary(after):
-                done.append(Reply(after.log[op - 1]))
-        return Step(after, (*durable, *step.effects, *done))
+                effects.append(Reply(after.log[op - 1]))
+        return Step(after, (*durable, *step.effects, *effects))
 
     # Views.
 
@@ -459,8 +459,8 @@ class Replication(LogProtocol[Replica, Message]):
         stable = replace(replica.stable, view=view)
         replica = replace(replica, stable=stable, status=ViewChange())
         step = Step(replica, self.send_to_others(replica, StartViewChange(view)))
-        alone = self.may_send_log(ViewChange(), replica.id)
-        return following(step, self.send_log(replica)) if alone else step
+        is_only_replica = self.may_send_log(ViewChange(), replica.id)
+        return followed_by(step, self.send_log(replica)) if is_only_replica else step
 
     def on_start_view_change(
         self, replica: Replica, source: NodeId, change: StartViewChange
@@ -468,25 +468,25 @@ class Replication(LogProtocol[Replica, Message]):
         """Join the view change; with f others, send DoViewChange (VRR 4.2, steps 1 and 2)."""
         if change.view > replica.view:
             step = self.change_view(replica, change.view)
-            return following(step, self.on_start_view_change(step.state, source, change))
+            return followed_by(step, self.on_start_view_change(step.state, source, change))
         status = replica.status
         if change.view < replica.view or not isinstance(status, ViewChange):
             return None
         if source in status.ready:
             return None
         after = replace(status, ready=status.ready | {source})
-        replica, own = replace(replica, status=after), replica.id
-        if self.may_send_log(after, own) and not self.may_send_log(status, own):
+        replica, node_id = replace(replica, status=after), replica.id
+        if self.may_send_log(after, node_id) and not self.may_send_log(status, node_id):
             return self.send_log(replica)
         return Step(replica)
 
     def send_log(self, replica: Replica) -> Step[Replica]:
         """Send DoViewChange to the primary of the new view (VRR 4.2, step 2)."""
-        own = DoViewChange(replica.view, replica.log, replica.normal, replica.commit)
+        message = DoViewChange(replica.view, replica.log, replica.normal, replica.commit)
         leader = self.primary(replica.view)
         if leader == replica.id:
-            return self.collect_log(replica, replica.id, own)
-        return Step(replica, (Send(leader, own),))
+            return self.collect_log(replica, replica.id, message)
+        return Step(replica, (Send(leader, message),))
 
     def on_do_view_change(
         self, replica: Replica, source: NodeId, change: DoViewChange
@@ -494,7 +494,7 @@ class Replication(LogProtocol[Replica, Message]):
         """New primary: join the view change; with f + 1 logs, start the view (VRR 4.2, step 3)."""
         if change.view > replica.view:
             step = self.change_view(replica, change.view)
-            return following(step, self.on_do_view_change(step.state, source, change))
+            return followed_by(step, self.on_do_view_change(step.state, source, change))
         status = replica.status
         if change.view < replica.view or not isinstance(status, ViewChange):
             return None
@@ -562,6 +562,6 @@ class Replication(LogProtocol[Replica, Message]):
         return self.enter_view(replica, new.view, log, new.commit)
 
 
-def following(step: Step[Replica], then: Step[Replica] | None) -> Step[Replica]:
+def followed_by(step: Step[Replica], then: Step[Replica] | None) -> Step[Replica]:
     """Return ``step`` followed by another, if there is one."""
     return Step(then.state, (*step.effects, *then.effects)) if then else step

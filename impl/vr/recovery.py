@@ -50,7 +50,7 @@ class ViewstampedReplication(Replication):
         """Use a fresh nonce for each recovery (VRR 4.3)."""
         return stable.recoveries + 1
 
-    def may_answer_recovery(self, replica: Replica) -> bool:
+    def may_respond_to_recovery(self, replica: Replica) -> bool:
         """Respond to a recovering replica only with status normal (VRR 4.3, step 2)."""
         return isinstance(replica.status, Normal)
 
@@ -119,7 +119,7 @@ class ViewstampedReplication(Replication):
         self, replica: Replica, source: NodeId, recovery: Recovery
     ) -> Step[Replica] | None:
         """Respond with the view; the primary adds its state (VRR 4.3, step 2)."""
-        if not self.may_answer_recovery(replica):
+        if not self.may_respond_to_recovery(replica):
             return None
         leads = self.primary(replica.view) == replica.id
         state = State(replica.log, replica.commit) if leads else None
@@ -138,19 +138,19 @@ class ViewstampedReplication(Replication):
         ):
             return None
         responses = status.responses - known | {(source, response)}
-        taken = self.response_to_adopt(responses) if self.may_rejoin(responses) else None
-        if taken is None or taken.state is None:
+        adopted = self.response_to_adopt(responses) if self.may_rejoin(responses) else None
+        if adopted is None or adopted.state is None:
             return Step(replace(replica, status=Recovering(responses)))
-        return self.rejoin(replica, taken.view, taken.state)
+        return self.rejoin(replica, adopted.view, adopted.state)
 
     def rejoin(self, replica: Replica, view: int, state: State) -> Step[Replica]:
         """Enter the current view, or resume the change to a later one."""
-        own = self.view_to_rejoin(replica, view)
-        if own == view:
+        target_view = self.view_to_rejoin(replica, view)
+        if target_view == view:
             return self.enter_view(replica, view, state.log, state.commit)
         replica = replace(replica, log=state.log, normal=view)
         commit = self.backup_commit(replica, state.commit)
-        return self.change_view(replace(replica, commit=commit), own)
+        return self.change_view(replace(replica, commit=commit), target_view)
 
 
 def extent(response: RecoveryResponse) -> tuple[int, int]:

@@ -509,10 +509,10 @@ class Zab(LogProtocol[Server, Message]):
         if not self.may_pick_epoch(named):
             return Step(replace(server, role=named))
         epoch = self.next_epoch(named)
-        own = Report(server.id, self.epoch_to_report(server.stable), server.history)
+        report = Report(server.id, self.epoch_to_report(server.stable), server.history)
         server = replace(server, stable=replace(server.stable, promised=epoch))
         others = sorted(node for node, _ in named.promises if node != server.id)
-        step = self.begin_epoch(server, Prospective(epoch, frozenset({own})))
+        step = self.begin_epoch(server, Prospective(epoch, frozenset({report})))
         return Step(step.state, (*broadcast(others, NewEpoch(epoch)), *step.effects))
 
     def on_new_epoch(

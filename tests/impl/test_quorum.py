@@ -99,7 +99,7 @@ def test_a_threshold_must_leave_a_choice(size: int) -> None:
 
 
 def test_a_weight_is_not_negative() -> None:
-    with pytest.raises(ValueError, match="n2 weighs less than 0"):
+    with pytest.raises(ValueError, match="n2 has a negative weight"):
         Weighted(tuple(zip(node_ids(2), (3, -1), strict=True)), 1)
 
 

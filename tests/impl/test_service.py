@@ -20,7 +20,7 @@ from paxiom.impl.service import (
     SessionExpired,
     Sessions,
     attempt,
-    time_is,
+    time_request,
 )
 from support.cluster import Cluster
 
@@ -97,16 +97,24 @@ def test_only_the_last_request_of_a_session_is_remembered() -> None:
 
 def test_sessions_expire_by_the_time_in_the_log() -> None:
     add = Request(C1, 1, 3)
-    assert answers(time_is(5), OPEN, time_is(15), add) == [None, C1, None, 3]
-    assert answers(time_is(5), OPEN, time_is(16), add) == [None, C1, None, SessionExpired()]
+    assert answers(time_request(5), OPEN, time_request(15), add) == [None, C1, None, 3]
+    assert answers(time_request(5), OPEN, time_request(16), add) == [
+        None,
+        C1,
+        None,
+        SessionExpired(),
+    ]
 
 
 def test_time_does_not_go_back() -> None:
-    assert answers(time_is(20), time_is(1), OPEN, time_is(25), Request(C1, 1, 3))[-1] == 3
+    assert (
+        answers(time_request(20), time_request(1), OPEN, time_request(25), Request(C1, 1, 3))[-1]
+        == 3
+    )
 
 
 def test_session_ids_are_never_reused() -> None:
-    assert answers(OPEN, time_is(11), OPEN) == [C1, None, Client("me2")]
+    assert answers(OPEN, time_request(11), OPEN) == [C1, None, Client("me2")]
 
 
 def test_a_log_restored_from_a_backup_gives_no_client_the_session_of_another() -> None:
@@ -122,7 +130,7 @@ def test_a_full_table_drops_the_least_recently_used(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr("paxiom.impl.service.MAX_SESSIONS", 2)
     old = Client("me2")
     found = answers(
-        OPEN, OPEN, time_is(1), Request(C1, 1, 3), OPEN, Request(old, 1, 1), Request(C1, 2, 1)
+        OPEN, OPEN, time_request(1), Request(C1, 1, 3), OPEN, Request(old, 1, 1), Request(C1, 2, 1)
     )
     assert found[-2:] == [SessionExpired(), 4]
 

@@ -51,7 +51,7 @@ class Pbft(ViewChanges):
         if self.byzantine_node not in (None, node):
             return
         for view, slot in product(range(self.views), range(1, self.slots + 1)):
-            for request in (*self.asked, *(self.fill_gap() if view else ())):
+            for request in (*self.initial_requests, *(self.fill_gap() if view else ())):
                 if node == self.primary(view) and request is not None:
                     yield PrePrepare(view, slot, request)
                 yield Prepare(view, slot, request)
@@ -61,7 +61,9 @@ class Pbft(ViewChanges):
 
     def _checkpoints(self) -> Iterator[Checkpoint]:
         for slot in range(self.interval, self.slots + 1, self.interval):
-            yield from (Checkpoint(slot, each) for each in permutations(self.asked, slot))
+            yield from (
+                Checkpoint(slot, each) for each in permutations(self.initial_requests, slot)
+            )
 
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
@@ -94,7 +96,7 @@ class Pbft(ViewChanges):
         if proof in evidence.prepared or prepare.view == self.views - 1:
             return evidence
         prepares = evidence.prepares | {(source, prepare)}
-        signers = frozenset(each for each, what in prepares if what == prepare) | {node}
+        signers = frozenset(each for each, message in prepares if message == prepare) | {node}
         entry = Entry(prepare.view, prepare.slot, prepare.request, prepares=signers)
         if not self.is_prepared(entry):
             return replace(evidence, prepares=prepares)
@@ -117,7 +119,7 @@ class Pbft(ViewChanges):
                 *(each for each in evidence.prepared if each.slot == slot),
                 *(
                     Prepared(earlier, slot, request, complete=False)
-                    for earlier, request in product(range(view), self.asked)
+                    for earlier, request in product(range(view), self.initial_requests)
                 ),
             ]
             for slot in range(1, self.slots + 1)
@@ -130,19 +132,21 @@ class Pbft(ViewChanges):
     def _stable(self, node: NodeId, evidence: Evidence) -> Iterator[Stable]:
         """Every checkpoint that the evidence and the node's own signature prove."""
         yield Stable()
-        for own in self._checkpoints():
-            senders = frozenset(each for each, what in evidence.checkpoints if what == own)
+        for checkpoint in self._checkpoints():
+            senders = frozenset(
+                each for each, message in evidence.checkpoints if message == checkpoint
+            )
             if self.is_stable(senders | {node}):
-                yield Stable(own.slot, own.state)
+                yield Stable(checkpoint.slot, checkpoint.state)
 
     def _new_views(
-        self, node: NodeId, view: int, own: list[ViewChange], evidence: Evidence
+        self, node: NodeId, view: int, own_reports: list[ViewChange], evidence: Evidence
     ) -> Iterator[NewView]:
         """Start a view with any quorum of reports, and any proposals that would be accepted."""
-        heard = [each for each in evidence.reports if each[1].view == view]
-        proposals = [frozenset(((1, request),)) for request in self.asked]
-        for count in range(len(heard) + 1):
-            for others, report in product(combinations(heard, count), own):
+        received = [each for each in evidence.reports if each[1].view == view]
+        proposals = [frozenset(((1, request),)) for request in self.initial_requests]
+        for count in range(len(received) + 1):
+            for others, report in product(combinations(received, count), own_reports):
                 reports = frozenset((*others, (node, report)))
                 if self.may_start_view(frozenset(each for each, _ in reports)):
                     for each in {self.proposals(reports), frozenset(), *proposals}:

@@ -175,15 +175,15 @@ def entry_at(replica: Replica, slot: int) -> Entry | None:
 class NormalCase(ByzantineProtocol[Replica, Message]):
     """The three phases within a view, execution and checkpoints (PBFT 4.1 to 4.3).
 
-    A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so one of them is correct. ``asked``
-    holds requests that clients have sent to all replicas before the start. A checkpoint is taken
-    after every ``interval`` slots.
+    A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so one of them is correct. Clients
+    have sent the ``initial_requests`` to all replicas before the start. A checkpoint is taken after
+    every ``interval`` slots.
     """
 
     nodes: tuple[NodeId, ...]
     quorum: QuorumSystem
     weak: QuorumSystem
-    asked: frozenset[Request] = frozenset()
+    initial_requests: frozenset[Request] = frozenset()
     interval: int = 100
 
     @property
@@ -245,17 +245,17 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
 
     def start(self, node: NodeId) -> Step[Replica]:
         """Boot in view 0."""
-        return Step(Replica(node, self.asked))
+        return Step(Replica(node, self.initial_requests))
 
     def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
         """Primary: propose a new request. Backup: start a timer for it (PBFT 4.1)."""
         assert isinstance(command, Request), f"{command!r} is not a request"
         if not self.is_new(state, command):
             return Step(state, (Reply(command),)) if command in state.state else None
-        known = replace(state, waiting=state.waiting | {command})
+        after = replace(state, waiting=state.waiting | {command})
         if self.is_primary(state):
-            return self.assign_slot(known, command)
-        return Step(known) if known != state else None
+            return self.assign_slot(after, command)
+        return Step(after) if after != state else None
 
     def assign_slot(self, replica: Replica, request: Request) -> Step[Replica] | None:
         """Propose a request for the next free slot (PBFT 4.2)."""
@@ -335,8 +335,8 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         """Advance an entry through its completed phases, store it, and execute."""
         effects: tuple[Effect, ...] = ()
         if entry.phase is Phase.ACCEPTED and self.is_prepared(entry):
-            own = entry.commits | {replica.id}
-            entry = replace(entry, phase=Phase.PREPARED, prepares=frozenset(), commits=own)
+            commits = entry.commits | {replica.id}
+            entry = replace(entry, phase=Phase.PREPARED, prepares=frozenset(), commits=commits)
             proof = Prepared(entry.view, entry.slot, entry.request)
             others = frozenset(each for each in replica.prepared if each.slot != entry.slot)
             replica = replace(replica, prepared=others | {proof})
@@ -371,9 +371,9 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
 
     def take_checkpoint(self, replica: Replica) -> Step[Replica]:
         """Broadcast a checkpoint after every K-th slot (PBFT 4.3)."""
-        own = Checkpoint(replica.executed, replica.state)
-        step = self.on_checkpoint(replica, replica.id, own) or Step(replica)
-        return Step(step.state, (*self.send_to_others(replica, own), *step.effects))
+        checkpoint = Checkpoint(replica.executed, replica.state)
+        step = self.on_checkpoint(replica, replica.id, checkpoint) or Step(replica)
+        return Step(step.state, (*self.send_to_others(replica, checkpoint), *step.effects))
 
     def on_checkpoint(
         self, replica: Replica, source: NodeId, checkpoint: Checkpoint
@@ -383,10 +383,10 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         Only checkpoints that match the replica's own count, unless it is too far behind to reach
         them.
         """
-        own = (replica.id, checkpoint) in replica.checkpoints or source == replica.id
-        lost = checkpoint.slot > replica.stable.slot + 2 * self.interval
+        matches_own = (replica.id, checkpoint) in replica.checkpoints or source == replica.id
+        is_far_ahead = checkpoint.slot > replica.stable.slot + 2 * self.interval
         vote = source, checkpoint
-        if not (own or lost) or vote in replica.checkpoints:
+        if not (matches_own or is_far_ahead) or vote in replica.checkpoints:
             return None
         votes = replica.checkpoints | {vote}
         if self.is_stable(frozenset(node for node, each in votes if each == checkpoint)):
@@ -402,12 +402,12 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         effects: tuple[Effect, ...] = ()
         if stable.slot > replica.executed:
             effects = (Restore(stable.slot, stable.state),)
-            done = frozenset(stable.state)
+            executed = frozenset(stable.state)
             replica = replace(
                 replica,
                 executed=stable.slot,
                 state=stable.state,
-                waiting=replica.waiting - done,
+                waiting=replica.waiting - executed,
             )
         after = replace(
             replica,

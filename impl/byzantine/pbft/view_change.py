@@ -93,8 +93,8 @@ class ViewChanges(NormalCase):
         after = replace(replica, view=view, active=False, reports=frozenset(), ahead=frozenset())
         log = frozenset(each for each in replica.log if self.takes_part_in(after, each.view))
         step = self.on_view_change(replace(after, log=log), replica.id, report)
-        done = step or Step(replace(after, log=log))
-        return Step(done.state, (*self.send_to_others(replica, report), *done.effects))
+        result = step or Step(replace(after, log=log))
+        return Step(result.state, (*self.send_to_others(replica, report), *result.effects))
 
     def on_view_change(
         self, replica: Replica, source: NodeId, report: ViewChange
@@ -115,11 +115,11 @@ class ViewChanges(NormalCase):
         self, replica: Replica, source: NodeId, report: ViewChange
     ) -> Step[Replica] | None:
         """New primary: start the view with enough reports (PBFT 4.4)."""
-        known = frozenset(node for node, _ in replica.reports)
-        if source in known:
+        senders = frozenset(node for node, _ in replica.reports)
+        if source in senders:
             return None
         after = replace(replica, reports=replica.reports | {(source, report)})
-        return self.start_view(after) if self.may_start_view(known | {source}) else Step(after)
+        return self.start_view(after) if self.may_start_view(senders | {source}) else Step(after)
 
     def waits_for(self, replica: Replica, view: int) -> bool:
         """Whether the replica has left all earlier views, and this one has not started."""
@@ -135,15 +135,15 @@ class ViewChanges(NormalCase):
 
     def proposals(self, reports: Reports) -> frozenset[tuple[int, Proposal]]:
         """Compute the proposals for all slots from the latest checkpoint on (PBFT 4.4)."""
-        prepared = frozenset((node, each) for node, sent in reports for each in sent.prepared)
+        prepared = frozenset((node, each) for node, report in reports for each in report.prepared)
         first = max(report.stable.slot for _, report in reports) + 1
         last = max((each.slot for _, each in prepared), default=0)
-        found = set[tuple[int, Proposal]]()
+        proposals = set[tuple[int, Proposal]]()
         for slot in range(first, last + 1):
             reported = frozenset(each for each in prepared if each[1].slot == slot)
             chosen = {self.choose(reported)} if reported else self.fill_gap()
-            found |= {(slot, each) for each in chosen}
-        return frozenset(found)
+            proposals |= {(slot, each) for each in chosen}
+        return frozenset(proposals)
 
     def on_new_view(
         self, replica: Replica, source: NodeId, message: NewView

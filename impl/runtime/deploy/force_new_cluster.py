@@ -72,7 +72,9 @@ async def force_new_cluster(
             addresses={},
             rolled_back="",
         )
-        new_records = tuple(old.log.alone(config.node, server.stable) for server in servers)
+        new_records = tuple(
+            old.log.force_new_cluster(config.node, server.stable) for server in servers
+        )
         replace_file(
             disk.path, journal.file_with(new_records if old.groups > 1 else new_records[0])
         )

@@ -150,7 +150,7 @@ class ChainedViews(Protocol[ChainedState, Never]):
     def next_view(self, state: ChainedState) -> ChainedState:
         """Advance the view. Replicas that have not voted time out."""
         states = (
-            self.protocol.give_up(each).state if each.view == state.view else each
+            self.protocol.next_view(each).state if each.view == state.view else each
             for each in state.states
         )
         return replace(state, view=state.view + 1, states=canonical(states))

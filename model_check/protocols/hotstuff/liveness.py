@@ -174,7 +174,7 @@ def after_view(protocol: HotStuff, before: ViewState, replicas: list[Replica]) -
     """Enter the next view unless a block is decided, and rotate its leader to the front."""
     held = {block for each in replicas for block in (each.prepared, each.locked)}
     first, *others = (
-        each if each.decided != GENESIS else protocol.give_up(each).state for each in replicas
+        each if each.decided != GENESIS else protocol.next_view(each).state for each in replicas
     )
     after = (
         replace(

@@ -125,7 +125,7 @@ def pbft(
         nodes=names,
         quorum=pair.first if quorum is None else Threshold(names, quorum),
         weak=pair.shared,
-        asked=frozenset(commands),
+        initial_requests=frozenset(commands),
         interval=interval,
         views=views,
         slots=slots,

@@ -58,7 +58,7 @@ class RecoveringRaft(Membership):
             return super().request(state, command)
         if state.id in self.lost or not self.may_force_new_cluster(state):
             return None
-        stable = self.alone(state.id, state.stable)
+        stable = self.force_new_cluster(state.id, state.stable)
         return self.finish_step(state, Step(self.after_restart(state.id, stable)))
 
 

@@ -9,7 +9,7 @@ from paxiom.impl.names import values
 from paxiom.impl.raft import Retired, Server
 from paxiom.impl.raft.snapshots import SnapshotRaft
 from paxiom.impl.requests import Client, Request
-from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions, Table, time_is
+from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions, Table, time_request
 from paxiom.model_check.model.model import (
     Delivery,
     Faults,
@@ -135,7 +135,7 @@ def raft_sessions(
             Request(*call, value)
             for call, value in zip(call_ids, values(len(call_ids)), strict=True)
         ),
-        *map(time_is, range(1, session_expiries + 1)),
+        *map(time_request, range(1, session_expiries + 1)),
     )
     expiry = spec.some_session_expires if session_expiries else spec.latest_takes_effect
     return replace(

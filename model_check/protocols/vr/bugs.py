@@ -316,7 +316,7 @@ class RestartsWithEmptyLog(ViewstampedReplication):
 class RespondsDuringViewChange(ViewstampedReplication):
     """A replica responds to a recovery request during a view change."""
 
-    def may_answer_recovery(self, replica: Replica) -> bool:
+    def may_respond_to_recovery(self, replica: Replica) -> bool:
         return True
 
 
@@ -359,7 +359,7 @@ class PreparesInOldViews(ViewstampedReplication):
 class SendsLogAtOnce(ViewstampedReplication):
     """A replica sends DoViewChange without waiting for f others to leave the view."""
 
-    def may_send_log(self, status: ViewChange, own: NodeId) -> bool:
+    def may_send_log(self, status: ViewChange, node_id: NodeId) -> bool:
         return True
 
 

@@ -31,7 +31,7 @@ from paxiom.impl.runtime.messages import (
 )
 from paxiom.impl.runtime.network import handlers, listener
 from paxiom.impl.runtime.network.addresses import Certificates, parse
-from paxiom.impl.runtime.network.frames import HEAD, Connection, dial
+from paxiom.impl.runtime.network.frames import HEADER, Connection, dial
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.targets.models import import_file
@@ -295,7 +295,7 @@ def test_unfinished_requests_share_a_budget(
             slow = [await raw_client(where.listen) for _ in range(5)]
             for each in slow:
                 each.flush()
-                each.transport.write(HEAD.pack(1_000_000, 0) + bytes(900_000))
+                each.transport.write(HEADER.pack(1_000_000, 0) + bytes(900_000))
             await until(lambda: sum(each.is_closed for each in slow) >= 3)
             for each in slow:
                 each.close()

@@ -74,7 +74,7 @@ def reconfiguring(seed: int, protocol: type[Membership] = FullRaft) -> Simulatio
     given = (
         each for each in drawn if not (isinstance(each, FaultEvent) and each.fault == "restore")
     )
-    return run(kv(protocol), seed, tuple(given), kind=Reconfiguring)
+    return run(kv(protocol), seed, tuple(given), simulation_class=Reconfiguring)
 
 
 @pytest.mark.thorough

@@ -13,7 +13,7 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.services.kv import Get, KeyValueStore
 from paxiom.model_check.chaos.live.cluster import Chaos, ChaosResult
-from paxiom.model_check.chaos.live.flight_recorder import flight
+from paxiom.model_check.chaos.live.flight_recorder import replay_recordings
 from paxiom.model_check.chaos.workloads import calls_of
 from paxiom.model_check.explore.result import Verdict
 from paxiom.spec.properties.linearizability import Returned
@@ -39,7 +39,7 @@ def test_the_history_of_a_live_cluster_is_linearizable(tmp_path: Path) -> None:
 
 def assert_replayable(running: Chaos) -> None:
     """They end in the state of the snapshot that a clean stop leaves on their disks."""
-    moments = flight(running.cluster, running.processes.data, [])
+    moments = replay_recordings(running.cluster, running.processes.data, [])
     for node in running.addresses:
         content = (running.processes.data / node / "journal").read_bytes()
         journal = Journal(FakeWorld(content=content), running.cluster.codec, Random(1))  # noqa: S311 - not needed

@@ -27,7 +27,7 @@ from paxiom.impl.service import Response
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from paxiom.model_check.chaos.histories.recorder import NotLinearizableError
 from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
-from paxiom.model_check.chaos.simulated.schedules import REST, SECONDS, ScheduledCall, run
+from paxiom.model_check.chaos.simulated.schedules import RECOVERY, SECONDS, ScheduledCall, run
 from paxiom.model_check.chaos.simulated.stateful import simulated
 from paxiom.model_check.chaos.workloads import KEYS
 from paxiom.model_check.protocols.raft.bugs.elections import RespondsBeforePersisting
@@ -97,8 +97,8 @@ class IgnoresReads(Server):
 
 def test_a_run_fails_if_a_final_read_is_not_answered() -> None:
     calls = (
-        ScheduledCall(SECONDS + REST, 0, Put("x", "a")),
-        ScheduledCall(SECONDS + REST, 1, Get("x")),
+        ScheduledCall(SECONDS + RECOVERY, 0, Put("x", "a")),
+        ScheduledCall(SECONDS + RECOVERY, 1, Get("x")),
     )
     ran = run(kv(nodes=1), 0, calls, IgnoresReads)
 

@@ -40,7 +40,7 @@ def test_a_lost_write_becomes_a_trace(tmp_path: Path) -> None:
     simulation.call(0, Get("x"))
     simulation.world.run(5)
 
-    document = trace_of(running, simulation.recorder, simulation.moments)
+    document = trace_of(running, simulation.recorder, simulation.node_steps)
 
     files.save(document, tmp_path / "run.json")
     assert files.load(tmp_path / "run.json", None) == document  # type: ignore[arg-type]
@@ -68,7 +68,7 @@ def test_a_trace_ends_with_the_first_non_linearizable_response() -> None:
     assert calls[read].returned < calls[write].returned
     calls[read] = replace(calls[read], result=Returned("never written"))
 
-    document = trace_of(running, simulation.recorder, simulation.moments)
+    document = trace_of(running, simulation.recorder, simulation.node_steps)
 
     assert [step.number for step in document.steps if step.violates] == [document.steps[-1].number]
 

@@ -75,7 +75,7 @@ class OverlapsChanges(Membership):
 class SwitchesAtOnce(Membership):
     """A leader replaces several voters at once, without joint consensus."""
 
-    def may_switch_at_once(self, now: Nodes, then: Nodes) -> bool:
+    def may_switch_at_once(self, old: Nodes, new: Nodes) -> bool:
         return True
 
 
@@ -221,5 +221,5 @@ class LeavesJointConsensusEarly(Membership):
 class RemovedLeaderStays(Membership):
     """A leader that has been removed does not step down."""
 
-    def is_out(self, server: Server) -> bool:
+    def is_removed(self, server: Server) -> bool:
         return False

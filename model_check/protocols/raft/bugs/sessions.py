@@ -117,5 +117,5 @@ class StartsNewSession(Sessions):
 class CachesNoResponses(Sessions):
     """A retried request gets a different response than the original did."""
 
-    def answer_again(self, session: Session, request: Request) -> Response:
+    def cached_response(self, session: Session, request: Request) -> Response:
         return Response(request.client, request.number, None)

@@ -45,7 +45,7 @@ class MembershipMapping(RaftMappingBase):
     """Maps effects to tuples of the spec's relations, for bounded terms and logs."""
 
     def __init__(self, protocol: Membership, terms: int, log: int) -> None:
-        self.nodes, self.first = protocol.nodes, protocol.first
+        self.nodes, self.first = protocol.nodes, protocol.initial_members
         self.terms, self.positions = range(terms + 1), positions(terms, log)
 
     def initial(self) -> Facts:
@@ -237,7 +237,7 @@ def refinement(
     groups = tuple(
         frozenset(subset) for size in range(len(nodes) + 1) for subset in combinations(nodes, size)
     )
-    voters = possible_members(protocol.first, changes)
+    voters = possible_members(protocol.initial_members, changes)
     pairs = [(a, b, one, other) for (a, one), (b, other) in product(enumerate(voters), repeat=2)]
     return Refinement(
         RaftMembership().system,
