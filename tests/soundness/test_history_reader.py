@@ -95,7 +95,7 @@ def test_fail_means_only_that_there_was_no_effect(file: Path, form: str) -> None
 @pytest.mark.parametrize("old", [None, "a"])
 def test_a_cas_that_paxiom_saw_return_false_is_checked(file: Path, old: str | None) -> None:
     recorder = Recorder(KeyValueStore())
-    recorder.complete(recorder.call(0, Cas("k", old, "b"), 0), answer=False, time=1)
+    recorder.complete(recorder.call(0, Cas("k", old, "b"), 0), value=False, time=1)
 
     assert is_linearizable(file, "\n".join(map(FORMS["json"], recorder.events))) is (old == "a")
 

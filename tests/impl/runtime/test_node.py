@@ -363,7 +363,7 @@ def test_a_data_directory_belongs_to_one_node(tmp_path: Path) -> None:
 
     (tmp_path / "home").mkdir()
     (tmp_path / "home" / "letter").touch()
-    assert "has other files, such as letter; name an" in refused(tmp_path / "home", cluster)
+    assert "has other files, such as letter; use an" in refused(tmp_path / "home", cluster)
     assert (tmp_path / "home" / "letter").exists()
     assert "cannot be used: Not a directory" in refused(tmp_path / "home" / "letter" / "x", cluster)
 
