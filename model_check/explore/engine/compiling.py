@@ -146,9 +146,9 @@ def _digest() -> str:
     """Identify the sources and versions that the code is built from."""
     versions = numba.__version__, llvmlite.__version__, np.__version__
     digest = hashlib.sha256(f"{versions} {sysconfig.get_config_var('SOABI')}".encode())
-    folder = Path(__file__).parent
-    own = folder / "code_cache.py", folder / "compiling.py"
-    for source in (*own, *sorted(folder.glob("kernel/*.py"))):
+    directory = Path(__file__).parent
+    loaders = directory / "code_cache.py", directory / "compiling.py"
+    for source in (*loaders, *sorted(directory.glob("kernel/*.py"))):
         digest.update(source.read_bytes())
     return digest.hexdigest()[:16]
 
@@ -183,9 +183,9 @@ def compiled(names: list[str]) -> dict[str, bytes]:
 
 def _size(function: Any) -> int:
     """Estimate the cost of compiling a function and its callees."""
-    code, known = function.py_func.__code__, function.py_func.__globals__
-    called = (known.get(name) for name in code.co_names)
-    return len(code.co_code) + sum(_size(each) for each in called if hasattr(each, "py_func"))
+    code, namespace = function.py_func.__code__, function.py_func.__globals__
+    callees = (namespace.get(name) for name in code.co_names)
+    return len(code.co_code) + sum(_size(each) for each in callees if hasattr(each, "py_func"))
 
 
 def work(directory: str, *names: str) -> None:
