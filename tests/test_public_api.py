@@ -6,6 +6,7 @@ import subprocess
 import sys
 from importlib import import_module
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -32,6 +33,14 @@ def test_every_built_in_model_is_exported() -> None:
 
 def test_equal_names_in_two_modules_stay_distinct() -> None:
     assert import_module("paxiom.logic").reachable is not paxiom.reachable
+
+
+@pytest.mark.parametrize("limit", ["max_states", "max_seconds", "max_memory"])
+def test_a_limit_must_be_a_number(limit: str) -> None:
+    options: dict[str, Any] = {limit: "10M"}
+
+    with pytest.raises(paxiom.UserError, match=f"{limit} must be a number"):
+        paxiom.check(paxiom.protocols.paxos(), **options)
 
 
 @pytest.mark.thorough

@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Callable
+from numbers import Real
 from pathlib import Path
 from typing import Any
 
@@ -58,7 +59,7 @@ def check(
 
     Raises:
         ModelError: If the model is invalid, for example because a handler is impure.
-        UserError: If the explorer does not support an option, or a checkpoint is unusable.
+        UserError: If an option is invalid or unsupported, or a checkpoint is unusable.
 
     Example:
         >>> from paxiom import check
@@ -73,6 +74,9 @@ def check(
         "max_memory": max_memory,
         "deadlock": deadlock,
     }
+    for name in ("max_states", "max_seconds", "max_memory"):
+        if not isinstance(options[name], Real | None):
+            raise UserError(f"{name} must be a number or None, not {options[name]!r}")
     if reference or model.rounds:
         if checkpoint or resume:
             raise UserError(f"{model.name} needs the reference explorer, which has no checkpoints")

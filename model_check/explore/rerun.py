@@ -50,7 +50,7 @@ class Rerun:
         trace: The steps that were taken.
         taken: Their numbers in the schedule.
         violation: The violation that ended the replay, if any.
-        left_out: The number of the first step that was not enabled.
+        first_skipped: The number of the first step that was not enabled.
         mismatch: The number of the step at which an exact replay had to stop.
         changed: Why the trace is no longer a fair lasso.
         is_pending: Whether the trace ended before a temporal property was satisfied.

@@ -30,7 +30,8 @@ def divergence_lines(
 
 
 def _difference(step: StepRecord, replayed: StepRecord | None) -> Text:
-    if replayed is None and step.event.get("$") == "Deliver":
+    # A step with a fault is also disabled if the handler now has other effects before the fault.
+    if replayed is None and step.event.get("$") == "Deliver" and not step.fault:
         source = "itself" if step.source == step.node else short(step.source)
         text = f"{plain(step.node)} ignores {short(step.message)} from {source}"
         return Text(f"{text} at step {step.number}.")

@@ -50,9 +50,11 @@ def _format_attempt(attempt: Attempt) -> str:
 
 def _verdict(shrinker: Shrinker) -> str:
     if not shrinker.attempts:
-        return "The model has no bounds to lower: only the trace was shortened."
+        return "Only the trace was shortened: specify the options to lower with --only."
     if shrinker.is_minimal:
-        return "Lowering any one bound hides the violation: those searches were exhaustive."
+        return (
+            "Lowering any bound listed above hides the violation (searched exhaustively)."
+        )
     return "Smaller bounds may reproduce it too: some searches were incomplete."
 
 

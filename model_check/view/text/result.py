@@ -54,7 +54,7 @@ def result_lines(result: ResultRecord, width: int, view: View = DEFAULT) -> list
     lines += rows(_properties(result), width)
     if result.actions and result.verdict is not Verdict.VIOLATED:
         counts = [f"{name}: {taken:,}" for name, taken in result.actions.items()]
-        steps = ", ".join(result.actions) if result.reduced else "; ".join(counts)
+        steps = "; ".join(result.actions if result.reduced else counts)
         lines += [Text(), Text("Action coverage", HEAD), *hang("  ", plain(steps), width)]
     lines += [Text(), Text("Search", HEAD), *rows(_search(result), width)]
     if result.trace:

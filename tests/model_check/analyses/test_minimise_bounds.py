@@ -179,7 +179,7 @@ def test_a_users_model_is_shrunk_along_its_options(paxiom: Run, run_of: Find) ->
     for axis, was in {"terms": 3, "max_log": 2}.items():
         name = axis.replace("_", "-")
         assert re.search(rf"^  {name} +{was} -> {bug.found_at[axis]} ", told.out, re.MULTILINE)
-    assert "Lowering any one bound hides the violation" in told.out
+    assert "Lowering any bound listed above hides the violation" in told.out
     assert len(small.steps) == bug.length
     assert small.origin is not None
     assert small.origin.options["nodes"] == bug.found_at["nodes"]

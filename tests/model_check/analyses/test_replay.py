@@ -341,3 +341,46 @@ def test_a_bug_takes_no_options(paxiom: Run) -> None:
 
     message = refused(paxiom("trace", "replay", "found", "--set", "nodes=3"))
     assert "bug R31b has no options" in message
+
+
+SENDS_BEFORE_PERSISTING = """
+from dataclasses import dataclass
+from paxiom import Faults, Model, Persist, Protocol, Send, Step, Subject, always, node_ids
+
+@dataclass(frozen=True)
+class Ack(Protocol):
+    nodes: tuple = node_ids(2)
+
+    def start(self, node):
+        return Step("idle", (Send(self.nodes[0], "write"),) if node == self.nodes[1] else ())
+
+    def receive(self, state, source, message):
+        if message == "ack":
+            return Step("acknowledged")
+        return Step("written", (Send(source, "ack"), Persist("written")))
+
+    def recover(self, node, record):
+        return Step(record or "empty")
+
+@always(Subject.NODES)
+def durable(states):
+    "An acknowledged write survives."
+    return states != ("empty", "acknowledged")
+
+model = Model(
+    name="ack", protocol=Ack(), properties=(durable,), observe=str, faults=Faults(crashes=1)
+)
+"""
+
+
+def test_reordered_effects_are_not_reported_as_an_ignored_message(paxiom: Run) -> None:
+    send, persist = 'Send(source, "ack")', 'Persist("written")'
+    fixed = SENDS_BEFORE_PERSISTING.replace(f"{send}, {persist}", f"{persist}, {send}")
+    Path("buggy.py").write_text(SENDS_BEFORE_PERSISTING)
+    Path("fixed.py").write_text(fixed)
+    assert paxiom("check", "buggy.py", "--trace", "found").code == 1
+
+    result = paxiom("trace", "replay", "found", "fixed.py")
+
+    assert "On the current model, step 1 is not enabled" in result.err
+    assert "ignores" not in result.err
