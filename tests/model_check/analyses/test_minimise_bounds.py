@@ -35,7 +35,6 @@ pytestmark = pytest.mark.thorough
 MINE = """
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.model.model import Faults, Network
-from support.agreement import stands
 from paxiom.model_check.protocols.raft.model import raft
 
 def model(nodes: int = 4, terms: int = 3, max_log: int = 2, requests: int = 1,
