@@ -216,7 +216,7 @@ def test_a_model_without_options_only_loses_steps(paxiom: Run, run_of: Find) -> 
     run_of("mine.py:fixed")
     told = paxiom("trace", "shrink", "run", "mine.py:fixed", "-q")
 
-    assert "only the trace was shortened" in told.out
+    assert "Only the trace was shortened" in told.out
     assert f"is violated after {zoo.bug('R05').length} steps" in told.out
 
 
