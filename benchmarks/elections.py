@@ -30,7 +30,7 @@ def simulation(running: Cluster, seed: int) -> Simulation:
     simulated.delay = P99 / log(100)
     for machine in simulated.machines.values():
         machine.disk.seconds = SYNC
-    simulated.elect()
+    simulated.wait_for_leaders()
     return simulated
 
 

@@ -47,7 +47,7 @@ def smallest(
     elements: int = ELEMENTS,
     minimize_tuples: bool = True,
 ) -> Structure | None:
-    """Find a smallest model with up to ``elements`` per sort; it may be larger if Z3 gives up.
+    """Find a model with at most ``elements`` per sort, which is minimal unless Z3 gives up.
 
     ``minimize_tuples`` also minimizes the number of tuples.
     """

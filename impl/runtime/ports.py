@@ -22,7 +22,7 @@ class Clock(Protocol):
         ...
 
     def call_at(self, when: float, action: Callable[[], object]) -> None:
-        """Schedule ``action`` for ``when``, or at once if that is past; never call it directly."""
+        """Schedule ``action`` for ``when``. It never runs synchronously, even if that is past."""
         ...
 
 

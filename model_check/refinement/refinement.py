@@ -184,7 +184,7 @@ class Refinement:
         system = self.scope.system
         refining = Property(
             refines(system),
-            f"Every step is an action of the spec {system.name}, or changes nothing in it.",
+            f"Every step is an action of the spec {system.name}, or a stuttering step.",
             Kind.STEP,
             Subject.HISTORY,
             lambda before, after: self.spec_steps(before, after) is not None,

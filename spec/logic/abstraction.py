@@ -28,8 +28,8 @@ class Abstraction:
     """A refinement mapping to the spec ``abstract``.
 
     ``relations`` defines each relation of ``abstract`` in terms of the concrete spec. ``steps``
-    gives, for actions of the concrete spec and their parameters, the step of ``abstract`` that they
-    may be; all other actions must be stuttering steps. ``sorts`` renames sorts of ``abstract``.
+    maps a concrete action and its parameters to the abstract step that it implements, unless it
+    stutters. Unlisted actions must stutter. ``sorts`` renames sorts of ``abstract``.
     """
 
     abstract: System

@@ -59,7 +59,7 @@ def free_variables(formula: Formula, bound: Terms = ()) -> Terms:
             return tuple(v for part in subformulas(formula) for v in free_variables(part, bound))
 
 
-# A symbol: its name, the sorts of its terms and, of a function, that of its result.
+# A symbol's name and argument sorts, followed by the result sort if it is a function.
 Signature = tuple[str, tuple[type[Sort], ...]]
 
 
@@ -99,7 +99,7 @@ def rewritten(
     sorts: Mapping[type[Sort], type[Sort]] | None = None,
     names: Mapping[str, str] | None = None,
 ) -> Formula:
-    """Substitute terms for variables, updates for relations, sorts for sorts, and rename relations.
+    """Apply substitutions to the variables, relations, sorts and relation names of a formula.
 
     With the ``updates`` of an action, the result is the weakest precondition: it holds before the
     action where ``formula`` holds after it. Bound variables are renamed to avoid capture.

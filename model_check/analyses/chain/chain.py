@@ -84,7 +84,7 @@ def refinement_link(model: Model, result: Result) -> ChainLink:
     if result.verdict is SearchVerdict.UNREACHED and unreached:
         failure = (
             f"No {' and no '.join(unreached)} was ever seen: these bounds are too small, or "
-            f"{protocol} does it in a way that the monitor does not record ({EXPECTED})."
+            f"{protocol} establishes these facts without the monitor recording them ({EXPECTED})."
         )
     return _refinement(protocol, system, link.scope, link.verdict, failure, link.search)
 
@@ -129,12 +129,12 @@ def _refinement(
 ) -> ChainLink:
     return ChainLink(
         title="the code refines the spec",
-        claim=f"Every step of {protocol} is an action of the spec {system.name} or changes "
-        "nothing in it, and every state satisfies the invariants that link 2 proves.",
+        claim=f"Every step of {protocol} is an action of the spec {system.name} or a "
+        "stuttering step, and every state satisfies the invariants that link 2 proves.",
         scope=scope,
         assumed=[
             BOUNDS,
-            "the monitor records what the relations of the spec mean",
+            "the refinement mapping gives the spec's relations their intended meaning",
             ATOMIC,
         ],
         verdict=verdict,

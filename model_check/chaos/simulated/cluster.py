@@ -22,7 +22,7 @@ from paxiom.model_check.chaos.short_logs import ShortJournal, with_short_log
 from paxiom.model_check.chaos.simulated.clients import SimulatedClient, SimulatedConnection
 from paxiom.model_check.chaos.simulated.world import Action, Process, SimulatedDisk, SlowLink, World
 
-DELAY, SYNC = (0.0002, 0.005), (0.001, 0.03)  # seconds for a message and a write, on average
+DELAY, SYNC = (0.0002, 0.005), (0.001, 0.03)  # ranges of the mean latencies, in seconds
 STEP = 0.1  # seconds between two checks of a condition
 LOSS_RATE, DISTURBED_LOSS_RATE = 0.01, 0.3  # fractions of messages
 DRIFT = 0.02  # the largest clock drift, as a fraction
@@ -124,7 +124,7 @@ class Machine:
         self.simulation.transmit(self.name, to, message, arrive)
 
     def deliver(self, to: NodeId, message: Any, group: int, restored: int | None) -> None:
-        """Pass a message to a peer. For one from a ``restored`` disk, see :meth:`restore_disk`."""
+        """Pass a message to a peer. After a rollback, only peers that can detect it receive any."""
         peer = self.simulation.machines[to]
 
         def receive(server: Server) -> None:
@@ -171,10 +171,10 @@ class Machine:
     def restore_disk(self, content: bytes | None = None) -> None:
         """Restart from an old copy of the disk, by default a random one: peers must stop the node.
 
-        This is outside the fault model of the protocols. The runtime detects it only if a peer that
-        has seen the later data has stayed up, and is reached before the restored node takes part
-        in a quorum, as in an election. So its messages reach only such peers, and if there is none
-        to begin with, this is a plain power cut.
+        This is outside the fault model of the protocols. Only a peer that saw the newer data and
+        has not restarted can detect the rollback. The node must contact such a peer before it joins
+        a quorum, so the simulator delivers its messages only to those peers. If there are none, the
+        fault is a plain power cut.
         """
         self.cut_power()
         self.repair_disk()
@@ -193,7 +193,7 @@ class Machine:
         self.start()
 
     def repair_disk(self) -> None:
-        """Stop the node and put the true content back, if the disk has another."""
+        """If the disk was corrupted or rolled back, stop the node and restore its content."""
         if self.intact is not None:
             self.cut_power()
             self.disk.content = self.disk.pending_content = self.intact
@@ -219,7 +219,7 @@ class Machine:
             simulation.slow |= {(self.name, other): copy(link), (other, self.name): copy(link)}
 
     def expire_sessions(self) -> None:
-        """Advance all dates beyond the lifetime of a session, and reset the connections."""
+        """Advance all wall clocks by more than a session's lifetime, and reset the connections."""
         self.simulation.world.epoch += LIFETIME + 2 * SKEW
         self.reset_connections()
 
@@ -256,7 +256,7 @@ class Machine:
     def skew_clock(self) -> None:
         """Skew the wall clock by up to two hours."""
         if self.process:
-            self.process.error = self.simulation.world.random.uniform(-SKEW, SKEW)
+            self.process.clock_offset = self.simulation.world.random.uniform(-SKEW, SKEW)
 
     def disturb_network(self) -> None:
         """Drop and delay many messages throughout the network."""
@@ -280,7 +280,7 @@ class Machine:
         simulation.is_disturbed = False
         simulation.cuts = {each for each in simulation.cuts if self.name not in each}
         if self.process:
-            self.process.error = 0
+            self.process.clock_offset = 0
             self.process.resume()
         self.start()
 
@@ -342,7 +342,7 @@ class Simulation:
         FAULTS[fault](machine)
         return True
 
-    def elect(self) -> None:
+    def wait_for_leaders(self) -> None:
         """Wait until there is a leader in each group."""
         while len({election.group for election in self.elections}) < self.cluster.groups:
             self.world.run(STEP)
@@ -417,7 +417,7 @@ class Simulation:
         return self.machines[latest.node if latest else min(self.machines)]
 
 
-# Seeds draw from the faults in this order.
+# Reordering the faults changes the schedule that a seed produces.
 FAULTS: dict[str, Callable[[Machine], None]] = {
     "lossy network": Machine.disturb_network,
     "bit flip": Machine.flip_bit,

@@ -48,7 +48,7 @@ def simulated(
         @initialize(seed=st.integers(0, 1_000))
         def start(self, seed: int) -> None:
             self.simulation = Simulation(target, seed, clients=CLIENTS, server=server)
-            self.simulation.elect()
+            self.simulation.wait_for_leaders()
 
         @rule(client=st.integers(0, CLIENTS - 1), operation=strategy)
         def call(self, client: int, operation: Any) -> None:

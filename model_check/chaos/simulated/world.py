@@ -50,7 +50,7 @@ class Process:
     ahead: float
     rate: float
     on_error: Callable[[Exception], object]
-    error: float = 0  # skew of the wall clock, in seconds
+    clock_offset: float = 0  # of the wall clock, in seconds
     is_alive: bool = True
     deferred: list[Action] | None = None
 
@@ -60,7 +60,7 @@ class Process:
 
     def date(self) -> float:
         """Return the seconds since 1970."""
-        return self.world.epoch + self.now() + self.error
+        return self.world.epoch + self.now() + self.clock_offset
 
     def set_rate(self, rate: float) -> None:
         """Change the rate of the clock from now on."""

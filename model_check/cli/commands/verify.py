@@ -52,7 +52,8 @@ def verify(
 
     The result is a chain. Link 1 checks the refinement within the bounds of MODEL. For any number
     of nodes, link 2 proves the spec's invariants, link 3 its quorum axioms, and link 4, where it
-    applies, that the spec refines consensus. The last link checks MODEL's own properties.
+    applies, that the spec refines consensus or a replicated log. The last link checks MODEL's own
+    properties.
 
     MODEL must have the option --refinement, or be built with paxiom.logic.refined.
 

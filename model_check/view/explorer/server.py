@@ -1,8 +1,8 @@
 """The web server of ``paxiom explore``, for one user on the same machine.
 
 It listens on the loopback interface only. Every URL path begins with a secret token, and a request
-must come from the page itself: the Host header is checked against DNS rebinding, the Origin header
-against requests from other pages.
+must come from the page itself: checking the Host header prevents DNS rebinding, and checking the
+Origin header blocks cross-origin requests.
 """
 
 import json

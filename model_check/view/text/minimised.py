@@ -52,9 +52,7 @@ def _verdict(shrinker: Shrinker) -> str:
     if not shrinker.attempts:
         return "Only the trace was shortened: specify the options to lower with --only."
     if shrinker.is_minimal:
-        return (
-            "Lowering any bound listed above hides the violation (searched exhaustively)."
-        )
+        return "Lowering any bound listed above hides the violation (searched exhaustively)."
     return "Smaller bounds may reproduce it too: some searches were incomplete."
 
 

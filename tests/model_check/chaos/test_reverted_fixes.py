@@ -41,7 +41,7 @@ class Scenario(Simulation):
         self.delay = 0.001
         for machine in self.machines.values():
             machine.disk.seconds = 0.001
-        self.elect()
+        self.wait_for_leaders()
         self.first = self.leader
         self.second, self.third = (
             each for each in self.machines.values() if each is not self.first

@@ -27,7 +27,7 @@ class Busy(Simulation):
 
     def __init__(self, seed: int) -> None:
         super().__init__(STORE, seed, clients=GROUPS)
-        self.elect()
+        self.wait_for_leaders()
         self.end = self.world.now + 4
         for group in range(GROUPS):
             self.write(group)

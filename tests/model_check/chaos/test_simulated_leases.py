@@ -29,7 +29,7 @@ class Skewed(Simulation):
         )
         impatient = replace(careless.timing, interval=0.01, election_timeout=(0.02, 0.04))
         super().__init__(replace(careless, timing=impatient), seed, clients=2)
-        self.elect()
+        self.wait_for_leaders()
         leader, self.end = self.leader, self.world.now + 1.5
         _, other = sorted(self.machines.values(), key=lambda each: each is not leader)[:2]
         for machine in self.machines.values():

@@ -170,7 +170,7 @@ def test_a_missing_rule_is_detected(rule: str) -> None:
 def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
     """Its Recovery messages must not reset the backups' timers: it waits for a new primary."""
     simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
-    simulation.elect()
+    simulation.wait_for_leaders()
     old = simulation.leader
     old.cut_power()
     old.start()

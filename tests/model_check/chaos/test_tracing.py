@@ -22,7 +22,7 @@ def test_a_lost_write_becomes_a_trace(tmp_path: Path) -> None:
     """All nodes lose power after a client gets its response, but before their writes finish."""
     running = cluster(KeyValueStore(), "kv", node_ids(3), mutant=("R13", RespondsBeforePersisting))
     simulation = TracedSimulation(running, seed=1, clients=1)
-    simulation.elect()
+    simulation.wait_for_leaders()
     simulation.call(0, Get("x"))
     simulation.heal()
     for machine in simulation.machines.values():
@@ -54,7 +54,7 @@ def test_a_trace_ends_with_the_first_non_linearizable_response() -> None:
     """Even though another call on the same key was in progress, and returned later."""
     running = cluster(KeyValueStore(), "kv", node_ids(3))
     simulation = TracedSimulation(running, seed=6, clients=2)
-    simulation.elect()
+    simulation.wait_for_leaders()
     for client in (0, 1):  # which opens their sessions
         simulation.call(client, Get("x"))
     simulation.heal()

@@ -108,7 +108,7 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
     assert "axiom quorums intersect:" in out
     assert "because flexible quorums intersect:" in out
     assert "assumed induction over steps, which is done outside the solver" in out
-    assert "assumed the monitor records what the relations of the spec mean" in out
+    assert "assumed the refinement mapping gives the spec's relations their intended meaning" in out
 
 
 @pytest.mark.thorough
@@ -153,7 +153,7 @@ def test_a_broken_protocol_breaks_link_1(paxiom: Run, own: str, name: str, guard
     assert Path("run.json").exists()
     assert ran.out.startswith(f"FAILED  {own}:{name}: a link of the chain failed\n")
     assert "1 the code refines the spec FAILED" in out
-    assert f"or changes nothing in it. {guard}" in out
+    assert f"or a stuttering step. {guard}" in out
     assert "2 the spec is safe HOLDS" in out
     assert "request" in out  # the steps of the trace
     assert "receives Prepare(" in out

@@ -56,9 +56,9 @@ def chaos(
     Three nodes run as local processes. The faults are crashes, pauses, network partitions, slow or
     full disks, power loss and clock skew.
 
-    Exit codes: 0 PASSED, 1 the history is not linearizable, a node exited, or a simulated cluster
-    did not recover, 2 invalid command, 3 the test was too weak (no leader was lost, or no calls
-    overlapped) or the history too large to check.
+    Exit codes: 0 PASSED; 1 the history is not linearizable, a node exited, or a simulated cluster
+    did not recover; 2 invalid command; 3 the test was too weak (no leader was lost, or no calls
+    overlapped) or the history was too large to check.
 
     :param seconds: Duration of fault injection.
     :param seed: Seed of the fault schedule and the workload.

@@ -174,7 +174,11 @@ class Images:
         return images
 
     def _masks(self, transpositions: U32) -> NDArray[np.uint64]:
-        """Mask the relevant labels: all but the largest set whose transpositions fix the object."""
+        """Return a bit mask of each object's relevant labels.
+
+        In each set, the largest class of labels that can be swapped without changing the object is
+        irrelevant.
+        """
         at, objects = 0, np.arange(transpositions.shape[2])
         masks = np.zeros(len(objects), np.uint64)
         for size in self._sets:

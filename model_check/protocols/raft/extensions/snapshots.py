@@ -40,7 +40,7 @@ Entries = tuple[Hashable, ...]
 
 
 class EntryRecorder(Replicated):
-    """Applies every entry to the service with its term, including no-ops."""
+    """Passes whole log entries (term and command) to the service, including no-ops."""
 
     def command(self, entry: Hashable) -> Hashable:
         """Return the entry."""
@@ -86,7 +86,7 @@ class SnapshotMapping(Monitor):
                 return self.mapping.watches(event)
 
     def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
-        """Add the facts that the event establishes. A reply adds nothing to its Apply."""
+        """Add the facts that the event establishes. A Reply adds none: its Apply came first."""
         assert isinstance(history, frozenset)
         match event:
             case Emitted(node, Persist(CompactedStable() as stable)):
