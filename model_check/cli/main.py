@@ -27,7 +27,7 @@ def main() -> None:
         from paxiom.model_check.cli.app import run  # noqa: PLC0415
     except KeyboardInterrupt:
         sys.exit(exit_codes.INTERRUPTED)
-    for name in ("COLUMNS", "LINES"):  # Rich obeys 0 and fails on "²"
+    for name in ("COLUMNS", "LINES"):  # Rich accepts a size of 0, and crashes on digits like "²"
         if not re.fullmatch("[1-9][0-9]{0,4}", os.environ.get(name, "")):
             os.environ.pop(name, None)
     try:
@@ -51,7 +51,7 @@ class _Stream(io.FileIO):
     """The unbuffered layer of standard output or error, through which every write passes."""
 
     def write(self, content: Any, /) -> int:
-        """Write; failures of standard error are ignored: there is nowhere to report them."""
+        """Write ``content``. Failures on standard error are ignored: they cannot be reported."""
         try:
             return super().write(content)
         except OSError as error:

@@ -14,7 +14,7 @@ from paxiom.model_check.view.text.trace import Detail
 
 
 def require_writable(_: object, path: Path | None) -> None:
-    """Raise UserError if a file cannot be written, so that no search is wasted."""
+    """Raise UserError if a file cannot be written, so that a command fails before its search."""
     if path is None:
         return
     if path.is_dir():

@@ -64,7 +64,7 @@ def save_trace(
 ) -> None:
     """Save a counterexample to the files given by --trace and --html.
 
-    Commands call this before printing, because a closed pipe, as with ``head``, terminates them.
+    Call this before printing: writing to a closed pipe, as with ``| head``, ends the command.
     """
     formats = {options.trace: dumps, options.html: page}
     for path, content in formats.items():

@@ -1,7 +1,8 @@
 """Find the model named on the command line: a built-in one, or one in the user's file.
 
 Built-in models are functions listed in ``protocols.MODELS``; their parameters are the options of
-the model. A user's model is ``path/to/file.py:name``, a Model or a function that returns one.
+the model. A user's model is given as ``path/to/file.py:name``, where ``name`` is a Model or a
+function that returns a Model.
 """
 
 import importlib
@@ -99,7 +100,7 @@ def find(target: str) -> Target:
 
 
 def require_name(target: str) -> None:
-    """Raise UserError for a file whose colon is not followed by a Python name."""
+    """Raise UserError for ``FILE.py:NAME``; called when NAME is not a valid identifier."""
     file, colon, name = target.rpartition(":")
     if colon and file.endswith(".py"):
         problem = f"{name!r} is not a Python name" if name else f"{target!r} ends with a colon"
@@ -165,7 +166,7 @@ def describe_value(value: object) -> str:
 
 
 def import_file(path: Path) -> ModuleType:
-    """Import a file under a name that shadows no other module, whatever was imported before."""
+    """Import a file afresh, under a module name that shadows no other module."""
     try:
         source = path.read_bytes()
     except (OSError, ValueError) as error:

@@ -67,7 +67,7 @@ class Limits:
             raise UserError(f"--max-seconds must be above 0, not {self.max_seconds:g}")
 
     def _as_kwargs(self) -> dict[str, Any]:
-        """Return the fields by name: they are the parameters of the functions called below."""
+        """Return the fields as keyword arguments for ``check`` or ``simulate``."""
         return {each.name: getattr(self, each.name) for each in fields(self)}
 
 
@@ -145,7 +145,7 @@ class SimulationOptions(Limits):
 
 
 def find(target: str) -> load.Target:
-    """Find a model or spec; the file's own output goes to standard error."""
+    """Find a model or spec; anything that the user's file prints goes to standard error."""
     with redirect_stdout(sys.stderr):
         return load_spec.target(target)
 
@@ -189,7 +189,7 @@ def search(
     watch: ProgressCallback = lambda _: None,
     target: load.Target | None = None,
 ) -> Result:
-    """Search ``model``; errors report their line in ``target``'s file."""
+    """Search ``model``; error messages name the line in ``target``'s file that raised."""
     with redirect_stdout(sys.stderr), _locating_errors(target) if target else nullcontext():
         try:
             return options.explore(model, watch)
@@ -200,7 +200,7 @@ def search(
 
 
 def empty_result(model: Model, options: Limits, stopped: str) -> Result:
-    """Return an INCOMPLETE result for a search that was aborted before it reported any."""
+    """Return an INCOMPLETE result for a search that was aborted without returning a result."""
     return Result(
         model=model.name,
         explorer="reference" if getattr(options, "reference", False) else "engine",

@@ -15,7 +15,7 @@ PREFIX = "spec:"  # marks a spec where a model is expected: paxiom check spec:pa
 
 
 def find(target: str, other_names: tuple[str, ...] = ()) -> System:
-    """Build the spec named ``target``; the command also accepts ``other_names``."""
+    """Build the spec named ``target``; an error lists ``other_names`` as valid names too."""
     path, name = load.split_target(target)
     if path:
         return _system(target, _in_file(path, name), path)

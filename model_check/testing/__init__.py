@@ -1,1 +1,1 @@
-"""Models under pytest and Hypothesis."""
+"""Testing models with pytest and Hypothesis."""

@@ -18,7 +18,7 @@ MARKER = (
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the options for saving counterexamples and baselines."""
+    """Add the options for baselines and for saving counterexamples."""
     group = parser.getgroup("paxiom", "model checking (paxiom)")
     group.addoption(
         "--paxiom-artifacts",

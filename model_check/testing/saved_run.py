@@ -65,7 +65,7 @@ def check_saved_run(
 
 
 def require_holds(model: Model, document: TraceDocument, *, diverges_at: int | None = None) -> None:
-    """Fail if a saved trace still violates its property in ``model``, ignoring its bounds."""
+    """Fail if a saved trace still violates its property in ``model``, with the bounds lifted."""
     __tracebackhide__ = True
     steps = len(document.steps)
     relaxed = unbounded(as_recorded(model, document), steps)
@@ -91,10 +91,10 @@ def require_holds(model: Model, document: TraceDocument, *, diverges_at: int | N
 
 
 def _never_sent(model: Model, trace: Trace, document: TraceDocument) -> list[str]:
-    """List the recorded message types that are in flight neither in ``trace`` nor near it.
+    """List the recorded message types that are never in flight in ``trace`` or nearby states.
 
-    A fix may prevent a message in the trace itself, but seldom in all behaviours that branch from
-    it.
+    A fix may stop a message from being sent in the trace itself, but seldom in every behaviour that
+    branches off the trace.
     """
     missing = _kinds(step.event for step in document.steps) - {*declared(type(model.protocol))}
     queue = [trace.initial, *(step.target for step in trace.steps if step.target)]

@@ -153,9 +153,9 @@ class Schedule:
     # --- moving
 
     def make(self, move: str, index: int, pick: int) -> bool:
-        """Take choice ``pick`` of ``move`` at node ``index``, or at the next node that has one.
+        """Take choice ``pick`` of ``move`` at node ``index``, or at the next node with a choice.
 
-        Both numbers wrap around. Return False if the move is not enabled.
+        ``index`` and ``pick`` wrap around. Return False if the move is not enabled.
         """
         if self.failed:
             return False
@@ -169,7 +169,7 @@ class Schedule:
         return False
 
     def _hide(self, move: str, node: NodeId, pick: int) -> bool:
-        """Partition the network, delay the messages to ``node``, or heal both."""
+        """Partition the network, delay the messages to ``node``, or end partitions and delays."""
         before, delayed = self.isolated, [each for each in self.flight.values() if each.delayed]
         match move:
             case Move.PARTITION if len(self.model.nodes) > 1:
@@ -221,7 +221,7 @@ class Schedule:
         return bool(self.steps) and self.steps[-1].target is None
 
     def reached(self) -> set[str]:
-        """Return the names of the ``reachable`` properties that are true here."""
+        """Return the names of the ``reachable`` properties that hold in the current state."""
         return {
             prop.name
             for prop in self.model.properties

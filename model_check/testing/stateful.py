@@ -1,13 +1,13 @@
 """Stateful testing of a model with Hypothesis: long behaviours, large clusters, many faults.
 
-Steps, faults and properties are the explorers'. Hypothesis only chooses among them, so it can
-reproduce a failure.
+The steps, faults and properties are the same as in model checking. Hypothesis only chooses among
+the enabled steps, so it can reproduce a failure.
 
-A single rule draws every move. With one rule per move, Hypothesis would choose uniformly and
-disable about half of the rules in each example, and an example that delivers nothing tests little.
-Instead, each example first draws a weight for each kind of fault, as in swarm testing, and then
-draws moves with those weights. Smaller draws are simpler: a delivery, the first node, the newest
-message.
+A single Hypothesis rule draws every move. With one rule per move, Hypothesis would choose uniformly
+and disable about half of the rules in each example, and an example that delivers no messages tests
+little. Instead, each example first draws a weight for each kind of fault, as in swarm testing, and
+then draws moves with those weights. Smaller numbers stand for simpler choices: 0 selects a
+delivery, the first node or the newest message.
 """
 
 import re
@@ -42,7 +42,7 @@ from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.view.text.trace import trace_lines
 
 DRAWS = 100  # a move is drawn as a number below this
-MIX_DRAWS = 2  # the number of those values that redraw the fault mix
+MIX_DRAWS = 2  # this many of the DRAWS values select a new fault mix instead of a move
 # The weight of each move out of DRAWS; the remainder goes to deliveries. A fault mix scales each
 # weight by one of INTENSITIES, so that some runs have no crashes and others have many.
 WEIGHTS: dict[str, int] = {
@@ -108,7 +108,7 @@ class Plan:
     failures: list[tuple[Violation, Violated]] = field(default_factory=list)
 
     def failure(self, violation: Violation) -> Violated:
-        """Shrink and save a counterexample, only once although Hypothesis replays it."""
+        """Shrink and save a counterexample; reuse the result when Hypothesis replays it."""
         for known, failure in self.failures:
             if known == violation:
                 return failure
@@ -137,7 +137,7 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     @initialize(mix=st.integers(0, MAX_PICK))
     def set_fault_mix(self, mix: int) -> None:
-        """Choose the weight of each kind of fault and, initially, the Byzantine nodes."""
+        """Choose the weight of each kind of fault and, at the start of a run, Byzantine nodes."""
         rng = Random(mix)  # noqa: S311 - the same number gives the same mix
         for _ in range(self.plan.model.faults.byzantine if mix % FAULTLESS else 0):
             self.schedule.make(BYZANTINE.label, rng.randrange(MAX_PICK), 0)
@@ -151,7 +151,7 @@ class ProtocolMachine(RuleBasedStateMachine):
         self.table = (Move.DELIVER,) * deliveries + tuple(moves)
 
     def step(self, index: int, pick: int, roll: int) -> None:
-        """Make the move that ``roll`` selects, or another if it is not enabled."""
+        """Make the move that ``roll`` selects, or a fallback move if that one is not enabled."""
         if roll >= DRAWS - MIX_DRAWS:
             self.set_fault_mix(pick)
             return
@@ -194,15 +194,15 @@ def machine(
 ) -> type[ProtocolMachine]:
     """Return a Hypothesis state machine that tests ``model`` on random behaviours.
 
-    Use it for models that are too large to check exhaustively. Passing proves nothing. Hypothesis's
-    example database replays a failure first the next time.
+    Use it for models that are too large to check exhaustively. Passing proves nothing. Hypothesis
+    saves a failure in its example database, and replays it first in the next test session.
 
     Args:
         model: The model to test.
         steps: The maximum number of moves in a run.
         runs: The number of runs; by default, ``max_examples`` of the Hypothesis profile.
-        bounded: Keep the model's bounds. By default its state constraints, network capacity and
-            limits on requests, message loss and crash-recovery faults are lifted.
+        bounded: Keep the model's bounds. By default, the state constraints and the network capacity
+            are lifted, as are the limits on requests, message loss and crash-recovery faults.
         directory: Where to save a counterexample; None to save nothing.
 
     Returns:

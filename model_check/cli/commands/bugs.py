@@ -26,7 +26,7 @@ def bugs(
     as_json: AsJson = False,
     quiet: Quiet = False,
 ) -> int:
-    """List mutants, which each remove one rule of a protocol, or show one's counterexample.
+    """List the mutants (protocols with one rule removed), or show a mutant's counterexample.
 
     Exit codes: 0 the counterexample is as recorded, 1 it is not, 2 unknown mutant, 3 the search is
     incomplete, 130 interrupted.

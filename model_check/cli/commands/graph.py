@@ -20,7 +20,7 @@ def graph(
 
     The graph has every state within the model's bounds; no reduction is applied.
 
-    Exit codes: 0 success, 2 invalid command or model, or too many states.
+    Exit codes: 0 success; 2 invalid command or model, or too many states.
 
     :param form: dot or graphml; default: inferred from the name of the output file, else dot.
     :param out: Write to this file instead of standard output.

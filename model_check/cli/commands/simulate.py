@@ -21,8 +21,8 @@ def simulate(
     Each enabled step is equally likely, except that faults, message losses and stuttering steps are
     rarer. Random walks prove nothing, so the best verdict is PASSED, never HOLDS.
 
-    Exit codes: 0 all walks passed, 1 a property is violated, 2 invalid command or model,
-    3 a limit ended the walks early, or none reached a @reachable property, 130 interrupted.
+    Exit codes: 0 all walks passed; 1 a property is violated; 2 invalid command or model; 3 a limit
+    ended the walks early, or some @reachable property was never reached; 130 interrupted.
     """
     name, args = require_model(model)
     target = find(name)

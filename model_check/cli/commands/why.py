@@ -32,8 +32,8 @@ def why(
 ) -> int:
     """Explain RULE of a protocol: show the shortest counterexample without it.
 
-    Given a protocol, list its rules. Given your own model whose protocol overrides inherited
-    rules, show those rules and the counterexample.
+    If RULE names a protocol, list its rules. If it names a model of your own whose protocol
+    overrides inherited rules, show those rules and the counterexample.
 
     Exit codes: 0 there is a counterexample, 1 there is none, 2 unknown rule, 3 the search is
     incomplete, 130 interrupted.
@@ -56,7 +56,7 @@ def why(
 def _explain_overrides(
     name: str, options: SearchOptions, output: TraceOptions, *, no_search: bool, quiet: bool
 ) -> int:
-    """Check a model whose protocol overrides rules, and replay its trace with the originals."""
+    """Check a model whose protocol overrides rules, and replay its trace without the overrides."""
     target = find(name)
     model = make(target, ())
     original = rules.without_overrides(model)

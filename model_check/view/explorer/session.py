@@ -83,7 +83,7 @@ class Session:
         return choice | {"violates": []} if step.pruned_by else choice
 
     def path_of(self, start: Path, steps: Sequence[Transition]) -> list[int]:
-        """Return the path that continues ``start`` by ``steps``."""
+        """Return the path ``start``, extended with the indices of ``steps``."""
         state, path = self.end(start), list(start)
         for step in steps:
             assert state is not None, "nothing follows a handler that raises"

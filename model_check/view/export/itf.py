@@ -1,12 +1,12 @@
 """Traces in the Informal Trace Format, which Apalache, Quint and their viewers read.
 
 Follows ADR-015 of Apalache (docs/src/adr/015adr-trace.md in its repository). The variables of a
-state are ``action`` (what led to it), ``nodes``, ``flight`` and ``history``. The forms of
-:mod:`paxiom.model_check.model.json_values` become expressions:
+state are ``action`` (what led to it), ``nodes``, ``flight`` and ``history``. The JSON values of
+:mod:`paxiom.model_check.model.json_values` become ITF expressions:
 
-- a tuple is a tuple, a set a set, a map a map, an integer a bigint;
-- a dataclass is a variant ``{"tag": its name, "value": {its fields}}``, as Quint writes them;
-- the format has no null, floats, enums or bytes: they are text; so is a dataclass without fields.
+- tuples, sets and maps become their ITF counterparts, and integers become bigints;
+- a dataclass becomes a variant ``{"tag": its name, "value": {its fields}}``, as in Quint;
+- null, floats, enums and bytes, which ITF lacks, become strings, as do dataclasses without fields.
 """
 
 import re
@@ -60,7 +60,7 @@ def to_itf(trace: TraceDocument) -> dict[str, Json]:
         },
         "vars": VARIABLES,
         "states": states,
-        # After the last state comes the one that the first step of the cycle leads to.
+        # The last state loops back to the state after the first step of the cycle.
         **({"loop": min(loop.first, len(trace.steps))} if loop and not loop.raises else {}),
     }
 

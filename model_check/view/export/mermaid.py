@@ -20,7 +20,7 @@ ARROWS = {"delivered": "->>", "discarded": "--)", "lost": "--x", "in flight": "-
 
 
 def to_mermaid(document: TraceDocument) -> bytes:
-    """Write a trace as a sequence diagram; omit irrelevant steps if it is too long."""
+    """Write a trace as a sequence diagram; omit irrelevant steps if the diagram is too long."""
     analysis = story(document)
     for all_steps in (True, False):
         text = (
@@ -128,7 +128,7 @@ def _arrow(message: Message, fate: str, names: Mapping[str, str], text: str) -> 
 
 
 def _text(text: str) -> str:
-    """Escape text for Mermaid: entities by number, no HTML."""
+    """Escape text for Mermaid with numeric character entities, so that it contains no HTML."""
     truncated = plain(text if len(text) <= MAX_LABEL else text[: MAX_LABEL - 3] + "...")
     return "".join(
         each if each.isalnum() or each in UNESCAPED else f"#{ord(each)};" for each in truncated

@@ -1,4 +1,4 @@
-"""A saved counterexample as a test for pytest, which loads the trace beside it."""
+"""Export a counterexample as a pytest test, which loads the JSON trace saved next to it."""
 
 import re
 

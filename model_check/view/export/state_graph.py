@@ -1,9 +1,9 @@
 """The state graph of a small model, as DOT and as GraphML.
 
-Vertices are states, numbered in breadth-first order. Each has its ``depth``, every node's
-observation, the history variable, and the properties that it ``violates``. Edges are transitions,
-each with its ``action`` and the properties that it ``violates``. A transition whose handler raises
-leads to a separate vertex without a depth.
+Vertices are states, numbered in breadth-first order. The attributes of a vertex are its ``depth``,
+every node's observation, the history variable, and the properties that the state ``violates``.
+Edges are transitions, each with its ``action`` and the properties that it ``violates``. A
+transition whose handler raises leads to a separate vertex without a depth.
 """
 
 from collections.abc import Callable, Mapping
@@ -122,7 +122,7 @@ def _styled(lines: list[str], violates: str) -> dict[str, str]:
 
 
 def _quoted(text: str) -> str:
-    """Quote text for DOT: no HTML, and no escape sequence except for newlines."""
+    """Quote text so that DOT interprets neither HTML nor escape sequences other than newlines."""
     escaped = text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
     return f'"{escaped}"'
 

@@ -1,11 +1,11 @@
 """A trace as one HTML file that needs no network, no server and no other file.
 
 The page is page.html with the style sheet, the scripts and the data inserted. The scripts are ES
-modules, so that Node can test them; here they are joined into one. The content security policy of
-the page allows this script and this style sheet, by their hashes, and nothing else: the contents of
-a trace are displayed, never executed.
+modules, so that Node can test them; here they are bundled into one script. The page's content
+security policy allows only that script and the style sheet, identified by their hashes, so the
+contents of a trace are displayed but never executed.
 
-The data is embedded as JSON; ``paxiom explore`` serves the same. There are one or two traces::
+The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
     {"traces": [{"title", "document", "story", "headlines", "constraints", "taken"}, ...],
      "diverges_at": step | null, "divergence_reason": "..." | null,   # where the two differ
@@ -36,15 +36,15 @@ from paxiom.model_check.view.text.trace import BAD, NODE_STYLE, event_text, head
 
 IMPORT = re.compile(r'^import \{([\w\s,$]+)\} from "\./([a-z]+\.js)";$', re.MULTILINE)
 EXPORT = re.compile(r"^export (?:const|function|class) ([\w$]+)", re.MULTILINE)
-CLASSES = {NODE_STYLE: "node", BAD: "bad", "bold": "value"}  # of the parts of a headline
+CLASSES = {NODE_STYLE: "node", BAD: "bad", "bold": "value"}  # CSS classes, by headline style
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TitledTrace:
     """A trace and its title.
 
-    If the trace replays another's schedule, skipping disabled steps, ``taken`` gives each step's
-    number in that other trace.
+    If this trace is a replay of another trace with the disabled steps skipped, ``taken`` gives each
+    step's number in the original trace.
     """
 
     title: str
@@ -75,8 +75,8 @@ def page_data(
 ) -> dict[str, Json]:
     """Return the data of a page with one trace, or with two to compare.
 
-    ``diverges_at`` is the first step at which the two differ, by default found by comparing them;
-    ``point_of_no_return`` is the point of no return of the first.
+    ``diverges_at`` is the first step at which the two traces differ; by default it is computed
+    here. ``point_of_no_return`` refers to the first trace.
     """
     steps = len(traces[0].document.steps)
     if diverges_at is None and len(traces) > 1:
@@ -110,9 +110,9 @@ def spans_of(line: Text) -> list[Json]:
 
 
 def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = False) -> str:
-    """Return the page that shows ``data``; ``start`` is the module that it runs.
+    """Return the page that shows ``data``; ``start`` is its JavaScript entry module.
 
-    With ``connects``, its scripts may send requests to the server that served it.
+    With ``connects``, the page's scripts may send same-origin requests.
     """
     style, script = text_of("page.css"), joined(start)
     policy = [

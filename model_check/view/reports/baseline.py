@@ -1,8 +1,9 @@
 """Baselines: snapshot tests of the size of a state space.
 
 A change to a protocol usually changes its state space, even if every property still holds. A
-baseline file records each search's counts with the model's bounds and properties (its claim). Any
-difference fails until the baseline is updated. Only exhaustive searches are recorded.
+baseline file records the counts of each search together with its claim: the model's bounds and
+properties. Any difference fails the check until the baseline is updated. Only exhaustive searches
+are recorded.
 """
 
 import json
@@ -50,7 +51,7 @@ def require_usable(path: Path, name: str, *, update: bool) -> None:
 
 
 def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Case:
-    """Compare the counts of a complete search with the recorded ones; ``update`` records them."""
+    """Compare a complete search's counts with the baseline; with ``update``, record them there."""
     new = _entry(result)
     old = _record(path, name, new) if update else _read(path)[name]
     diff = _differences(old, new) if old else ["not recorded before"]
@@ -86,7 +87,7 @@ def _entry(result: ResultRecord) -> Entry:
 
 
 def _differences(old: Entry, new: Entry) -> list[str]:
-    """Return the lines of the file that differ; the reference explorer counts no local states."""
+    """Diff two entries, ignoring local states if either comes from the reference explorer."""
     if not (old.found["local_states"] and new.found["local_states"]):
         old.found["local_states"] = new.found["local_states"]
     before, after = (

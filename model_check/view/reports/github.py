@@ -1,9 +1,9 @@
 """Suites for GitHub Actions: annotations, and a summary in Markdown.
 
 Annotations are workflow commands on standard error, one per line:
-``::error file=F,line=N,title=T::MESSAGE``. Their escapes are those of actions/toolkit
-(packages/core/src/command.ts). A step may have ten of each kind, each truncated at 4,096 characters
-(actions/runner, ExecutionContext.cs), and a summary of 1 MiB.
+``::error file=F,line=N,title=T::MESSAGE``. They are escaped as in actions/toolkit
+(packages/core/src/command.ts). A workflow step may have ten annotations of each kind, each
+truncated at 4,096 characters (actions/runner, ExecutionContext.cs). Its summary may take 1 MiB.
 """
 
 import re
@@ -22,7 +22,7 @@ MARKDOWN = str.maketrans({mark: f"\\{mark}" for mark in string.punctuation})
 
 
 def annotations(suites: Iterable[Suite]) -> Iterator[str]:
-    """Write failures and unknowns as errors, then warnings, or a notice with the counts."""
+    """Annotate failed cases, unknown cases and warnings; a suite with no errors gets a notice."""
     for suite in suites:
         failed, unknown = suite.having(CaseOutcome.FAILED), suite.having(CaseOutcome.UNKNOWN)
         for case in failed:
@@ -72,8 +72,9 @@ def _escaped(text: str, marks: dict[str, str]) -> str:
 
 
 def summary(suites: Sequence[Suite], max_bytes: int = SUMMARY_MAX) -> str:
-    """Write a summary in Markdown: with counterexamples if they fit, and empty if nothing fits.
+    """Return a Markdown summary of at most ``max_bytes``.
 
+    Counterexamples are omitted if they do not fit; if the rest does not fit, the result is empty.
     GitHub drops a step's whole summary if it exceeds the size limit.
     """
     for with_details in (True, False):
@@ -108,7 +109,7 @@ def _folded(title: str, text: str) -> str:
 
 
 def _markdown(text: str) -> str:
-    """Escape text for Markdown, which allows it for all ASCII punctuation."""
+    """Backslash-escape all ASCII punctuation, as Markdown allows."""
     return plain(" ".join(text.split())).translate(MARKDOWN)
 
 

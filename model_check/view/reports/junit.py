@@ -1,7 +1,7 @@
 """Suites as a JUnit file, in the dialect of Jenkins: junit-10.xsd of its xunit plugin.
 
-An unknown case is an error, so that no dashboard counts it as passed. Non-printable characters,
-including those that XML forbids, are escaped.
+A case with the outcome UNKNOWN is reported as an error, so that no dashboard counts it as passed.
+Non-printable characters, including those that XML forbids, are escaped.
 """
 
 from collections.abc import Sequence

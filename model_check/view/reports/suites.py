@@ -53,7 +53,7 @@ class Case:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Suite:
-    """The cases of one search or proof; ``name`` is that of the model, spec or test."""
+    """The cases of one search or proof; ``name`` identifies the model, spec or test."""
 
     name: str
     verdict: str
@@ -65,7 +65,7 @@ class Suite:
     place: SourceLocation | None = None
 
     def having(self, outcome: CaseOutcome) -> tuple[Case, ...]:
-        """Return the cases with an outcome."""
+        """Return the cases with the given ``outcome``."""
         return tuple(case for case in self.cases if case.outcome is outcome)
 
     def strict(self) -> "Suite":
@@ -137,7 +137,7 @@ PROOFS = {
     ProofVerdict.PROVED: CaseOutcome.PASSED,
     ProofVerdict.UNKNOWN: CaseOutcome.UNKNOWN,
     ProofVerdict.INTERRUPTED: CaseOutcome.UNKNOWN,
-}  # everything else failed
+}  # every other verdict is a failure
 YES_OR_NO = {True: CaseOutcome.PASSED, False: CaseOutcome.FAILED, None: CaseOutcome.UNKNOWN}
 LINKS = {ChainVerdict.HOLDS: CaseOutcome.PASSED, ChainVerdict.FAILED: CaseOutcome.FAILED}
 REMAINING_CASES = Case(name="the rest", outcome=CaseOutcome.UNKNOWN, verdict="interrupted")

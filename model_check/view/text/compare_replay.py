@@ -30,7 +30,7 @@ def divergence_lines(
 
 
 def _difference(step: StepRecord, replayed: StepRecord | None) -> Text:
-    # A step with a fault is also disabled if the handler now has other effects before the fault.
+    # A delivery with a fault may be disabled only because the effects before the fault changed.
     if replayed is None and step.event.get("$") == "Deliver" and not step.fault:
         source = "itself" if step.source == step.node else short(step.source)
         text = f"{plain(step.node)} ignores {short(step.message)} from {source}"

@@ -1,6 +1,6 @@
-"""Lanes: a column for each node, with messages as arrows between them, to the left of the text.
+"""Lanes: a sequence diagram to the left of a trace's text, with one column per node.
 
-An arrow is drawn where its message arrives, from the lane of its sender.
+A message is drawn at the step that delivers it, as an arrow from the sender's lane.
 """
 
 from collections.abc import Iterable, Iterator
@@ -31,7 +31,7 @@ class Glyphs:
     down: str = "┆"
     shaft: str = "─"
     crossing: str = "┼"
-    tails: str = "├┤"  # of an arrow to the right, to the left
+    tails: str = "├┤"  # for a rightward and a leftward arrow
     heads: str = "►◄"
     step: str = "●"
     fault: str = "✗"  # a fault or a lost message
@@ -67,7 +67,7 @@ class Lanes:
 
     @property
     def text_width(self) -> int:
-        """The width beside the lanes, for the text below the first line of a step."""
+        """The width available beside the lanes for a step's indented detail lines."""
         return self.width - self.digits - 2 - len(self._idle()) - len(INDENT)
 
     def heading(self) -> Iterator[Text]:

@@ -83,7 +83,7 @@ def packed(parts: Iterable[Text], width: int) -> Iterator[Text]:
         yield line
 
 
-_MEASURE = Console(width=WIDTH_MAX, height=1)  # Text.wrap needs one, for tab stops
+_MEASURE = Console(width=WIDTH_MAX, height=1)  # Text.wrap needs a console, for tab stops
 
 
 def write(console: Console, lines: Iterable[Text]) -> None:

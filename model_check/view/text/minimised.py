@@ -28,7 +28,7 @@ def shrink_lines(shrinker: Shrinker, recorded_length: int, width: int) -> Iterat
 
 
 def _rows(shrinker: Shrinker) -> Iterator[tuple[str, str, str]]:
-    """Yield the name of an axis, its change, and the verdicts at smaller values."""
+    """Yield each bound's name, its old and new value, and the verdicts at smaller values."""
     for option in shrinker.values:
         old, new = (
             _format_value(shrinker.family.values[option]),

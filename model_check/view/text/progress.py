@@ -14,7 +14,7 @@ from paxiom.model_check.explore.progress import CounterFactory, ProgressCallback
 from paxiom.model_check.view.text.layout import count, duration, rate, size
 
 PLAIN_SECONDS = 10.0  # between two lines when standard error is not a terminal
-RATE_SNAPSHOTS = 20  # the rate is an average over these: about three seconds
+RATE_SNAPSHOTS = 20  # the rate is averaged over this many snapshots, about three seconds
 
 PHASES = {
     "starting": "starting the engine",
@@ -32,7 +32,7 @@ class ProgressLine:
         self.clock = clock
         self.began = clock()
         self.last = SearchProgress("starting")
-        self.recent = deque([(self.began, 0)], RATE_SNAPSHOTS)  # times, and states or steps
+        self.recent = deque([(self.began, 0)], RATE_SNAPSHOTS)  # (time, state or step count)
 
     def update(self, progress: SearchProgress) -> None:
         """Record a snapshot."""
@@ -89,7 +89,7 @@ def progress(
 
 
 def _plain(console: Console, line: ProgressLine) -> ProgressCallback:
-    """Print a line when the kernel is compiled, which takes a while, and then every ten seconds."""
+    """Print a line every ten seconds, and also when the slow kernel compilation starts."""
     printed = line.began
     announced = False
 
@@ -107,7 +107,7 @@ def _plain(console: Console, line: ProgressLine) -> ProgressCallback:
 
 @contextmanager
 def counting(*, quiet: bool) -> Iterator[CounterFactory]:
-    """Show on a terminal the number of finished proofs while the block runs."""
+    """While the block runs, show the number of finished proofs if standard error is a terminal."""
     terminal = Console(stderr=True)
     with terminal.status("", spinner="line") as status:
         if quiet or not terminal.is_terminal:

@@ -27,7 +27,7 @@ UNREACHABLE = (
 
 
 def formula_lines(texts: Mapping[str, Sequence[str]]) -> Iterator[Text]:
-    """Render specs as mathematics."""
+    """Render specs as logical formulas."""
     for number, lines in enumerate(texts.values()):
         if number:
             yield Text()

@@ -143,7 +143,7 @@ def _notes(document: TraceDocument, analysis: Story) -> dict[int, Text]:
 
 
 def _steps(document: TraceDocument, notes: dict[int, Text], width: int) -> Iterator[Text]:
-    """List the steps, with every effect and change of each."""
+    """List the steps, each with all its effects and state changes."""
     margin = _margin(document)
     disks = {each.node: each.disk for each in document.initial.nodes}
     for step in document.steps:
@@ -264,7 +264,7 @@ def event_text(step: EventRecord) -> Text:
         case {"$": "Lose"}:
             route = f" from {short(step.source)} to {plain(step.node)}"
             return Text.assemble("the network loses ", message, route)
-        case {"$": "Fire", "timer": {"$": _} as record}:  # a record describes what the timer does
+        case {"$": "Fire", "timer": {"$": _} as record}:  # a structured timer names its own action
             return Text.assemble(node, ": ", (short(record), "bold"))
         case {"$": "Fire", "timer": timer}:
             return Text.assemble("timer ", (short(timer), "bold"), " fires at ", node)
@@ -292,7 +292,7 @@ def _effects(step: StepRecord, disks: dict[str, Json]) -> Iterator[Text]:
 
 
 def _effect(effects: list[Json]) -> Iterator[Text]:
-    """List equal effects that are neither sends nor writes to disk."""
+    """Render a group of identical effects that are neither sends nor disk writes."""
     match effects[0]:
         case {"$": "Decide", "value": value}:
             line = Text.assemble(("decide ", DIM), (short(value), "bold green"))
@@ -312,7 +312,7 @@ def _group_key(effect: Json) -> tuple[Json, ...]:
 
 
 def _persist(disk: Json, record: Json, listed: list[tuple[str, Json]]) -> Text:
-    """Describe the changes on disk; those already in ``listed`` are only named."""
+    """Describe the changes on disk; for a change already in ``listed``, show only its path."""
     verb = ("persist ", DIM)
     if disk is None:
         return Text.assemble(verb, short(record))

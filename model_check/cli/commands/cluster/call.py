@@ -98,16 +98,16 @@ async def _call(operation: str, connection: Connection, *, stale: bool) -> Any:
 
 
 class _Enum(Enum):
-    """An enum whose members print as they are written."""
+    """An enum whose members print as in source code: ``Class.MEMBER``."""
 
     def __repr__(self) -> str:
         return str(self)
 
 
 def _class_of(schema: Schema) -> type:
-    """Make a class that is serialized like the service's own."""
+    """Build a class that is serialized like the service's class with this ``schema``."""
     name = schema.kind.removeprefix(".")
-    if schema.kind in ("NodeId", "Client"):  # the runtime's own messages have them too
+    if schema.kind in ("NodeId", "Client"):  # the runtime's own messages use these classes too
         return NodeId if name == "NodeId" else Client
     cls: type
     if schema.form == "dataclass":

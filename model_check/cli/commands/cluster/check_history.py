@@ -26,8 +26,9 @@ def check_history(
     FILE may come from Jepsen or Porcupine. It can describe a register (read, write and
     compare-and-set), a key-value store (get, put, append and delete) or a lock.
 
-    Exit codes: 0 all are linearizable, 1 one is not, 2 one is malformed, ambiguous or unsupported,
-    3 one has no completed operation or is too large to decide.
+    Exit codes: 0 all histories are linearizable; 1 a history is not linearizable; 2 a history is
+    malformed, ambiguous or unsupported; 3 a history has no completed operation or is too large to
+    check.
 
     :param form: Convert FILE to this format instead of checking it.
     :param out: Write the conversion to this file instead of standard output.
@@ -50,7 +51,7 @@ def check_history(
 
 
 def _check(file: Path) -> int:
-    """Print the verdict on one history; errors do not stop the others."""
+    """Print the verdict on one history; report errors without raising, so later files are read."""
     try:
         history = read_history(file)
         calls, result = models.check_history(history)

@@ -36,7 +36,7 @@ def member(
     in one step. Start the new node with --join first; it is a learner until it has caught up. "add"
     also updates the address of a node that has moved. With TLS, use a node's certificate.
 
-    Exit codes: 0 done, 2 rejected, or no node is reachable.
+    Exit codes: 0 done; 2 the change was rejected, or no node is reachable.
     """
     old = [NodeId(each) for each in nodes if "=" not in each]
     pairs = [each.split("=", 1) for each in nodes if "=" in each]

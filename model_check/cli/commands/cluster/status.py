@@ -31,8 +31,8 @@ def status(*, as_json: AsJson = False, connection: Connection = Connection()) ->
     On a terminal, the table refreshes until Ctrl-C is pressed. With --json, there is an
     object for each group.
 
-    Exit codes: 0 all nodes respond, agree on the leader and have intact data, 1 they do not, 2 no
-    node is reachable.
+    Exit codes: 0 all nodes respond, agree on the leader and have intact data; 1 one of these
+    conditions fails; 2 no node is reachable.
     """
     with connection.user_errors():
         statuses = asyncio.run(_poll(connection, watch=Console().is_terminal and not as_json))
@@ -44,7 +44,7 @@ def status(*, as_json: AsJson = False, connection: Connection = Connection()) ->
 
 
 async def _poll(connection: Connection, *, watch: bool) -> Statuses:
-    """Poll all nodes once, or with ``watch`` until Ctrl-C is pressed."""
+    """Poll all nodes once or, if ``watch`` is set, repeatedly until Ctrl-C is pressed."""
     async with connection.client(codec_of_clients()) as client:
         groups = range((await client.welcome()).groups)
         statuses = [await client.status(group) for group in groups]
@@ -58,7 +58,7 @@ async def _poll(connection: Connection, *, watch: bool) -> Statuses:
 
 
 def lines(statuses: Statuses) -> Iterator[Text]:
-    """Write a line for each node, in each group if there are several."""
+    """Render one line per node, or one per group and node if there are several groups."""
     rows, is_healthy = [], []
     for number, group in enumerate(statuses):
         for row in rows_of(group):

@@ -18,12 +18,12 @@ def claims(
     *args: Annotated[str, Parameter(name="WORD", allow_leading_hyphen=True)],
     as_json: AsJson = False,
 ) -> int:
-    """List common claims about consensus with their verdicts, or run the evidence for one.
+    """List common claims about consensus with their verdicts, or run the check behind a claim.
 
     Exit codes: 0 success, 2 unknown claim, 3 the evidence is incomplete, 130 interrupted.
 
-    :param args: Search terms, or a claim's number followed by options for its evidence
-        command, such as --html run.html.
+    :param args: Search terms, or a claim's number followed by options for the command that checks
+        the claim, such as --html run.html.
     """
     if not args or not args[0].isdecimal():
         topics = catalogue.find(" ".join(args))

@@ -15,7 +15,7 @@ def quorums(
     """Compare quorum systems: which quorums intersect, and how many failures each tolerates.
 
     Every set of nodes is tried. To check whether a protocol is safe with such quorums, use the
-    options --phase1, --phase2 and --grid-rows of the Paxos models of paxiom check.
+    options --phase1, --phase2 and --grid-rows when you run paxiom check on a Paxos model.
 
     :param nodes: Largest number of nodes.
     """

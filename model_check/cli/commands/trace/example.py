@@ -17,8 +17,8 @@ def example(*model: ModelArgs, output: TraceOptions = TraceOptions()) -> int:
 
     Each segment is a shortest path to the next property.
 
-    Exit codes: 0 all were reached, 1 one is unreachable from the previous one within the bounds,
-    2 invalid command or model, 3 a search took too long.
+    Exit codes: 0 all properties were reached; 1 a property cannot be reached from the end of the
+    previous segment within the bounds; 2 invalid command or model; 3 a search took too long.
     """
     with load_model(*require_model(model)) as instance:
         if all(prop.kind is not Kind.REACHABLE for prop in instance.all_properties):

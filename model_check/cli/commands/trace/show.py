@@ -35,7 +35,7 @@ def show(
 ) -> None:
     """Print the trace in FILE, or convert it to another format.
 
-    The format test writes a pytest test and a JSON trace. The test replays the trace, and fails
+    The "test" format writes a pytest test and a JSON trace. The test replays the trace, and fails
     until the bug is fixed.
 
     :param form: text, html, test, json, mermaid or itf; default: inferred from the name of OUT.

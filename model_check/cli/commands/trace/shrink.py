@@ -34,9 +34,9 @@ def shrink(
 ) -> None:
     """Find the smallest bounds that reproduce the violation in FILE, and the shortest trace.
 
-    If the model is in a file of your own, name it after FILE, as for paxiom check. Its bounds are
-    lowered one at a time: nodes, ballots or terms, log, values, requests, faults, losses,
-    messages in flight. By default each search stops after a million states.
+    If the model is in a file of your own, give it as the next argument, as for paxiom check. The
+    model's bounds are lowered one at a time: nodes, ballots or terms, log length, values, requests,
+    faults, losses, messages in flight. By default each search stops after a million states.
 
     :param only: Lower only this option of the model; may be repeated.
     """
