@@ -22,20 +22,20 @@ class Bug:
         number: The identifier, such as "R05".
         protocol: The mutant class. The first line of its docstring is the title.
         model: The function that builds the model.
-        found_at: Arguments of ``model``: the smallest known bounds with a counterexample.
-        missed_at: Smaller bounds, at which an exhaustive search finds none.
+        found_at: The smallest known bounds that give a counterexample, as arguments of ``model``.
+        missed_at: Smaller bounds, at which an exhaustive search finds no counterexample.
         violates: The property violated at ``found_at``. Empty for a surviving mutant.
         length: The number of steps of a shortest counterexample.
         source: A report of the same bug, or the paper that states the rule.
-        wrong: For a misconfiguration, the argument of ``model`` that causes the bug. The class then
-            overrides nothing.
+        wrong: For a misconfiguration, the argument of ``model`` that causes the bug. The mutant
+            class then overrides nothing.
         note: An outline of the counterexample.
         slow: Whether the search at ``found_at`` takes more than ten seconds on one core.
         examples: The number of Hypothesis examples within which random testing with seed 1 finds
-            the bug. It is at least three times the maximum over three seeds, with or
-            without the constants that Hypothesis collects from local source code.
-        random_miss: If random testing misses the bug, how many examples were tried, and why they
-            failed if that is known.
+            the bug. It is at least three times the most that any of three seeds needed, whether or
+            not Hypothesis draws on the constants that it collects from local source code.
+        random_miss: For a bug that random testing misses: the number of examples tried and, if
+            known, the reason for the miss.
     """
 
     number: str
@@ -71,7 +71,7 @@ class Bug:
 
     @property
     def rule(self) -> str:
-        """The name of the method that the mutant overrides, or of the wrong argument."""
+        """The name of the overridden method or, for a misconfiguration, of the wrong argument."""
         (name,) = [*overridden(self.protocol), *self.wrong]
         return name
 

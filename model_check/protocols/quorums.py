@@ -17,8 +17,8 @@ def phases(
 ) -> QuorumPair:
     """Return the quorums of both phases: majorities, or the rows and columns of a grid.
 
-    ``phase1`` and ``phase2`` override them with thresholds, even if the quorums then do not
-    intersect.
+    If given, ``phase1`` and ``phase2`` set the quorum size of their phase instead, even if the
+    quorums then do not intersect.
     """
     default = majorities(names)
     if grid_rows is not None:

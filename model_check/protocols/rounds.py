@@ -1,8 +1,8 @@
 """The shared part of the refinement mappings of Paxos and Multi-Paxos.
 
 - ``prepared``: a phase 1a message was sent.
-- ``promised``, ``left``: a promise was sent, so its sender has left all lower rounds. A promise
-  that a crash left persisted but unsent is not recorded: the spec does not need it.
+- ``promised``, ``left``: a promise was sent, so its sender has left all lower rounds. If a node
+  persists a promise but crashes before sending it, nothing is recorded: the spec does not need it.
 
 The spec's rounds are ballots, numbered from 1, with 0 for ``none``. Its quorums are all the quorums
 of the model, not only the minimal ones.
@@ -48,8 +48,8 @@ class RoundMapping(Monitor):
     def chosen_in(self, facts: Facts, value: Hashable, *index: Hashable) -> int:
         """Return the lowest round in which a quorum voted for ``value``.
 
-        Without such a round, return the highest with any vote for it. ``index`` is the log index,
-        if the protocol has a log.
+        If there is no such round, return the highest round in which any node voted for ``value``.
+        ``index`` is the log index, if the protocol has a log.
         """
         voters: dict[int, set[NodeId]] = {}
         for fact in facts:
@@ -72,7 +72,7 @@ def in_rounds(
     sorts: Mapping[type[Sort], tuple[Hashable, ...]],
     steps: int = 1,
 ) -> Refinement:
-    """Return the refinement of a spec with rounds 0 to ``ballots``, and other ``sorts``."""
+    """Return the refinement of a spec with rounds 0 to ``ballots`` and the additional ``sorts``."""
     first, second = (quorums(protocol.nodes, each) for each in (protocol.phase1, protocol.phase2))
     return Refinement(
         system,

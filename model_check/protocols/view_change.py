@@ -37,7 +37,7 @@ def entered_view(node: NodeId, view: int) -> Facts:
 
 
 def joined(facts: Facts, node: NodeId, view: int) -> Facts:
-    """Add the facts of a node that adopts the log that a view started with."""
+    """Add the facts of a node that joins a view and adopts the view's initial log."""
     inherited = (each.terms for each in facts if each.relation == "inherited")
     log = {
         Fact("acked", (node, view, index)) for entry_view, index in inherited if entry_view == view
@@ -46,7 +46,7 @@ def joined(facts: Facts, node: NodeId, view: int) -> Facts:
 
 
 def appended(node: NodeId, view: int, index: int, entry: Hashable) -> Facts:
-    """Return the facts of an entry in the log of a node and of its view."""
+    """Return the facts of an entry that is in both the node's log and the view's log."""
     added = Fact("entry", (view, index, entry)), Fact("filled", (view, index))
     return frozenset((*added, Fact("acked", (node, view, index))))
 

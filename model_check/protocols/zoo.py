@@ -20,7 +20,7 @@ def bug(number: str) -> Bug:
     """Return the mutant with this number, ignoring case.
 
     Raises:
-        UnknownNameError: There is no such mutant, it survives, or the bug is omitted.
+        UnknownNameError: The number is unknown, or names a surviving mutant or an omitted bug.
     """
     wanted = number.upper()
     for each in BUGS:

@@ -7,8 +7,9 @@ the signatures of all Byzantine replicas.
 
 The abstraction is sound for safety. A replica votes in increasing views, and its vote depends only
 on certificates of earlier views, so the steps of any behaviour can be sorted by view. A view has at
-most one certificate, and a minimal set of voters suffices for it: an extra vote can only raise a
-lock, which restricts later votes. Extra votes are therefore omitted unless they cause a decision.
+most one certificate, and only minimal sets of voters need to be explored: an extra vote can only
+raise a lock, which restricts later votes. Extra votes are therefore omitted unless they cause a
+decision.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -161,7 +162,8 @@ def on_proposal(protocol: ChainedHotStuff, replica: Replica, block: Block) -> St
     """Return a replica's step on receiving a proposal."""
     step = protocol.receive(replica, protocol.leader(block.view), Proposal(block))
     assert step is not None
-    return Step(replace(step.state, prepared=GENESIS), step.effects)  # only honest leaders need it
+    # Reset ``prepared``: only honest leaders read it.
+    return Step(replace(step.state, prepared=GENESIS), step.effects)
 
 
 def has_voted(step: Step[Replica]) -> bool:

@@ -33,9 +33,9 @@ from paxiom.spec.property import Subject, always_eventually
 
 @dataclass(frozen=True, slots=True)
 class ViewState:
-    """The honest replicas at the start of ``view``, with ``views_before_gst`` views until GST.
+    """The honest replicas at the start of ``view``; GST is ``views_before_gst`` views away.
 
-    Replicas are renamed in each view by their turn to lead: n1 leads this view, and n2 the next.
+    In each view, replicas are renamed in leader order: n1 leads this view, and n2 the next.
     """
 
     view: Round
@@ -50,7 +50,7 @@ class ViewState:
 
 @dataclass(frozen=True, slots=True)
 class ViewSchedule:
-    """The schedule of one view. The leader proposes after NewView messages from ``heard``.
+    """The schedule of one view. The leader proposes once it has NewView messages from ``heard``.
 
     If votes are late, ``seen`` gives the number of certificates that each other honest replica
     receives before it times out.
@@ -88,7 +88,8 @@ class BasicViews(Protocol[ViewState, Never]):
     def views(self, state: ViewState) -> Iterator[ViewSchedule]:
         """Enumerate the leader's NewView quorums and, if votes are late, each replica's timeout.
 
-        A replica that receives every certificate decides, so late schedules stop one short of that.
+        A replica that receives every certificate decides, so in a late schedule each replica other
+        than the leader misses at least the last certificate.
         """
         protocol, prepared_blocks = self.protocol, prepared(state)
         nodes, phase, certificates = protocol.nodes, Phase.PREPARE, 1
@@ -171,7 +172,7 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
 
 
 def after_view(protocol: HotStuff, before: ViewState, replicas: list[Replica]) -> ViewState:
-    """Enter the next view unless a block is decided, and rotate its leader to the front."""
+    """Move undecided replicas to the next view, and rotate the next leader to the front."""
     held = {block for each in replicas for block in (each.prepared, each.locked)}
     first, *others = (
         each if each.decided != GENESIS else protocol.next_view(each).state for each in replicas
@@ -186,7 +187,7 @@ def after_view(protocol: HotStuff, before: ViewState, replicas: list[Replica]) -
 
 
 def pruned(block: Block, held: AbstractSet[Block]) -> Block:
-    """Remove the ancestors of a block that no replica holds as prepared or locked."""
+    """Return ``block`` with only those ancestors that some replica holds as prepared or locked."""
     if block.parent is None:
         return block
     ancestor = next((each for each in reversed(block.parent.branch) if each in held), GENESIS)

@@ -1,4 +1,4 @@
-"""Mutants of HotStuff that violate liveness: even after GST, no block may ever be decided."""
+"""Mutants of HotStuff that violate liveness: even after GST, they may never decide a block."""
 
 from paxiom.impl.byzantine.hotstuff import HotStuff, Phase
 from paxiom.model_check.protocols.bug import Bugs

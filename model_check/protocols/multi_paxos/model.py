@@ -64,8 +64,8 @@ def multi_paxos(
 ) -> Model:
     """Multi-Paxos: a replicated log with a stable leader.
 
-    Checks state machine safety and invariants of each slot. Ballots are numbered as in paxos.
-    Source: Lamport, Paxos Made Simple, section 3.
+    Checks state machine safety and invariants of each slot. Ballots are numbered as in the paxos
+    model. Source: Lamport, Paxos Made Simple, section 3.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
@@ -107,7 +107,7 @@ def multi_paxos(
     candidates = names[: leaders or min(ballots, nodes)]
     require_counts("multi-paxos", 1, nodes, acceptors=acceptors)
     quorums = phases(names[:acceptors], phase1, phase2, grid_rows)
-    ranked = sorted(candidates)  # as ballots order them
+    ranked = sorted(candidates)  # the order in which ballots break ties
 
     def number(ballot: Ballot) -> int:
         return (ballot.round - 1) * len(ranked) + ranked.index(ballot.proposer) + 1
@@ -151,7 +151,7 @@ def multi_paxos(
     if not refinement:
         return model
     assert isinstance(model.protocol, MultiPaxos)
-    # As in Paxos, each fault may admit one ballot and one slot beyond the bounds.
+    # As in the Paxos model, each fault may let a node exceed the bounds by one ballot and one slot.
     count = sum(faults.limits.values())
     return refined(
         model,

@@ -63,7 +63,7 @@ class MultiPaxosMapping(RoundMapping):
             case Send(_, Decided(Vote(slot, _, command))) | Apply(slot, command):
                 round_number = self.chosen_in(history, command, slot)
                 return history | {Fact("decision", (slot, round_number, command))}
-            case Reply(value) if value is not None:  # None: a write, or a read of no value
+            case Reply(value) if value is not None:  # writes and empty reads reply with None
                 decided = {fact.terms[-1] for fact in history if fact.relation == "decision"}
                 return history if value in decided else history | unknown(event.effect)
             case _:
@@ -76,7 +76,7 @@ class MultiPaxosMapping(RoundMapping):
 def refinement(
     protocol: MultiPaxos, commands: tuple[Command, ...], ballots: int, slots: int
 ) -> Refinement:
-    """Return the refinement of FlexibleMultiPaxos with rounds 0 to ``ballots``, and ``slots``."""
+    """Return the refinement of FlexibleMultiPaxos for ``ballots`` ballots and ``slots`` slots."""
     indexes = tuple(range(1, slots + 1))
     sorts = {Value: (*commands, NOOP), Index: indexes}
     return in_rounds(FlexibleMultiPaxos().system, protocol, ballots, sorts, steps=len(indexes))

@@ -29,10 +29,10 @@ from paxiom.spec.property import Down
 
 
 class SlotRecorder(Replicated):
-    """Applies the command of every slot to the service, including no-ops."""
+    """Passes the command of every slot, including no-ops, to the service."""
 
     def command(self, entry: Hashable) -> Hashable:
-        """Wrap the command in a tuple, so that a no-op is not skipped as None."""
+        """Wrap the command in a tuple, so that a no-op (None) is not skipped."""
         return (entry,)
 
 

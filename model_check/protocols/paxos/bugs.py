@@ -2,7 +2,7 @@
 
 The notes derive the counterexample lengths by hand. With three acceptors, a ballot that decides
 takes nine steps: a request and the delivery of two prepares, two promises, two accepts and two
-votes. A ballot that only leaves one vote behind stops after its first accept, at six steps.
+votes. A ballot that gets only one vote takes six steps: it stops after its first accept.
 """
 
 from paxiom.impl.ballots import Ballot

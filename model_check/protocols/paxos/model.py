@@ -36,7 +36,7 @@ def last_round(server: Server) -> int:
 
 
 def progress(server: Server) -> ProposalStatus:
-    """Return whether a node proposes, and whether it has decided."""
+    """Return whether a node is proposing, and whether it has decided."""
     return ProposalStatus(server.proposer is not None, server.decided is not None)
 
 
@@ -61,8 +61,8 @@ def paxos(
     """Single-decree Paxos, with flexible quorums.
 
     Checks agreement, validity, integrity and irrevocability. With P proposers, the ballot of the
-    i-th proposer in round r has the number (r - 1) * P + i. Proposers, learners and acceptors are
-    counted from the first node. Source: Lamport, Paxos Made Simple.
+    i-th proposer in round r has the number (r - 1) * P + i. Each role (proposer, learner, acceptor)
+    is assigned to the lowest-numbered nodes. Source: Lamport, Paxos Made Simple.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
@@ -101,7 +101,7 @@ def paxos(
     require_counts("paxos", 0, nodes, proposers=proposers, learners=learners)
     names = node_ids(nodes)
     proposing = names[: proposers or min(ballots, nodes)]
-    ranked = sorted(proposing)  # as ballots order them
+    ranked = sorted(proposing)  # the order in which ballots break ties
     require_counts("paxos", 1, nodes, acceptors=acceptors)
     quorums = phases(names[:acceptors], phase1, phase2, grid_rows)
 
@@ -140,8 +140,8 @@ def paxos(
     assert isinstance(model.protocol, Paxos)
 
     # A step that exceeds the bound is not pruned if the node fails during it, so each fault can
-    # admit one more ballot, of at most the next round. The engine also checks steps that exceed
-    # the fault budget by one before it prunes them.
+    # add one ballot, at most one round higher. One extra fault is counted, because the engine
+    # checks a step that exceeds the fault budget before pruning it.
     count = sum(faults.limits.values())
     rounds = ballots + (len(ranked) * (count + 1) if count else 0)
     return refined(

@@ -2,9 +2,9 @@
 
 - ``prepared``, ``promised``, ``left``: see :mod:`~paxiom.model_check.protocols.rounds`.
 - ``proposal``: a phase 2a message was sent.
-- ``vote``: a vote was sent, or persisted so that a promise may report it.
+- ``vote``: a vote was sent, or was persisted (a later promise may then report it).
 - ``decision``: a learner decided a value. Its round is the lowest ballot in which a quorum voted
-  for the value or, failing that, the highest in which any acceptor did.
+  for the value or, failing that, the highest ballot in which any acceptor voted for it.
 
 A promise reports only the last vote, whereas the spec reads all votes of the quorum. The guards of
 ``propose`` make the two equivalent.

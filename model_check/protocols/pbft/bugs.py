@@ -26,7 +26,7 @@ SAFETY = "state machine safety"
 ONE_VIEW: dict[str, Any] = {"found_at": {"views": 1}, "missed_at": {"requests": 1}}
 TWO_VIEWS: dict[str, Any] = {"found_at": {"views": 2}, "missed_at": {"views": 1}}
 TWO_SLOTS: dict[str, Any] = {"found_at": {"views": 1, "slots": 2}, "missed_at": {"slots": 1}}
-# These need no Byzantine replica.
+# The mutants that need three views need no Byzantine replica.
 THREE_VIEWS: dict[str, Any] = {
     "found_at": {"views": 3, "faults": Faults()},
     "missed_at": {"views": 2},

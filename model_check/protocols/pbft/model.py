@@ -44,7 +44,7 @@ DONE = {  # the phase in which a replica no longer needs a message about a slot
 
 
 def is_stale(replica: Replica, message: Message) -> bool:
-    """Return whether a message is stale: a replica that ignores it now always will."""
+    """Return whether a message is stale: if the replica ignores it now, it always will."""
     match message:
         case Checkpoint():
             return message.slot <= replica.stable.slot
@@ -86,9 +86,9 @@ def pbft(
         interval: Number of slots between checkpoints.
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
-        byzantine_node: Number of the only replica that may be Byzantine, from 1 (default: any).
-            Refinement needs a fixed one, by default the primary of the last view, which can
-            misreport every view.
+        byzantine_node: The only replica that may be Byzantine, numbered from 1 (default: any).
+            A refinement check needs a fixed replica; it defaults to the primary of the last view,
+            which can misreport every view.
         liveness: Also check that a client receives its result after GST. No replica is Byzantine
             then.
         refinement: Check refinement instead: that the protocol implements its abstract spec, which

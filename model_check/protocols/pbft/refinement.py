@@ -5,8 +5,8 @@
 - ``commit``: a COMMIT is sent.
 - ``decision``: a request is executed. Only executed requests may get a reply.
 
-The spec fixes the set of honest replicas, so only one designated replica may be Byzantine. Its
-effects are never recorded, even in behaviours in which it follows the protocol.
+The spec fixes the set of honest replicas, so only one designated replica may be Byzantine. That
+replica's effects are never recorded, even in behaviours in which it follows the protocol.
 """
 
 from collections.abc import Hashable

@@ -12,7 +12,7 @@ def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_round_gap
     """Repeated split votes in Raft: a livelock.
 
     If election timeouts keep expiring together, no leader is ever elected. The expected result is a
-    lasso. Randomised timeouts make it improbable (RAFT §5.2).
+    lasso. Randomised timeouts make this livelock improbable (RAFT §5.2).
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.

@@ -7,15 +7,16 @@
   in the log of the entry's term. Only the leader can have created that entry, even if it crashes
   before it announces itself.
 - ``acked``: a follower acknowledges a prefix of the term's log, or a leader persists its own entry.
-- ``commit_index``: a node applies an entry beyond the commit indexes of its own and all lower
-  terms. The commit index of its term advances to the next entry of that term that a quorum has
-  acknowledged or, failing that, to the applied entry.
+- ``commit_index``: a node applies an entry that is not yet recorded as committed in the node's term
+  or a lower one. The commit index of the node's term then advances to the first entry of that term,
+  at or after the applied entry, that a quorum has acknowledged. If there is none, it advances to
+  the applied entry.
 - ``applied``: a node applies an entry. The fact names the highest term, up to the node's own, whose
-  commit index covers it.
+  commit index covers the entry.
 
-RequestVote and AppendEntries are not recorded. They repeat persisted state, and a wrong one leads
-to a step that the spec does not allow. Recording them would also break node symmetry, because a
-leader sends to its peers in a fixed order.
+RequestVote and AppendEntries are not recorded. They only repeat persisted state, and an incorrect
+message leads to a step that the spec does not allow. Recording them would also break node symmetry,
+because a leader sends to its peers in a fixed order.
 
 The spec's terms and indexes are Raft's, with 0 for ``term_0`` and ``index_0``. Its values are
 commands, with None for a no-op.
@@ -90,7 +91,7 @@ class RaftMapping(RaftMappingBase):
                 return facts
 
     def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
-        """Record the persisted term, vote and log. A new entry was created by its leader."""
+        """Record the persisted term, vote and log. A new entry comes from its term's leader."""
         vote, before = Fact("vote", (node, stable.term, stable.vote)), log_of(facts, node)
         if stable.vote == node and vote not in facts:
             facts |= {candidate_fact(node, stable.term, before)}
@@ -109,7 +110,7 @@ class RaftMapping(RaftMappingBase):
         }
 
     def record_commit(self, facts: Facts, term: int, index: int) -> Facts:
-        """Advance the commit index of ``term`` to ``index``, unless that is already committed."""
+        """Advance the commit index of ``term`` to ``index``, unless ``index`` is committed."""
         if self.commit_term(facts, term, index) is not None:
             return facts
         indexes = [at for at, entry in log_of_term(facts, term).items() if entry.term == term]

@@ -85,15 +85,15 @@ def raft_sessions(
     or abandon it and make its next call. Source: Ongaro's thesis, section 6.3.
 
     Args:
-        protocol: The class of the sessions. Pass a subclass of it, or of ``Replicated``, to check a
-            mutant.
+        protocol: The class that implements sessions. Pass a subclass of ``Sessions`` or of
+            ``Replicated`` to check a mutant.
         nodes: Number of nodes.
         terms: Maximum number of terms.
         max_log: Maximum number of log entries.
         clients: Number of clients.
         calls: Maximum number of calls per client.
-        session_expiries: Number of times that the clock may advance. Each time, all sessions that
-            were idle since the previous time expire.
+        session_expiries: Number of times that the clock may advance. Each advance expires all
+            sessions that have been idle since the previous advance.
         requests: Maximum number of client requests per node.
         batch: Maximum number of entries per AppendEntries message.
         noop: A new leader appends a no-op, so logs grow even without clients.

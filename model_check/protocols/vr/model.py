@@ -66,7 +66,7 @@ def vr(
         The model, to pass to :func:`paxiom.check`.
 
     Raises:
-        ModelError: An argument is out of range, or two are incompatible.
+        ModelError: An argument is out of range, or two arguments are incompatible.
 
     Example:
         >>> from paxiom import check
@@ -84,7 +84,7 @@ def vr(
     instance = protocol(nodes=names, quorum=majority(names))
 
     def observe_replica(replica: Replica) -> spec.VrReplica | Down:
-        """Return the part of a replica that properties observe. Without a log it is down."""
+        """Return the part of a replica that properties observe. With no log it counts as down."""
         if isinstance(replica.status, Recovering | Retired):
             return DOWN
         return spec.VrReplica(

@@ -4,8 +4,8 @@
 - ``started``, ``inherited``: StartView is sent, with the initial log of the view.
 - ``normal``: the primary sends StartView, or a backup receives StartView or NewState.
 - ``entry``, ``filled``: Prepare is sent.
-- ``acked``: the prefix of the view's log that a replica stores. It grows when the primary sends
-  Prepare, and when a backup sends PrepareOk or receives NewState.
+- ``acked``: the prefix of the view's log that a replica stores. The prefix grows when the primary
+  sends Prepare, and when a backup sends PrepareOk or receives NewState.
 - ``committed``: a replica executes a request that is not yet recorded as committed in its view or
   an earlier one. The request must be an ``entry``, and only committed requests may get a reply.
 
@@ -111,6 +111,6 @@ def is_committed_request(facts: Facts, request: Hashable) -> bool:
 def refinement(
     protocol: ViewstampedReplication, commands: tuple[Request, ...], views: int, log: int
 ) -> Refinement:
-    """Return the refinement of ViewChange with ``views`` views, and logs of at most ``log``."""
+    """Return the refinement of ViewChange with ``views`` views and up to ``log`` log entries."""
     primaries = tuple(map(protocol.primary, range(views)))
     return view_change.refinement(protocol.nodes, protocol.quorum, primaries, commands, log)

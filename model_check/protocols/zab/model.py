@@ -133,8 +133,8 @@ def zab(
     if not refinement:
         return model
     assert isinstance(model.protocol, Zab)
-    # The views of an epoch are ordered, so their leaders are not symmetric. The spec needs one more
-    # epoch, because a step that exceeds a bound is checked before it is pruned.
+    # The mapping orders the views of an epoch by leader, so leaders are not symmetric. The spec
+    # needs one more epoch, because a step that exceeds a bound is checked before it is pruned.
     return refined(
         replace(model, symmetry=(names[leaders:], commands)),
         ZabMapping(model.protocol),

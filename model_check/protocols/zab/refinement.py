@@ -4,15 +4,17 @@ A view is a pair of an epoch and one of its possible leaders, and at most one vi
 starts. All nodes begin in epoch 0, which is view 0. The spec's values are transactions.
 
 - ``seen``, ``left``: an epoch is promised. Until a view of that epoch starts, the promise counts
-  for its first view.
-- ``started``, ``inherited``: the first node to persist an epoch as current is its leader, and the
-  view starts with that node's history. Nodes that promised the epoch have then seen this view.
+  for the epoch's first view.
+- ``started``, ``inherited``: the first node to persist an epoch as current is the epoch's leader,
+  and the view starts with that node's history. Nodes that promised the epoch then count as having
+  seen this view.
 - ``normal``: a node persists an epoch as current.
 - ``entry``, ``filled``, ``acked``: the persisted history of a node that has joined the epoch. Only
-  the leader extends it and followers must match it, so it is also the log of the view.
-- ``committed``: a node delivers a transaction, which commits it and its prefix in the node's epoch.
+  the leader extends the history and followers must match it, so it is also the log of the view.
+- ``committed``: a node delivers a transaction. That transaction and all earlier ones are then
+  committed in the node's epoch.
 
-If persisted state is lost, its facts are retracted, which no action of the spec allows.
+If persisted state is lost, its facts are retracted. No action of the spec allows such a step.
 """
 
 from collections.abc import Hashable, Mapping
@@ -101,7 +103,7 @@ class ZabMapping(Monitor):
     def start_epoch(
         self, facts: Facts, node: NodeId, epoch: int, log: Mapping[int, Hashable]
     ) -> Facts:
-        """Start an epoch led by ``node``; nodes that have promised it have seen its view."""
+        """Start an epoch led by ``node``; nodes that promised the epoch have seen its view."""
         first = self.first_view(epoch)
         view = first + self.leaders.index(node)
         promised = (each for each in self.nodes if Fact("seen", (each, first)) in facts)
@@ -109,7 +111,7 @@ class ZabMapping(Monitor):
 
 
 def is_lost(fact: Fact, node: NodeId, promised_view: int, view: int, index: int) -> bool:
-    """Return whether a fact is missing from a disk with these views and ``index`` entries."""
+    """Return whether a fact claims more than the node's persisted views and ``index`` entries."""
     match fact:
         case Fact("seen", (owner, int(fact_view))):
             return owner == node and fact_view > promised_view
@@ -128,7 +130,8 @@ def refinement(
 ) -> Refinement:
     """Return the refinement of ViewChange for epochs 0 to ``epochs``.
 
-    There is one index more than requests, because steps beyond the bounds are checked too.
+    The log has one more index than there are requests, because steps beyond the bounds are
+    checked too.
     """
     leaders = protocol.leaders or protocol.nodes
     indexes = requests * len(leaders) + 1

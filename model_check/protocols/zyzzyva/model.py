@@ -24,9 +24,10 @@ from paxiom.spec.property import Explanation, Subject, always, reachable
 
 @dataclass(frozen=True, slots=True)
 class ClientKnowledge:
-    """The responses that clients have from honest replicas, and those that completed a request.
+    """Honest replicas' responses to clients, and the responses that completed a request.
 
-    ``byzantine`` further replicas are assumed to supply any matching response that is missing.
+    ``byzantine`` is the number of Byzantine replicas, which are assumed to supply any matching
+    response that is missing.
     """
 
     byzantine: int
@@ -40,7 +41,7 @@ def subject(response: SpecResponse | LocalCommit) -> SpecResponse | Certificate:
 
 
 class Clients(Monitor):
-    """Completes a request on matching responses from all replicas, or a quorum of local commits."""
+    """Completes a request when all replicas' responses match, or a quorum sends LocalCommit."""
 
     def __init__(self, nodes: int, quorum: int, byzantine: int) -> None:
         """Take the number of replicas, the quorum size and the number of Byzantine replicas."""
@@ -67,7 +68,7 @@ class Clients(Monitor):
     def count(
         self, knowledge: ClientKnowledge, node: NodeId, response: SpecResponse | LocalCommit
     ) -> ClientKnowledge:
-        """Add a response. If it completes its request, discard the others for that request."""
+        """Add a response. If it completes a request, discard that request's other responses."""
         request = subject(response).request
         if request in {subject(each).request for each in knowledge.completed}:
             return knowledge

@@ -1,4 +1,4 @@
-"""Mutants of Raft in elections and in persisting votes.
+"""Mutants of Raft that affect elections and the persistence of votes.
 
 The notes derive the counterexample lengths by hand, listing separately the messages that must be
 lost to stay within the network's capacity. With three nodes, an election takes three steps: the

@@ -1,8 +1,8 @@
-"""Mutants of Raft in replication, commitment and persisting logs.
+"""Mutants of Raft that affect replication, commitment and the persistence of logs.
 
-The notes derive the counterexample lengths by hand. An election takes three steps: a timeout, a
-vote cast, and that vote counted. Storing an entry takes one step, and committing it on the response
-takes another.
+The notes derive the counterexample lengths by hand. An election takes three steps: the candidate
+times out, one server votes, and the candidate counts that vote. A follower stores an entry in one
+step, and the leader commits it in another, when the response arrives.
 """
 
 from collections.abc import Hashable
@@ -60,7 +60,7 @@ bugs = Bugs(
 def resumed(protocol: Raft, node: NodeId, stable: Stable, log: Log) -> Server:
     """Resume as leader with ``log``, if ``node`` was the leader of a two-node cluster.
 
-    With two nodes, a vote for itself and an entry of its term mean that it was elected.
+    With two nodes, a node was elected if it voted for itself and has an entry of its current term.
     """
     if stable.vote != node or term_at(stable.log, len(stable.log)) != stable.term:
         return Server(node, stable)

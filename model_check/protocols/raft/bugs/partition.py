@@ -1,4 +1,4 @@
-"""Split brain in Raft: a partition without majority quorums, or without term checks."""
+"""Mutants of Raft that cause split brain in a partition: they skip the quorum or term check."""
 
 from paxiom.impl.raft import AppendEntries, Peer, Server
 from paxiom.model_check.protocols.bug import Bugs

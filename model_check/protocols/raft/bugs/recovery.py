@@ -1,4 +1,4 @@
-"""Mutants of forcing a new cluster after the loss of quorum in Raft."""
+"""Mutants of Raft's disaster recovery, which forces a new cluster after the loss of quorum."""
 
 from paxiom.impl.raft import Server
 from paxiom.model_check.protocols.bug import Bugs

@@ -82,7 +82,7 @@ def raft_full(
         terms: Maximum number of terms.
         max_log: Maximum number of log entries.
         snapshot_every: Number of newly applied entries after which a node may take a snapshot.
-        trailing_entries: Number of entries covered by a snapshot that stay in the log.
+        trailing_entries: Number of entries that stay in the log although a snapshot covers them.
         requests: Maximum number of client requests per node.
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.

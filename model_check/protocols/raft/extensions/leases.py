@@ -29,8 +29,8 @@ def raft_leases(
     """Raft with local reads under leader leases.
 
     Extends raft-reads with clocks, and checks linearizability. Only the first two servers receive
-    requests and time out; with leadership transfer, only the first one times out. Source: Ongaro's
-    thesis, section 6.4.1.
+    requests and time out; with leadership transfer, only the first server times out. Source:
+    Ongaro's thesis, section 6.4.1.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.

@@ -53,7 +53,7 @@ def member(first: frozenset[NodeId], server: Server) -> spec.MemberReplica | Dow
 
 
 def changes(old: Nodes, new: Nodes, add: int, remove: int) -> tuple[ConfChange, ...]:
-    """Return every change that adds ``add`` of ``new`` and removes ``remove`` of ``old``."""
+    """Return all changes that add ``add`` servers of ``new`` and remove ``remove`` of ``old``."""
     pairs = product(combinations(new, add), combinations(old, remove))
     return tuple(ConfChange(frozenset(added), frozenset(removed)) for added, removed in pairs)
 

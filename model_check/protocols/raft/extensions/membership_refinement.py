@@ -7,14 +7,15 @@ voter sets that each need a majority.
   before it is persisted also counts.
 - ``stood``: a candidate persists a new vote for itself. The fact includes the end of its log.
 - ``contains``, ``last_change``, ``members``: a node persists an entry that no log has yet. Only the
-  leader of its term can have created it, even if it crashes before it announces itself.
+  leader of its term can have created the entry, even if that leader crashes before announcing
+  itself.
 - ``leader``, ``term_end``, ``elected``, ``deposed``: a node becomes leader, with the votes cast for
   it so far.
 - ``acked``: a follower sends an acknowledgement, or a leader persists its own entry.
 - ``committed``, ``settled``, ``passed``, ``bound``: a node applies an entry that is not yet
-  recorded as committed. The leader of the node's term has then committed its next entry that a
-  quorum has acknowledged. A new configuration entry likewise implies that the previous one is
-  committed.
+  recorded as committed. The leader of the node's term is then taken to have committed the first
+  entry of that term, at or after the applied entry, that a quorum has acknowledged. A new
+  configuration entry likewise implies that the previous configuration entry is committed.
 - ``applied``: a node applies an entry.
 """
 
@@ -77,7 +78,7 @@ class MembershipMapping(RaftMappingBase):
                 return facts
 
     def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
-        """Record the persisted term, vote and log. A new entry was created by its leader."""
+        """Record the persisted term, vote and log. A new entry comes from its term's leader."""
         end = unique(facts, "end", node)
         if stable.vote is not None:
             vote = Fact("vote", (node, stable.term, stable.vote))

@@ -43,7 +43,7 @@ def raft_pre_vote(
             ``liveness``.
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
-        liveness: Also check that, after GST, one leader stays and commits its log.
+        liveness: Also check that, after GST, a stable leader emerges and commits its log.
         refinement: Check refinement instead: that the protocol implements its abstract spec, which
             is proved for any number of nodes.
 
@@ -51,7 +51,7 @@ def raft_pre_vote(
         The model, to pass to :func:`paxiom.check`.
 
     Raises:
-        ModelError: An argument is out of range, or two are incompatible.
+        ModelError: An argument is out of range, or two arguments are incompatible.
 
     Example:
         >>> from paxiom import check
@@ -105,7 +105,7 @@ def with_isolated_server(model: Model) -> Model:
 def with_broken_links(model: Model, reachable_peers: int) -> Model:
     """Let the first server reach only ``reachable_peers`` others after GST.
 
-    Before GST it reaches a bare majority, and the remaining servers are isolated.
+    Before GST that server is connected to a bare majority, and the remaining servers are isolated.
     """
     first, *others = model.nodes
     cut_links = tuple((first, each) for each in others[reachable_peers:])

@@ -138,7 +138,7 @@ def raft_snapshots(
         terms: Maximum number of terms.
         max_log: Maximum number of log entries.
         snapshot_every: Number of newly applied entries after which a node may take a snapshot.
-        trailing_entries: Number of entries covered by a snapshot that stay in the log.
+        trailing_entries: Number of entries that stay in the log although a snapshot covers them.
         value_count: Number of distinct values that clients propose.
         requests: Maximum number of client requests per node.
         batch: Maximum number of entries per AppendEntries message.

@@ -40,7 +40,7 @@ def raft_witness(
 ) -> Model:
     """Raft with witnesses, which vote but store no commands.
 
-    Checks the properties of raft on the other servers. The witnesses are the last nodes.
+    Checks the properties of raft on the non-witness servers. The witnesses are the last nodes.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
