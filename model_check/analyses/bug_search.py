@@ -24,7 +24,7 @@ Options = dict[str, Json]
 
 
 class BugRecord(Struct, frozen=True, kw_only=True):
-    """A :class:`Bug`, with the model options at which a search finds it and misses it."""
+    """A :class:`Bug`, with model options for which a search finds it, and others that miss it."""
 
     number: str
     protocol: str
@@ -75,7 +75,7 @@ class ZooRecord(Document, frozen=True, kw_only=True):
 
 
 class BugSearchRecord(Document, frozen=True, kw_only=True):
-    """A bug, and the result of a search for it, if there was one."""
+    """A bug and, if a search for it was run, the result."""
 
     bug: BugRecord
     as_recorded: bool | None = None

@@ -18,8 +18,9 @@ from paxiom.spec.property import Kind
 class ExampleTrace:
     """A trace, and the ``@reachable`` properties that it ``missed``.
 
-    ``missed`` maps each name to the reason that its search stopped, or to None if the search
-    completed: the property is then unreachable from that point within the bounds.
+    ``missed`` maps each property's name to the reason that the search for it stopped. None means
+    that the search completed: within the bounds, no example is reachable from the end of the trace
+    built so far.
     """
 
     trace: Trace
@@ -27,7 +28,7 @@ class ExampleTrace:
 
 
 def example_trace(model: Model) -> ExampleTrace:
-    """Extend a trace to the nearest example of each property; those after GST come last."""
+    """Extend a trace to the nearest example of each property, taking post-GST properties last."""
     prefix = _extend_to_examples(replace(model, after_gst=None), Trace(initial_state(model), ()))
     if not model.after_gst:
         return prefix

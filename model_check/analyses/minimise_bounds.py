@@ -2,8 +2,8 @@
 
 Each option of the model is an axis. Along each axis, smaller values are tried in ascending order
 until one reproduces the violation, either by replaying the known trace or by an exhaustive search.
-Shrinking ends when no axis can be lowered. For each value below the result, the outcome is
-recorded: the property holds, or the search was incomplete.
+Shrinking ends when no axis can be lowered. For each value below an axis's final value, the outcome
+is recorded: the property holds, or the search was incomplete.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -34,7 +34,7 @@ class ShrinkError(UserError):
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """A value of an axis, and the verdict there; None if there is no such model."""
+    """A value of an axis and its verdict, which is None if the value gives no valid model."""
 
     value: object
     verdict: Verdict | None
@@ -167,7 +167,7 @@ def require_axes(family: Family, names: Sequence[str]) -> None:
 def smaller(axis: Option, value: object, trace: Trace) -> Iterator[object]:
     """Yield the values of an axis below ``value``, in ascending order.
 
-    If ``value`` is None (unlimited), yield values up to the one that ``trace`` needs.
+    If ``value`` is None (unlimited), yield values up to the limit that ``trace`` needs.
     """
     match value:
         case bool():

@@ -13,10 +13,10 @@ MAX_SECONDS = 30.0
 
 
 def nearest(model: Model, prop: Property | None, start: GlobalState) -> Result:
-    """Search from ``start`` and report a match as a violation; without ``prop``, an exception.
+    """Search from ``start``, and report the nearest matching state as a violation.
 
-    The engine is used if ``start`` is the initial state, and the slower reference explorer
-    otherwise.
+    If ``prop`` is None, search for an exception in a handler. The engine is used if ``start`` is
+    the initial state before GST, and the slower reference explorer otherwise.
     """
     model = replace(model, properties=(_violated_when_found(prop),) if prop else ())
     if start == initial_state(model) and model.synchrony is None:

@@ -1,11 +1,11 @@
 """The point of no return: the step of a counterexample after which the violation is unavoidable.
 
-A state is *doomed* if a violation is reachable from every state reachable from it (in CTL, ``AG EF
+A state is *doomed* if a violation remains reachable whatever steps follow (in CTL, ``AG EF
 violation``). Every successor of a doomed state is doomed; the point of no return is the first
 doomed state of the trace.
 
-The analysis stays within the model's bounds: a pruned step does not count as an escape. Violating
-states are treated as terminal.
+The analysis stays within the model's bounds: a pruned step does not count as a way to avoid the
+violation. Violating states are treated as terminal.
 """
 
 from dataclasses import dataclass, replace
@@ -72,8 +72,8 @@ class _Graph:
     def is_doomed(self, start: GlobalState) -> bool | None:
         """Whether ``start`` is doomed, or None if the state limit is reached.
 
-        States are visited depth-first. The graph is checked for an escape whenever it has grown by
-        a fifth, so that an escape is found without visiting every state.
+        States are visited depth-first. Whenever the graph has grown by a fifth, it is checked for a
+        state that cannot reach a violation, so that the search can end early.
         """
         stack, next_check = self._add(start), self.visited + 1
         while stack:

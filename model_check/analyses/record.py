@@ -121,7 +121,8 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     """Return the strongest verdict on each property that this search justifies."""
     violated = result.violation.name if result.violation else None
     complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE)
-    # Temporal properties are checked once every state is visited, but GST starts another search.
+    # Temporal properties are checked only after every state is visited, so a result for one of them
+    # shows that the search completed. With GST, only the second search, after GST, counts.
     final_model = model.after_gst or model
     complete |= any(
         result.liveness and each.name in result.liveness.properties

@@ -1,7 +1,7 @@
 """Replay a recorded trace on the current version of its model, or on another model.
 
-The first is a regression test for a bug. The second shows the purpose of a rule, by replaying a
-mutant's counterexample on the correct protocol.
+Replaying on the same model is a regression test for a bug. Replaying a mutant's counterexample on
+the correct protocol shows the purpose of the mutated rule.
 """
 
 from dataclasses import dataclass, replace
@@ -24,10 +24,11 @@ class ReplayComparison:
 
     Attributes:
         document: The replayed trace.
-        taken: The numbers of its steps in the recorded trace.
+        taken: For each replayed step, its number in the recorded trace.
         diverges_at: The first recorded step whose outcome differs; 0 if the initial states differ,
-            and None if nothing does.
-        replacement: The step taken in its place; None if it is disabled or the node ignores it.
+            and None if nothing differs.
+        replacement: The replayed step at ``diverges_at``; None if the recorded event is disabled or
+            the node ignores it.
         changed: If all steps agree, why they no longer form a fair lasso.
     """
 
@@ -57,7 +58,7 @@ def replay(model: Model, recorded: TraceDocument) -> Violation | None:
 
 
 def replayed(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> Rerun:
-    """Replay the recorded steps; with ``exactly``, stop at the first that is not enabled."""
+    """Replay the recorded steps; with ``exactly``, stop at the first step that is not enabled."""
     name = recorded.property.name if recorded.property else RAISED
     if name not in {RAISED, *(prop.name for prop in model.all_properties)}:
         raise TraceMismatchError(f"{model.name} has no property {name!r}")
@@ -125,8 +126,8 @@ def compared(model: Model, recorded: TraceDocument, result: Rerun) -> ReplayComp
 def outcome_of(step: StepRecord) -> tuple[object, ...]:
     """Return the parts of a step to compare.
 
-    The sends of a Byzantine node are excluded, because a trace records only those that are
-    delivered.
+    The sends of a Byzantine node are excluded, because a trace records only the messages of
+    that node that are delivered.
     """
     is_byzantine = step.after is not None and step.after.status is Status.BYZANTINE
     effects = None if is_byzantine else step.effects

@@ -91,7 +91,7 @@ def _cost(bug: Bug) -> tuple[bool, int]:
 
 
 def protocols() -> dict[str, AnyProtocol]:
-    """Return the protocols of the built-in models, each under the name of its first model."""
+    """Return the built-in protocols, each keyed by the name of the first model that uses it."""
     by_name: dict[str, AnyProtocol] = {}
     for name, factory in load.built_in().items():
         parameter = inspect.signature(factory).parameters.get("protocol")

@@ -55,9 +55,9 @@ def _is_built_in(target: str) -> bool:
 
 @contextmanager
 def model_of(origin: Origin | None, args: Sequence[str] = ()) -> Iterator[Model]:
-    """Rebuild the model of a trace, or build the model and options given by ``args``.
+    """Rebuild the model of a trace, or build the model that ``args`` specify.
 
-    If both name the same model, the recorded options apply as well.
+    If the trace and ``args`` name the same model, the recorded options apply as well.
     """
     if bug := _recorded_bug(origin, args):
         yield bug.mutant_model()
@@ -67,10 +67,10 @@ def model_of(origin: Origin | None, args: Sequence[str] = ()) -> Iterator[Model]
 
 
 def as_recorded(model: Model, trace: TraceDocument) -> Model:
-    """Return ``model`` without its refinement if ``trace`` violates one of its own properties.
+    """Return the unrefined model if ``trace`` violates one of its properties, else ``model``.
 
-    ``paxiom verify`` saves traces of both variants. Property names alone are ambiguous, since both
-    may have an "agreement".
+    ``paxiom verify`` saves traces of both the refined and the unrefined model. Descriptions are
+    compared as well as names, since both models may have a property called "agreement".
     """
     unrefined, prop = model.unrefined(), trace.property
     known = {(each.name, each.description) for each in unrefined.properties}
@@ -78,7 +78,7 @@ def as_recorded(model: Model, trace: TraceDocument) -> Model:
 
 
 def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
-    """Return the models that differ from that of :func:`model_of` in the values of options."""
+    """Return the variants of the model that :func:`model_of` builds, with other option values."""
     bug = _recorded_bug(origin, args)
     if bug is None:
         target, args = _target_and_options(origin, args)
@@ -118,7 +118,7 @@ def _recorded_bug(origin: Origin | None, args: Sequence[str]) -> Bug | None:
 
 
 def _target_and_options(origin: Origin | None, args: Sequence[str]) -> tuple[str, list[str]]:
-    """Return the target of a trace and its options; those in ``args`` take precedence."""
+    """Return the target of a trace and its options; options in ``args`` take precedence."""
     has_model = _names_model(args)
     target = args[0] if has_model else _target_of(origin)
     if origin and origin.target == load.recorded_name(target):

@@ -4,10 +4,12 @@ Everything is printed from its JSON form, so that a live trace and a saved one l
 
 - None, booleans, numbers and strings are unchanged. A label is a string, as in Python.
 - A tuple is a list; ``{"$set": [...]}`` and ``{"$map": [[key, value], ...]}`` are sorted.
-- ``{"$": "Ballot", "round": 1, "proposer": "n1"}`` is a dataclass or a named tuple. One that
-  defines ``__str__`` has the result under ``"$text"``, which is then printed.
+- ``{"$": "Ballot", "round": 1, "proposer": "n1"}`` is a dataclass or a named tuple. If its
+  class defines ``__str__``, that text is stored under ``"$text"`` and printed in place of the
+  fields.
 - ``{"$enum": "Timer", "name": "RETRY"}``, ``{"$bytes": "00ff"}``, ``{"$int": "0x..."}`` and
-  ``{"$float": "nan"}`` where JSON has no such type; ``{"$repr": "..."}`` for anything else.
+  ``{"$float": "nan"}`` encode values that JSON cannot represent.
+- ``{"$repr": "..."}`` encodes anything else.
 """
 
 import json
@@ -230,7 +232,7 @@ def _pair(pair: Json) -> str:
 
 
 def _arguments(parts: dict[str, Json]) -> str:
-    """Format fields by position if that is clear, else by name, omitting empty ones."""
+    """Format a few non-boolean fields by position; otherwise format nonempty fields by name."""
     if len(parts) <= POSITIONAL and not any(isinstance(each, bool) for each in parts.values()):
         return _comma_separated(list(parts.values()))
     nonempty = {name: each for name, each in parts.items() if not _is_empty(each)}

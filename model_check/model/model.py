@@ -129,7 +129,7 @@ class Network:
 
     @property
     def overwrites(self) -> bool:
-        """Whether a new message can always replace the one in flight to a node."""
+        """Whether a new message can always replace the message in flight to the same node."""
         return self.capacity == 1 and self.lossy and self.drops is None
 
     @property
@@ -163,7 +163,7 @@ class Status(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """A kind of fault: its names, and the condition in which it leaves a node."""
+    """A kind of fault: its names, and the status of a node after the fault."""
 
     plural: str  # the field of Faults that limits it
     label: str  # in an action's name: "receive Vote, crash"
@@ -286,16 +286,17 @@ class UnboundedRounds:
     """Allow unbounded ballots, terms or views by identifying states that renumbering makes equal.
 
     Annotate the fields that hold rounds as :data:`~paxiom.Round`. To keep the network finite too, a
-    message replaces any that differs from it only in its rounds, and ignored messages are dropped.
-    A lossy network can do both; a protocol that cannot tolerate loss sets ``is_stale``.
+    new message replaces any message in flight that differs from it only in its rounds, and messages
+    that their receiver ignores are dropped. Both are forms of message loss, so set ``is_stale`` if
+    the protocol cannot tolerate loss.
 
     Attributes:
-        current: Maps a node's state to the round above which it starts its next one, or to None if
-            it never starts one.
+        current: Maps a node's state to its current round; any round that the node starts must be
+            higher. Returns None for a node that never starts a round.
         max_gap: A bound: how far a round may exceed the lowest ``current``.
         period: If the round determines the leader, the number of rounds after which leaders repeat.
-        is_stale: ``is_stale(state, message)`` returns whether a node that ignores the message
-            always will. If given, only stale messages are dropped, and no other is lost.
+        is_stale: ``is_stale(state, message)`` returns whether a node that ignores the message now
+            will ignore it forever. If given, only such stale messages are dropped.
         backoff: Whether timeouts grow with the round. After GST, the timers of the lowest round
             then fire first.
         choices: Timer classes that encode an adversary's choice. Fairness applies to each class as
@@ -377,7 +378,7 @@ class Emitted:
 
     Attributes:
         node: The node.
-        effect: The effect. Those that a crash preempted are not reported.
+        effect: The effect. Effects that a crash preempted are not reported.
 
     Example:
         >>> from paxiom import Decide, Emitted, NodeId
@@ -462,7 +463,7 @@ class PartialSynchrony:
 
 
 def observe_nothing(state: Any) -> None:
-    """Return None: the default observation, enough for properties of the history."""
+    """Return None: the default observation, for models whose properties read only the history."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -474,7 +475,7 @@ class Model:
     Attributes:
         name: The name that results print.
         protocol: The protocol instance.
-        properties: The properties to check. That no handler raises is always checked too.
+        properties: The properties to check. An exception in a handler is always a violation too.
         network: The network; by default unordered, without loss or duplication.
         faults: The fault budget; by default no faults.
         requests: The client workload, if any.
@@ -484,13 +485,13 @@ class Model:
         symmetry: Sets of interchangeable labels, such as ``(nodes, values)``. The checker rejects a
             protocol whose behaviour changes when a set is permuted.
         rounds: Allows unbounded ballots, terms or views.
-        skew: Gives each node a clock, which may run at most this many ticks ahead of the slowest.
-            Ticks call :meth:`Protocol.tick`, and have no effect on a node that is down.
+        skew: Gives each node a clock, which may run at most this many ticks ahead of the slowest
+            clock. Ticks call :meth:`Protocol.tick`, and have no effect on a node that is down.
         fair_restarts: Assume that every crashed node that can restart eventually does.
         assumptions: Descriptions of further assumptions, which results print.
         expected_actions: Actions such as ``"receive Vote"``. Results warn if one is never taken.
         after_gst: The model that applies from GST on. Set by :func:`after_gst`.
-        synchrony: The timing assumptions of that model. Set by :func:`after_gst`.
+        synchrony: The timing assumptions that apply from GST on. Set by :func:`after_gst`.
 
     Raises:
         ModelError: If an argument has the wrong type, or needs a handler, monitor or observation
@@ -560,13 +561,13 @@ class Model:
 
     @property
     def log_protocol(self) -> LogProtocol[Any, Any]:
-        """The protocol of a model of a replicated log."""
+        """The protocol, which must be a :class:`LogProtocol`."""
         assert isinstance(self.protocol, LogProtocol)
         return self.protocol
 
     @property
     def adversary(self) -> ByzantineProtocol[Any, Any]:
-        """The protocol of a model with Byzantine faults, which defines what they can send."""
+        """The protocol as a :class:`ByzantineProtocol`: it defines what Byzantine nodes send."""
         assert isinstance(self.protocol, ByzantineProtocol)
         return self.protocol
 
@@ -605,7 +606,7 @@ class Model:
 
     @property
     def reconnected(self) -> "Model":
-        """The same model with the links that exist after GST, and no network capacity."""
+        """The same model with the links that exist after GST, and unlimited network capacity."""
         partitioned = (
             self.after_gst.network.partitioned if self.after_gst else self.network.partitioned
         )
@@ -619,14 +620,15 @@ class Model:
 
     @property
     def keeps_newest(self) -> bool:
-        """Whether a message replaces any that differs from it only in its rounds."""
+        """Whether a new message replaces any message in flight that differs only in its rounds."""
         return bool(self.rounds and not self.rounds.is_stale) and self.synchrony is None
 
     @property
     def tracks_optional(self) -> bool:
-        """Whether states distinguish messages that must arrive from duplicates and Byzantine ones.
+        """Whether states distinguish optional messages from messages that must be delivered.
 
-        Safety does not depend on the distinction, which multiplies the number of states.
+        Duplicates and messages from Byzantine nodes are optional. The distinction multiplies the
+        number of states, and safety does not depend on it.
         """
         if self.network.delivery is not Delivery.DUPLICATING:
             return False
@@ -653,7 +655,7 @@ class Model:
 
     @property
     def bound_names(self) -> tuple[str, ...]:
-        """The names of all bounds: those on nodes, then the one on messages in flight."""
+        """The names of all bounds: state constraints, the gap between rounds, network capacity."""
         names = [bound.name for bound in self.bounds]
         names += [self.rounds.bound] if self.rounds else []
         return (*names, *([self.network.bound] if self.network.capacity is not None else []))
@@ -692,11 +694,12 @@ def after_gst(
         election_timers: Timers that heartbeats reset, such as election timeouts.
         empty_at_gst: Assume that no message is in flight at GST, which leaves far fewer states.
             On a lossless FIFO network, GST then waits for empty channels. Any other network loses
-            the messages in flight, and later those that a receiver ignores.
-        changes: Fields of the model after GST, which by default has no bounds and no partition.
-            Also ``backlog``, which defaults to the network's capacity: once that many copies of a
-            message are in flight, a step that leaves its node unchanged sends no more. On a FIFO
-            network, a crashed node with a longer queue restarts before any timer fires.
+            the messages in flight at GST, and from then on drops messages that a receiver ignores.
+        changes: Overrides fields of the model after GST, which by default has no bounds and no
+            partition. May also set ``backlog``, which defaults to the network's capacity. Once
+            ``backlog`` copies of a message are in flight, a step that leaves its node unchanged
+            sends no further copy. On a FIFO network, a crashed node whose queue is longer than
+            ``backlog`` restarts before any timer fires.
 
     Raises:
         ModelError: If ``model`` has Byzantine nodes, or ``changes`` replaces its monitor.

@@ -135,7 +135,7 @@ class CallMonitor(Monitor):
     The commands must be ``Read()`` or ``Write(value)`` from :mod:`paxiom.impl.requests`. A
     :class:`~paxiom.Reply` completes the node's latest pending call. Each client has at most one
     pending call, so if a node accepts a call while another is pending, for example after a crash,
-    it is recorded as a new client's.
+    the new call is attributed to a different client.
 
     Example:
         >>> from paxiom import CallMonitor, Emitted, NodeId, Reply, Requested, linearizable

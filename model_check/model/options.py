@@ -39,7 +39,7 @@ class UnknownOptionError(UserError):
         return self.describe(())
 
     def describe(self, others: Iterable[str]) -> str:
-        """Return the message, also suggesting the command's own options, ``others``."""
+        """Return the error message, which may suggest one of ``others``, the command's options."""
         hint = suggestion(self.name, [*self.known, *others])
         available = ", ".join(self.known) or "none of its own"
         return f"{self.owner} has no option {self.name}{hint}; it has {available}"
@@ -131,7 +131,7 @@ def spelling(name: str) -> str:
 
 
 def _option_type(hint: object, default: object) -> tuple[type | None, bool]:
-    """Return the type of an option with this annotation, if any, and whether it accepts None."""
+    """Return the option type for ``hint`` (None if unsupported), and whether it is nullable."""
     if hint is None:
         has_default = default is not REQUIRED and default is not None
         hint = type(default) if has_default else str

@@ -20,7 +20,7 @@ SENTENCE = re.compile(r"(?<=\.)\s+")
 
 
 class SourceLocation(NamedTuple):
-    """A source location. The path is relative if the file is under the root."""
+    """A source location. The path is relative if the file is under the given root directory."""
 
     file: Path
     line: int
@@ -46,7 +46,7 @@ class Override(NamedTuple):
 
 
 def overrides(kind: type) -> Iterator[Override]:
-    """Yield the methods of another protocol that ``kind`` or its bases override.
+    """Yield the inherited protocol methods that ``kind`` or its base classes override.
 
     Overrides within :mod:`paxiom.impl` are omitted.
     """
@@ -61,7 +61,7 @@ def overrides(kind: type) -> Iterator[Override]:
 
 
 def rule_description(protocol: type, name: str) -> str:
-    """Return a rule's docstring or, for a field, the class's sentences that mention it."""
+    """Return a rule's docstring; for a field, the sentences about it in the class docstring."""
     rule = getattr(protocol, name, None)
     if inspect.isfunction(rule):
         text = inspect.getdoc(rule) or ""
@@ -78,7 +78,7 @@ def overridden(kind: type) -> list[str]:
 
 
 def location_of_rules(protocol: type, root: Path) -> SourceLocation | None:
-    """Return the location of the single rule that a protocol overrides, else of its class."""
+    """Locate the rule that a protocol overrides if there is exactly one, otherwise its class."""
     names = overridden(protocol)
     rule = vars(protocol)[names[0]] if len(names) == 1 else protocol
     return location_of(rule, root) or location_of(protocol, root)
@@ -103,7 +103,7 @@ def map_layers(protocol: Any, change: Callable[[Any], Any]) -> Any:
 
 
 def with_rules(protocol: Any, kind: type) -> Any:
-    """Convert to ``kind`` each layer whose class is a base class or a subclass of it.
+    """Rebuild as a ``kind`` each layer whose class is a base class or a subclass of ``kind``.
 
     Fields that the layer lacks take their defaults.
     """

@@ -1,9 +1,9 @@
 """The happened-before relation between the steps of a trace.
 
 The causes of a step are its immediate predecessors (Lamport, "Time, Clocks, and the Ordering of
-Events in a Distributed System", CACM 21(7), 1978): the last step that changed its node, the step
-that sent the message it receives and, on a FIFO channel, the step that removed the previous
-message.
+Events in a Distributed System", CACM 21(7), 1978): the last step that changed the same node; the
+step that sent the received message; and, on a FIFO channel, the step that removed the previous
+message from the channel.
 """
 
 from collections.abc import Iterable, Mapping

@@ -32,8 +32,8 @@ def paxiom_version() -> str:
 class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The network model. Without ``senders``, messages do not identify their sender.
 
-    With ``newest``, a message replaces one that differs from it only in its rounds. The pairs in
-    ``partitioned`` cannot reach each other.
+    With ``newest``, a new message replaces any message in flight that differs from it only in its
+    rounds. The two nodes of each pair in ``partitioned`` cannot reach each other.
     """
 
     delivery: Delivery

@@ -23,10 +23,10 @@ class End:
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """A message; ``fate`` is how it ended (see :class:`End`), "duplicated" or "in flight".
+    """A message; ``fate`` is "delivered", "discarded", "lost", "duplicated" or "in flight".
 
-    Messages sent before the first step have step 0. On a duplicating network a message may be
-    delivered several times, and if it is sent again it is the same message.
+    A message sent before the first step counts as sent at step 0. On a duplicating network, a
+    message may be delivered several times, and resending it does not create a new ``Message``.
     """
 
     number: int

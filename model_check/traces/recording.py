@@ -223,7 +223,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
 
 
 def _without_undelivered(trace: Trace) -> Trace:
-    """Omit the messages of Byzantine nodes that are never delivered."""
+    """Omit the messages that Byzantine nodes send but that are never delivered."""
     outcomes = [step.outcome for step in trace.steps]
     byzantine = [each for each in outcomes if each.local.status is Status.BYZANTINE]
     if not byzantine:
@@ -315,7 +315,7 @@ def _local(local: LocalState) -> LocalRecord:
 
 def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
     if model.network.delivery is Delivery.FIFO:
-        return [  # the order within a pair is that of the queue
+        return [  # the messages of each channel stay in queue order
             InFlightRecord(source=str(pair[0]), to=str(pair[1]), message=to_json(message), copies=1)
             for pair, queue in sorted(flight, key=lambda each: sort_key(to_json(each[0])))
             for message in queue
@@ -441,7 +441,7 @@ def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[Evidenc
 def _explanation(
     model: Model, trace: Trace, prop: Property | None
 ) -> tuple[str | None, list[Json]]:
-    """Return why ``prop`` is false at the end of ``trace``, and the parts that contradict."""
+    """Return why ``prop`` is false at the end of ``trace``, and the conflicting history entries."""
     if prop is None or prop.explain is None:
         return None, []
     indexes, arguments = _violation(model, trace, prop)

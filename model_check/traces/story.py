@@ -20,7 +20,7 @@ from paxiom.model_check.traces.why import why
 
 @dataclass(frozen=True, slots=True)
 class CausalStep:
-    """A step with its causes and its messages, which are given by number."""
+    """A step, with the numbers of the steps that caused it and of its messages."""
 
     number: int
     node: str

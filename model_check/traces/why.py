@@ -27,7 +27,7 @@ class _FoundQuorum:
     messages_from: Mapping[str, Message]
 
     def description(self) -> str:
-        """Describe who sent the node each message it counted."""
+        """Describe the messages that the node counted, and their senders."""
         senders: dict[str, list[str]] = {}
         for member, message in self.messages_from.items():
             senders.setdefault(short(message.body), []).append(self._display_name(member))
@@ -90,7 +90,7 @@ def _intersection(first: _FoundQuorum, second: _FoundQuorum) -> Iterator[str]:
 def _disjoint_quorums(
     document: TraceDocument, quorum: _FoundQuorum, steps: set[int]
 ) -> Iterator[str]:
-    """Describe the quorums found in ``steps`` that are disjoint from that of ``quorum``."""
+    """Describe the quorums found in ``steps`` that share no member with ``quorum``."""
     for step in document.steps:
         for each in step.quorums if step.number in steps else ():
             if not set(each.members) & set(quorum.members):
@@ -124,7 +124,7 @@ def _contains(value: Json, part: Json) -> bool:
 def _found_quorum(
     document: TraceDocument, messages: tuple[Message, ...], step: StepRecord
 ) -> _FoundQuorum:
-    """Find the message counted from each member, assuming it is of the kind just received."""
+    """Find the message counted from each member, among those of the class just received."""
     node, number, received = step.node, step.number, step.message
     last_crash = max(
         (

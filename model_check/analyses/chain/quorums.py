@@ -48,7 +48,7 @@ def prove_quorums(
 
 
 def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
-    """Prove a theorem, and check that it is tight: loosening any hypothesis by one refutes it."""
+    """Prove a theorem, and check that it is tight: false if any hypothesis is weakened by 1."""
     proof = prove(statement, cross_check=cross_check)
     looser = [_loosened(statement, index) for index in range(len(statement.hypotheses))]
     outcomes = {each.outcome for each in looser}

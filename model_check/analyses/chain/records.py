@@ -19,7 +19,7 @@ class ProofVerdict(StrEnum):
     REFUTED = "refuted"
     VACUOUS = "vacuous"  # proved, but only vacuously
     AUDIT_DIFFERS = "audit differs"  # a spec is wrong about which guards are needed
-    NOT_TIGHT = "not tight"  # a theorem holds under a looser rule, too
+    NOT_TIGHT = "not tight"  # a theorem still holds with a weakened hypothesis
     INTERRUPTED = "interrupted"
     UNKNOWN = "unknown"
     PROVED = "proved"
@@ -56,7 +56,7 @@ class ProofRecord(Struct, frozen=True, kw_only=True):
     resources: int  # units of Z3's rlimit
     seeds: int  # further seeds with which it was proved
     reason: str  # why the solver returned unknown
-    cycle: list[str]  # of quantifier alternations; empty if the obligation is in EPR
+    cycle: list[str]  # a cycle in the quantifier alternation graph; empty for an EPR obligation
     counterexample: list[tuple[str, str]]  # labels and lines
 
     @property
@@ -77,7 +77,7 @@ class VacuityRecord(Struct, frozen=True, kw_only=True):
 
 
 class OmissionRecord(Struct, frozen=True, kw_only=True):
-    """A guard, axiom or invariant that was omitted, and the first proof that this breaks."""
+    """An omitted guard, axiom or invariant, and the first proof that fails without it."""
 
     kind: str
     name: str
@@ -107,7 +107,7 @@ class SpecProofs(Struct, frozen=True, kw_only=True):
 
 
 class LooserRule(Struct, frozen=True, kw_only=True):
-    """A theorem with one hypothesis loosened, which should have a counterexample."""
+    """A variant of a theorem with one hypothesis weakened; it should have a counterexample."""
 
     rule: str
     loosened: str
@@ -123,7 +123,7 @@ class Theorem(Struct, frozen=True, kw_only=True):
     statement: str
     source: str
     outcome: ProofVerdict  # of Z3
-    verdict: ProofVerdict  # on the theorem and its loosened variants
+    verdict: ProofVerdict  # on the theorem and its variants with a weakened hypothesis
     cross_check: ProofVerdict | None  # of cvc5, if it was used
     seconds: float
     counterexample: str
@@ -131,7 +131,7 @@ class Theorem(Struct, frozen=True, kw_only=True):
 
     @property
     def tight(self) -> bool:
-        """Whether each looser rule has a counterexample."""
+        """Whether weakening any one hypothesis yields a counterexample."""
         return all(each.outcome is ProofVerdict.REFUTED for each in self.looser)
 
 

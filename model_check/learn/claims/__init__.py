@@ -34,7 +34,7 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     statement: str
     verdict: ClaimVerdict
     why: str
-    """The reason. It starts with the condition of a "true if", or corrects a false claim."""
+    """The reason. For "true if" it starts with the condition; for "false" it corrects the claim."""
     tutorial: str = ""
     """Where the tutorial makes the claim, if it does."""
     source: str = ""
@@ -77,7 +77,7 @@ def read(path: Path) -> Topic:
     """Read a file of claims."""
     try:
         return msgspec.toml.decode(path.read_bytes(), type=Topic)
-    except msgspec.DecodeError as error:  # names the row, counted from 0
+    except msgspec.DecodeError as error:  # the message gives the claim's zero-based index
         raise ClaimError(f"{path.name}: {error}") from None
 
 

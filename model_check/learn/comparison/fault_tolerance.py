@@ -4,8 +4,9 @@ From every state reachable within the bounds with at most f crashed nodes, the c
 construct an execution that decides: messages in flight are delayed or lost, and the remaining nodes
 take turns to campaign, time out and receive requests. The bounds do not apply to that execution.
 
-Unordered channels may delay messages in flight. FIFO channels, as in Zab, must lose them instead;
-since connections can be closed and reopened, the model allows any message to be lost.
+On unordered channels, that execution simply delays the messages in flight. On FIFO channels, as in
+Zab, they must be lost instead. The model allows any message to be lost, since connections can be
+closed and reopened.
 """
 
 from collections.abc import Hashable, Iterator, Sequence
@@ -32,7 +33,7 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.targets.search import SearchOptions, search
 from paxiom.spec.property import Property, Subject, always
 
-TURNS = 2  # per node; the first turn may only bring it up to date
+TURNS = 2  # per node, since a node may need its first turn just to catch up
 MAX_STATES = 20_000  # limit of the search that confirms that a state is stuck
 
 
@@ -77,7 +78,7 @@ def explore_tolerance(
 def _models(
     protocols: Sequence[ProtocolRecord], faults: int, rounds: int
 ) -> Iterator[tuple[str, Model]]:
-    """Yield three models per f: the minimal cluster, one more fault, and one node fewer."""
+    """Yield three models per f: the minimal cluster, then with an extra fault or a node removed."""
     for protocol in protocols:
         make = PROTOCOLS[protocol.name].model
         for tolerated, min_nodes in enumerate(protocol.nodes_for_faults[:faults], 1):
@@ -101,7 +102,7 @@ def check_tolerance(
 ) -> ToleranceRecord:
     """Search ``model`` for a state from which the running nodes cannot decide.
 
-    If nodes may be Byzantine, search for a violation of its own properties.
+    If nodes may be Byzantine, search instead for a violation of the model's own properties.
     """
     nodes, failures = len(model.nodes), model.faults.crash_stops or model.faults.byzantine
     if not entry.is_byzantine:

@@ -89,7 +89,7 @@ class ComparedProtocol:
     def tolerated_faults(self, count: int) -> int:
         """Return the largest number of nodes that may be down while the others still decide.
 
-        For a Byzantine protocol, the result is capped at the number it is designed to tolerate.
+        For a Byzantine protocol, the result is at most the number of faults it is designed for.
         """
         decided = [self.decide(count, down).delays is not None for down in range(count)]
         tolerated = decided.index(False) - 1 if False in decided else count - 1
@@ -104,7 +104,7 @@ class ComparedProtocol:
         return self.fault == BYZANTINE
 
     def faults(self, count: int) -> Faults:
-        """Return the faults of ``count`` nodes."""
+        """Return a fault budget that allows ``count`` faulty nodes."""
         return Faults(byzantine=count) if self.is_byzantine else Faults(crash_stops=count)
 
 

@@ -21,11 +21,11 @@ from paxiom.impl.quorum import (
 )
 
 Nodes = tuple[NodeId, ...]
-MAX_NODES = 9  # enumerating all sets of more nodes is slow
+MAX_NODES = 9  # with more nodes, enumerating all subsets is slow
 
 
 def _grid(nodes: Nodes) -> tuple[Nodes, ...] | None:
-    """Arrange nodes in the squarest grid; None if their number is 1 or a prime."""
+    """Arrange nodes in a grid that is as square as possible; None if their count is 1 or prime."""
     count = len(nodes)
     rows = max((n for n in range(2, count) if n * n <= count and not count % n), default=None)
     if rows is None:
@@ -67,7 +67,7 @@ class QuorumRecord(Struct, frozen=True):
 
 
 def quorum_systems(max_nodes: int) -> dict[str, list[QuorumRecord | None]]:
-    """Describe each system for 1 to ``max_nodes`` nodes; None where there is none."""
+    """Describe each system for 1 to ``max_nodes`` nodes; None at sizes where it is undefined."""
     return {
         name: [_record(make(node_ids(count))) for count in range(1, max_nodes + 1)]
         for name, make in SYSTEMS.items()

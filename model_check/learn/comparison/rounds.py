@@ -15,7 +15,7 @@ from paxiom.impl.protocol import Effect, Protocol, Send, Step
 
 @dataclass(frozen=True, slots=True)
 class Measurement:
-    """The ``delays`` until an awaited effect, and the ``messages`` until none is in flight.
+    """The message ``delays`` until an awaited effect, and the ``messages`` sent until quiescence.
 
     ``delays`` is None if the effect never happened.
     """

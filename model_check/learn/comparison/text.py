@@ -117,7 +117,7 @@ def _outcome(search: ToleranceRecord) -> str:
 def quorums_lines(
     systems: Mapping[str, Sequence[QuorumRecord | None]], width: int
 ) -> Iterator[Text]:
-    """Yield a table of quorum systems by cluster size, and quorums that do not intersect."""
+    """Yield a table of quorum systems by cluster size, then examples of failed intersection."""
     sizes = range(1, max(map(len, systems.values())) + 1)
     yield Text("Crashes tolerated, in the worst case", HEAD)
     headers = ("nodes", *map(str, sizes))

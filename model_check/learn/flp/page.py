@@ -1,13 +1,14 @@
 """An interactive HTML page of a protocol's state graph, coloured by valency.
 
-In the data for flp.js, the last two states represent all states that have decided 0 or 1::
+In the data for flp.js, the last two states stand for all states that have decided 0 and all that
+have decided 1::
 
     {"nodes": ["n1", ...],
      "states": [{"can": "0 or 1", "depth", "nodes": ["round 1: reports 0", ...],
                  "steps": [{"to": state, "text"}, ...], "next": index into steps}, ...]}
 
-``next`` leads along the lasso that never decides, or back to it; where that is impossible, it leads
-to a decision.
+``next`` is the suggested step. It follows the lasso that never decides, or leads back to that
+lasso. If the lasso is unreachable, the step leads towards a decision.
 """
 
 from paxiom.impl.ben_or import VALUES

@@ -7,8 +7,8 @@ that the state after it is bivalent again (lemma 3). Hence some behaviour delive
 never decides.
 
 There are three nodes, and behaviours are explored up to the first decision. Without the coin, no
-other bound is needed. With it, two nodes may toss forever while the third is silent, so states in
-which a node is more than one round ahead are pruned.
+other bound is needed. With the coin, two nodes may keep tossing it forever while the third is
+silent, so states in which a node is more than one round ahead are pruned.
 """
 
 from collections.abc import Sequence
@@ -105,11 +105,11 @@ class ValencyMap:
         return self.bivalent & graphs.leading_to(self._without(node), before)
 
     def stuck_without(self, node: NodeId) -> frozenset[int]:
-        """Return the states from which the others can never decide if ``node`` is silent."""
+        """Return the states from which the other nodes can never decide if ``node`` is silent."""
         return self.undecided - graphs.leading_to(self._without(node), self.decided)
 
     def _without(self, node: NodeId) -> Graph:
-        """Return the steps of the other nodes, from every state."""
+        """Return the graph without the steps of ``node``, and with every state as initial."""
         steps = [
             [step for step in steps if acting_node(step[1]) != node] for steps in self.graph.steps
         ]
@@ -132,7 +132,7 @@ class ValencyMap:
 
 
 def acting_node(kind: Any) -> NodeId:
-    """Return the node that takes a step of this kind: (source, node, message) or (node, event)."""
+    """Return the node that acts in ``kind``, which is (source, node, message) or (node, event)."""
     node: NodeId = kind[1] if isinstance(kind[1], NodeId) else kind[0]
     return node
 
@@ -197,7 +197,7 @@ def until_decided(protocol: type[BenOr], *, max_gap: int) -> Model:
 
 
 def is_stale(node: Node, message: Report | Proposal) -> bool:
-    """Whether ``message`` is stale: ``node`` is past the phase that awaits it."""
+    """Whether ``message`` is stale: ``node`` has finished the phase that it belongs to."""
     return message.round < node.round or (
         message.round == node.round and node.awaits is not Awaited.REPORTS
     )

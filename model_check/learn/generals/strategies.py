@@ -194,7 +194,7 @@ class _Forger:
             self.letters = {(each, generals[:1]) for each in Order}
 
     def forge(self, signatures: int, post: Post, held: Held) -> Post:
-        """Send orders with ``signatures`` signatures to lieutenants who lack them."""
+        """Send orders that carry ``signatures`` signatures to lieutenants who lack those orders."""
         self.letters.update(letter for to, letter in post if to in self.traitors)
         self.letters |= {
             (order, (*names, by))
