@@ -114,7 +114,7 @@ class BreadthFirstSearch:
         return self.states.concrete_trace(state, steps[::-1])
 
     def violation(self) -> Violation | None:
-        """Return the violation of the first violated property, with a shortest trace."""
+        """Return a violation with a shortest trace; properties listed earlier take priority."""
         if not self.violations:
             return None
         index, state, last = min(self.violations, key=lambda each: each[0])

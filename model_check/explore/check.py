@@ -31,8 +31,9 @@ def check(
 ) -> Result:
     """Check the properties of ``model`` in every reachable state, by breadth-first search.
 
-    A model with :class:`~paxiom.UnboundedRounds` is always checked by the reference explorer,
-    which is single-threaded and applies no reduction. All others use the compiled engine.
+    A model with :class:`~paxiom.UnboundedRounds` is always checked by the reference explorer, which
+    is single-threaded and applies no reduction. By default, all other models use the compiled
+    engine.
 
     Args:
         model: The model to check.
@@ -44,14 +45,14 @@ def check(
         max_states: Stop after about this many distinct states.
         max_seconds: Stop after this many seconds.
         max_memory: A limit on resident memory, in bytes. The engine first spills states to disk,
-            and stops if that is not enough. Its default is 90% of physical memory.
+            and stops if that is not enough. The engine defaults to 90% of physical memory.
         deadlock: Also return a shortest trace to a deadlock, if there is one. A deadlock is not a
-            violation: use :func:`~paxiom.at_terminal_states` for that.
+            violation, unless it violates an :func:`~paxiom.at_terminal_states` property.
         checkpoint: A directory in which to save the search periodically.
         checkpoint_seconds: The interval between checkpoints, in seconds.
         resume: The directory of a checkpoint to resume from.
         ray: The address of a Ray cluster to distribute the search over; "" starts a local one.
-        on_progress: Called with a progress report; by the engine, a few times per second.
+        on_progress: Called with a progress report. The engine calls it a few times per second.
 
     Returns:
         The result, which is true only if the verdict is HOLDS. A search that stops at a limit is

@@ -93,7 +93,7 @@ class _Coverage:
         self.called = set[tuple[int, int]]()  # identities of functions
         defined = (name for name in HANDLERS if hasattr(model.protocol, name))
         self.handlers = {identity(getattr(model.protocol, name)): name for name in defined}
-        self.calls: list[tuple[str, Invocation]] = []  # of handlers, if any rule is overridden
+        self.calls: list[tuple[str, Invocation]] = []  # handler calls, if a rule is overridden
         self.observed = False  # whether observe= ever returned something
 
     def record(self, call: Invocation, result: object) -> None:
@@ -135,8 +135,8 @@ class _Coverage:
     def _with_comparison(self, rule: Override) -> Any:
         """Wrap a rule to record whether it ever differs from the rule that it overrides.
 
-        Only paxiom's own rules are known to be safe to call, so an overridden user method never
-        runs.
+        Only paxiom's own rules are known to be safe to call, so if the user wrote the overridden
+        method, it is not called and is assumed to differ.
         """
         override, original = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
         attribute = RAW.get(type(override), "")
@@ -190,7 +190,7 @@ class _Coverage:
 
 
 def _unused_handlers(model: Model) -> list[str]:
-    """Return the handlers of a protocol that the model never calls."""
+    """Return the optional handlers that the protocol defines but the model never calls."""
     handlers = {
         "request": model.requests,
         "recover": model.faults.allow_recovery,

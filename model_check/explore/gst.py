@@ -29,8 +29,9 @@ def search_after_gst(
 ) -> Result:
     """Search after GST from the states ``reached`` by the first search, and merge the results.
 
-    ``before`` is the result of the first search, and ``trace_to`` returns a trace to one of its
-    states. ``max_states`` applies to each search separately, the other limits to both together.
+    ``before`` is the result of the first search, and ``trace_to`` returns a trace to a state of
+    that search. ``max_states`` applies to each search separately; the other limits apply to both
+    searches together.
     """
     assert model.after_gst
     search = BreadthFirstSearch(model.after_gst, reached)

@@ -14,7 +14,7 @@ from paxiom.model_check.semantics.values import rebuilt
 
 REMEDY = "Remove symmetry= from the model or run with --no-symmetry."
 
-MAX_CACHED = 1 << 14  # images per class of values
+MAX_CACHED = 1 << 14  # renamed values cached per class
 
 Value = TypeVar("Value")
 Key = tuple[type, str]  # labels of different classes are distinct even if their text is equal
@@ -192,7 +192,10 @@ def order_matters(kind: type) -> str:
 
 
 def declared_types(annotations: Iterable[Any]) -> list[Any]:
-    """List all types in ``annotations`` and in the fields of their dataclasses, if they resolve."""
+    """List all types in ``annotations``, including the field types of dataclasses.
+
+    The fields of a dataclass are skipped if its type hints cannot be resolved.
+    """
     types: list[Any] = []
     queue = [*annotations]
     while queue:

@@ -1,7 +1,8 @@
-"""Replay a schedule: in the same model, in a changed one, or with steps removed.
+"""Replay a schedule in the same model, in a changed model, or with steps removed.
 
-A step is identified by its node and event and, if a fault interrupted it, by the fault and the
-effects executed before it. The current handlers determine its outcome.
+A step is identified by its node and event. If a fault interrupted the step, the identity also
+includes the fault and the effects executed before the fault. The current handlers determine each
+step's outcome.
 """
 
 from collections.abc import Sequence
@@ -48,7 +49,7 @@ class Rerun:
 
     Attributes:
         trace: The steps that were taken.
-        taken: Their numbers in the schedule.
+        taken: The numbers of those steps in the schedule.
         violation: The violation that ended the replay, if any.
         first_skipped: The number of the first step that was not enabled.
         mismatch: The number of the step at which an exact replay had to stop.
@@ -88,10 +89,10 @@ def rerun(
 ) -> Rerun:
     """Replay ``schedule`` until the property ``name`` is violated or a handler raises.
 
-    Disabled steps are skipped. Skipping a step can change the numbers in later messages, so any
-    message of the same kind, sender and receiver matches. With ``exactly``, the replay stops at the
-    first disabled step instead, unless it delivers a message that the node now ignores. GST occurs
-    after step number ``gst`` of the schedule.
+    Disabled steps are skipped. Skipping a step can change the contents of later messages, so any
+    message with the same kind, sender and receiver matches. With ``exactly``, the replay stops at
+    the first disabled step instead, unless that step delivers a message that the node now ignores.
+    GST occurs after step number ``gst`` of the schedule.
     """
     state: GlobalState | None
     state = initial = initial_state(model)

@@ -45,8 +45,8 @@ class Violation:
     Attributes:
         name: The name of the property, or ``"no handler raises"``.
         description: The property's description, or the exception that the handler raised.
-        trace: The counterexample. For a safety property and an exhaustive search, it is a shortest
-            one. For a liveness property, it is a lasso.
+        trace: The counterexample. For a safety property, an exhaustive search returns a shortest
+            trace. For a liveness property, the trace is a lasso.
 
     Example:
         >>> from paxiom import check
@@ -104,7 +104,7 @@ def verdict_of(
 
 
 class Display(Protocol):
-    """Renders a result. The implementation is in the view layer, which this one cannot import."""
+    """Renders a result. The view layer implements this, but cannot be imported from here."""
 
     def text(self, result: "Result") -> str:
         """Return the result as plain text."""
@@ -129,16 +129,16 @@ class Result:
         violation: The violated property and its counterexample, if any.
         stopped: Why an incomplete search stopped.
         examples: For each ``@reachable`` property, whether some state satisfies it.
-        liveness: The results for temporal properties, if there are any and all states were visited.
+        liveness: The results for any temporal properties, if all states were visited.
         actions: Action coverage: how often each action was taken.
         pruned: The number of steps that each bound pruned.
         deadlocks: The number of states without a successor, if all states were visited.
-        deadlock: A shortest trace to such a state, if requested.
+        deadlock: A shortest trace to a state without a successor, if requested.
         copies: The highest multiplicity of a message in flight; for FIFO, the longest queue.
         warnings: Coverage warnings, and signs of an infinite state space.
         states_after_gst: The number of states visited by the search after GST.
         reduced: Whether state-space reduction was used; see docs/explanation/reduction.md.
-        unreduced_reason: Why the engine could not use reduction, if it was requested.
+        unreduced_reason: Why the engine could not use the requested reduction.
         symmetry: The order of the symmetry group.
         machines: The number of machines used.
         workers: The number of workers on all machines.

@@ -1,12 +1,12 @@
-"""Test that a model depends only on the order of rounds, which renumbering them requires.
+"""Test that a model depends only on the order of rounds, as renumbering requires.
 
 The search visits only low rounds, so it would never reach a branch such as ``term >= 100``. Each
 distinct call of the model's code is therefore repeated with much higher rounds and wider gaps, and
 must return the corresponding result. These rounds are instances of an ``int`` subclass that rejects
-most arithmetic and comparisons with constants.
+most arithmetic, and most comparisons with constants.
 
-A lookup such as ``term in {7, 9}`` calls no operator of the round. To detect those, the first calls
-of each kind are also repeated with each of the next ``NEARBY`` rounds.
+A lookup such as ``term in {7, 9}`` calls no operator of the round. To detect such lookups, the
+first few calls of each kind are also repeated with the rounds shifted by 1 to ``NEARBY`` periods.
 """
 
 import math
@@ -31,7 +31,7 @@ from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 
 FAR = 1_009  # the large shift, in periods, by which each gap grows
 NEARBY = 64  # the largest of the small shifts, in periods
-NEARBY_CALLS = 4  # the calls of each kind that are repeated with the small shifts
+NEARBY_CALLS = 4  # how many calls of each kind are repeated with the small shifts
 ARITHMETIC = {
     "floordiv": "//",
     "mod": "%",
@@ -44,8 +44,9 @@ ARITHMETIC = {
     "xor": "^",
     "divmod": "divmod()",
 }
-# Constants that mean "no round yet", "the first round" or "no limit", or that the difference of
-# adjacent rounds equals. The search reaches both sides of them, so comparing results suffices.
+# A round may be compared with these constants. They mean "no round yet", "the first round" or "no
+# limit", or are the difference of adjacent rounds. The search reaches both outcomes of such a
+# comparison, so comparing results suffices.
 SENTINELS = (-math.inf, -1, 0, 1, math.inf)
 
 
@@ -132,7 +133,7 @@ class Probes:
             lowest: The lowest current round of any running node.
 
         Raises:
-            ModelError: If one of them depends on more than the order of rounds.
+            ModelError: If a handler, bound or property depends on more than the order of rounds.
 
         """
         if lowest == 0:  # such a state represents only itself
@@ -166,7 +167,7 @@ class Probes:
         function: Callable[..., Hashable],
         *arguments: Hashable,
     ) -> None:
-        """Require that shifting the rounds in the arguments shifts those in the result likewise."""
+        """Require that ``function`` commutes with shifting the rounds."""
         if (what, key, lowest) in self._done:
             return
         self._done.add((what, key, lowest))
@@ -242,7 +243,10 @@ class Probes:
 
 
 def _result(handler: Callable[..., Step[Any] | None], *arguments: Hashable) -> Hashable:
-    """Call a handler; return its state, its messages and records, and the types of its effects."""
+    """Call a handler; return the new state and the multiset of effects.
+
+    Effects other than ``Send`` and ``Persist`` are represented only by their type.
+    """
     step = handler(*arguments)
     if step is None:
         return None

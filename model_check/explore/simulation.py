@@ -9,11 +9,11 @@ from paxiom.model_check.explore.result import Result
 class RandomWalkResult(Result):
     """The result of a simulation.
 
-    The verdict is PASSED, INCOMPLETE or VIOLATED, never HOLDS, and a counterexample need not be a
-    shortest one. ``states`` is the number of distinct states seen; it is counted by 64-bit
+    The verdict is PASSED, INCOMPLETE or VIOLATED, never HOLDS, and a counterexample need not have
+    minimal length. ``states`` is the number of distinct states seen; it is counted by 64-bit
     fingerprint if ``exact``, and estimated from a sample otherwise. ``transitions`` counts all
-    steps taken, ``depth`` the steps of the longest walk, and ``pruned`` the steps that each bound
-    pruned.
+    steps taken, ``depth`` is the length of the longest walk, and ``pruned`` counts the steps that
+    each bound pruned.
     """
 
     walks: int  # completed walks

@@ -6,10 +6,10 @@ budgets, and permutes the nodes accordingly. States that are renamings of each o
 *orbit*, and the engine visits one state per orbit.
 
 This is sound only if handlers, monitor, bounds and properties are equivariant: renaming the
-arguments of a call must rename its result. The engine therefore evaluates each call on its entire
-orbit, which it traverses using two *generators* per set. If every generator maps the result of each
-call in the orbit to the result of the renamed call, then so does every permutation. A search
-without symmetry would make the same calls.
+arguments of a call must rename its result. The engine therefore evaluates all renamings of each
+call, traversing the call's orbit with two *generators* per set. If every generator maps the result
+of each call in the orbit to the result of the renamed call, then so does every permutation. A
+search without symmetry would make the same calls.
 """
 
 from collections import Counter
@@ -57,7 +57,8 @@ def walk(
 ) -> Iterator[tuple[int, Member, Value, Value]]:
     """Explore the orbit of ``start``, and store the result for each member in ``results``.
 
-    Yields (generator, member, its result, the result of its image), for each member and generator.
+    For each member and generator, yields the generator, the member, the member's result, and the
+    result for the member's image under the generator.
     """
     results[start] = evaluate(start)
     for member, result in (queue := [(start, results[start])]):
@@ -116,7 +117,7 @@ class Symmetry:
             self.reject(what, rename, expected=[*missing.elements()], got=[*surplus.elements()])
 
     def check_initial_state(self) -> None:
-        """Reject an initial state, budgets or client commands that a renaming changes.
+        """Reject the model if a renaming changes its initial state, budgets or client commands.
 
         It suffices to check the generators.
         """

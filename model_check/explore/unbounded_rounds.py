@@ -1,10 +1,10 @@
 """Unbounded rounds in a finite state space, by renumbering them.
 
-A protocol that only compares rounds, and starts each new round above one that it knows, behaves the
-same if all rounds are shifted by a constant. The gaps between rounds below the lowest current round
-of any node are irrelevant too, because no new round can fall into them. Every state is therefore
-normalized: gaps below the lowest current round are closed, and distances above it are kept.
-Tallies, which only bounds read, are reset to 0.
+A protocol that only compares rounds, and starts each new round above a round that it knows, behaves
+the same if all rounds are shifted by a constant. Below the lowest current round of any node, the
+gaps between rounds are irrelevant too, because no new round can fall into those gaps. Every state
+is therefore normalized: gaps below the lowest current round are closed, and distances above it are
+kept. Tallies (counters that are read only by bounds) are reset to 0.
 
 The search checks this assumption: each normalized state must enable the same steps and satisfy the
 same properties as the original. :mod:`~paxiom.model_check.explore.round_probes` tests the higher
@@ -146,7 +146,7 @@ class States:
     # Renaming.
 
     def normalized(self, state: GlobalState) -> GlobalState:
-        """Return the representative of ``state``, without checking that they are equivalent."""
+        """Return the representative of ``state``, without checking that the two are equivalent."""
         if self.rounds is None:
             return state
         if state not in self._normalized:

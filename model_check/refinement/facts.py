@@ -1,7 +1,7 @@
-"""The history variable of a refinement mapping: a set of facts, or tuples of the spec's relations.
+"""The history variable of a refinement mapping: a set of facts (tuples of the spec's relations).
 
 Every output of a node to clients or to the application must map to a fact of the spec. Otherwise a
-protocol could decide anything, as long as the monitor ignored it.
+protocol could decide anything, as long as the monitor ignored the decision.
 """
 # ruff: noqa: D102 - the methods are documented in Monitor
 
@@ -20,7 +20,7 @@ class Fact(NamedTuple):
 
     Attributes:
         relation: The name of the relation.
-        terms: One element of each of its sorts.
+        terms: One element for each argument of the relation.
 
     Example:
         >>> from paxiom import NodeId
@@ -36,9 +36,9 @@ class Fact(NamedTuple):
 
 Facts = frozenset[Fact]
 
-UNKNOWN = "unknown to the spec"  # the relation of facts that no relation of the spec covers
+UNKNOWN = "unknown to the spec"  # a pseudo-relation for outputs that the spec does not cover
 EXPECTED = "a decision is announced by Decide or Apply"
-COVERED = "announcements are covered"  # the property that there are no such facts
+COVERED = "announcements are covered"  # the property that there are no such outputs
 
 
 def unknown(effect: Effect) -> Facts:
@@ -47,7 +47,7 @@ def unknown(effect: Effect) -> Facts:
 
 
 class StrictMonitor(Monitor):
-    """Wraps ``monitor`` to also record the outputs that it ignores."""
+    """Wraps ``monitor``, and also records the outputs that ``monitor`` ignores."""
 
     def __init__(self, monitor: Monitor) -> None:
         self.monitor = monitor

@@ -1,8 +1,8 @@
 """A finite instance of a spec, defined by the size of each sort.
 
-Everything else is fixed in the simplest way: all sets of one size are quorums, a constant is the
-first element, a function cycles through its results. For anything else, construct a
-:class:`paxiom.spec.logic.structure.Scope`.
+Everything else is fixed in the simplest way: the quorums are all sets of a given size, a constant
+is the first element of its sort, and a function cycles through the elements of its result sort. For
+any other instance, construct a :class:`paxiom.spec.logic.structure.Scope`.
 """
 
 from collections import Counter
@@ -29,7 +29,8 @@ def instance(system: System, **numbers: int | None) -> Scope:
 
     Each keyword names a sort or a unary rigid relation. For a sort, it gives the number of
     elements. For a sort of sets, it gives the size of each set (default: a majority). For a
-    relation, it gives the number of leading elements that satisfy it (default: all).
+    relation, it gives a number k such that the relation holds for the first k elements (default:
+    all).
 
     Raises:
         ModelError: The instance violates an axiom.
@@ -102,7 +103,10 @@ def _scope(
 
 
 def instance_parameters(system: System) -> dict[str, int | None]:
-    """Return the parameters of :func:`instance` with their defaults; None means derived."""
+    """Return the parameters of :func:`instance` with their defaults.
+
+    None means that the default is derived from the other sizes.
+    """
     names = Counter([*map(_name, system.sorts), *_unary_relations(system)])
     if duplicates := [name for name, count in names.items() if count > 1]:
         raise ModelError(
@@ -145,7 +149,10 @@ def _name(sort: type[Sort]) -> str:
 
 
 def elements_of(scope: Scope) -> Elements:
-    """Return the names of the elements; a set is named by its members, if that is unique."""
+    """Return the names of the elements.
+
+    Sets are named by their members, unless two sets have the same members.
+    """
     elements: dict[type[Sort], tuple[Hashable, ...]] = {
         sort: tuple(element(sort, number) for number in range(size))
         for sort, size in scope.sizes.items()

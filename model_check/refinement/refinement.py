@@ -1,9 +1,9 @@
 """Refinement: every step of an implementation is a step of its spec, within the model's bounds.
 
 The refinement mapping is a monitor that records facts, the tuples of the spec's relations: what was
-sent, promised or voted for. It must be a history variable rather than a function of the current
-state, because nodes forget and messages are consumed while the spec's relations persist. The facts
-define a state of the spec, and explorers check two kinds of properties on it:
+sent, promised or voted for. The mapping must be a history variable rather than a function of the
+current state, because nodes forget and messages are consumed while the spec's relations persist.
+The facts define a state of the spec, and explorers check two kinds of properties on it:
 
 - each step is a stuttering step of the spec or an action whose guards hold (or a sequence of
   actions, if the refinement allows it);
@@ -12,9 +12,9 @@ define a state of the spec, and explorers check two kinds of properties on it:
 Results are cached per spec state, so the cost depends on the number of spec states rather than
 global states.
 
-The monitor is trusted to record the intended meaning of each relation. If it recorded nothing,
-everything would hold vacuously. Each relation must therefore become non-empty, and every output to
-clients or to the application must be recorded.
+The monitor is trusted to record the intended meaning of each relation. If the monitor recorded
+nothing, everything would hold vacuously. Each relation must therefore become non-empty, and every
+output to clients or to the application must be recorded.
 """
 
 from collections.abc import Container, Hashable, Iterator, Mapping
@@ -84,8 +84,8 @@ class Refinement:
         rigid: The tuples of each rigid relation, as indexes into ``elements``.
         functions: The table of each function, from indexes to an index.
         steps: The maximum number of spec actions that one step of the implementation may map to.
-            None of them may undo another.
-        passing: Relations exempt from that rule, which may take intermediate values.
+            None of these actions may undo the effect of an earlier action.
+        passing: Relations whose changes may be undone within a step.
 
     Raises:
         ModelError: If these elements, relations and functions violate an axiom of the spec.
@@ -180,7 +180,7 @@ class Refinement:
     # Properties.
 
     def properties(self) -> tuple[Property, ...]:
-        """Return the properties of histories to check."""
+        """Return the properties to check on the history variable."""
         system = self.scope.system
         refining = Property(
             refines(system),
@@ -221,7 +221,10 @@ class Refinement:
     # Steps.
 
     def spec_steps(self, before: Facts, after: Facts) -> tuple[SpecStep, ...] | None:
-        """Return the actions of the spec that make up a step; none for a stuttering step."""
+        """Return the actions of the spec that make up a step, or None if the spec forbids the step.
+
+        A stuttering step gives an empty tuple.
+        """
         pair = self.state(before), self.state(after)
         if pair not in self._step_cache:
             self._step_cache[pair] = self._find_steps(*pair)
@@ -344,7 +347,7 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         model: The model of the implementation.
         monitor: Records a frozenset of :class:`Fact`, the spec's state. It must watch every
             effect other than ``Send``, ``Persist`` and ``Lead``.
-        refinement: The spec and the finite instance of it to check against.
+        refinement: The spec and the finite instance to check against.
 
     Raises:
         ModelError: The nodes do not start in an initial state of the spec.
@@ -417,13 +420,13 @@ class _ActionMatcher:
         self._relaxed_searches: dict[int, list[_ParameterSearch]] = {}
 
     def rows_enabled(self, state: State, after: State, diff: tuple[Rows, ...]) -> list[Row]:
-        """Return the parameters for which the action is enabled and fixes a differing tuple."""
+        """Return the parameters for which the action is enabled and changes a tuple in ``diff``."""
         return self._enabled.rows(state, after, diff)
 
     def rows_without(
         self, count: int, state: State, after: State, diff: tuple[Rows, ...]
     ) -> list[Row]:
-        """Return the parameters that fix a differing tuple if ``count`` guards are dropped."""
+        """Like :meth:`rows_enabled`, but with any ``count`` of the guards dropped."""
         if count not in self._relaxed_searches:
             action = self.ground.action
             rest = combinations(action.guards, max(len(action.guards) - count, 0))
@@ -466,7 +469,7 @@ class _DisabledAction:
     action: _ActionMatcher
     row: Row
     failing: list[int]
-    depth: int  # the number of actions before it
+    depth: int  # the number of spec actions that precede it in the step
 
     def distance(self) -> tuple[int, int, int]:
         """Return a sort key: fewest failing guards, fewest prior actions, latest first failure."""

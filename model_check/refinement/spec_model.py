@@ -1,8 +1,8 @@
 """A finite instance of a spec as a model, so that every explorer can check it.
 
 The spec is a single node: its state consists of the relations, and its timers are the enabled
-actions with their parameters. Safety and invariants are properties; the goals of scenarios must be
-reachable, or the instance is too small.
+actions with their parameters. The spec's safety properties and invariants become invariants of the
+model. The goal of each scenario must be reachable; if it is not, the instance is too small.
 """
 # ruff: noqa: D102 - handlers are documented in Protocol
 
@@ -47,7 +47,7 @@ class SpecProtocol(Protocol[Any, Never]):
     """A spec as a protocol; its states and steps use the names of elements."""
 
     def __init__(self, scope: Scope) -> None:
-        """Create a class of states, with a field for each relation, and a class for each action."""
+        """Create a state class (with one field per relation) and one class per action."""
         self.nodes = (NodeId("spec"),)
         self.scope = scope
         self.elements = elements_of(scope)

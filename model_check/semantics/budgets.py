@@ -39,21 +39,21 @@ class Corrupt:
 
 @dataclass(frozen=True, slots=True)
 class Sender:
-    """A guard that enables a delivery only if its sender's Byzantine status is ``byzantine``."""
+    """A guard on a delivery: ``byzantine`` must match whether the sender is Byzantine."""
 
     node: NodeId
     byzantine: bool
 
 
 # How a step reads or updates the budgets: it consumes one unit (Fault, Loss, or a NodeId for a
-# request to that node), records something (TickCost, FirstStep, Turn, Corrupt), or is guarded by
-# them (Sender).
+# request to that node), records something (TickCost, FirstStep, Turn, Corrupt), or tests a
+# guard (Sender).
 BudgetOp = Fault | Loss | NodeId | TickCost | FirstStep | Turn | Corrupt | Sender
 
 
 @dataclass(frozen=True, slots=True)
 class Clocks:
-    """How many ticks each clock is ahead of the slowest, never more than ``skew``.
+    """How many ticks each clock is ahead of the slowest clock; at most ``skew``.
 
     Only differences are recorded, not the time itself, so that the number of states stays finite.
     """

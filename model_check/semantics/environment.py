@@ -1,8 +1,8 @@
 """The events at a single node, and their possible outcomes.
 
-This is the only definition of effects, crashes and recovery. The reference explorer lifts it to
-global states, and the engine to tables of components. The two compositions are written
-independently so that they can be tested against each other.
+This is the only definition of effects, crashes and recovery. The reference explorer lifts the
+definition to global states, and the engine lifts it to tables of components. The two compositions
+are written independently so that they can be tested against each other.
 """
 
 from collections import Counter, defaultdict
@@ -61,7 +61,8 @@ class LocalState(HashedOnce):
     """The local state of a node: its running state (None while it is down) and its disk.
 
     ``applied`` is a ghost variable: the index of the last Apply or Restore since the node started.
-    It adds no states if the node keeps that index in its state, as the built-in logs do.
+    The variable does not enlarge the state space if the node also keeps that index in its state, as
+    the built-in logs do.
     """
 
     __hash__ = HashedOnce.__hash__
@@ -87,7 +88,7 @@ class Envelope(HashedOnce):
 class OptionalEnvelope(Envelope):
     """A message that may arrive, but need not: a duplicate, or one that a Byzantine node controls.
 
-    It occurs only where ``Model.tracks_optional``.
+    It occurs only if ``Model.tracks_optional`` is true.
     """
 
     __hash__ = HashedOnce.__hash__
@@ -95,7 +96,7 @@ class OptionalEnvelope(Envelope):
 
 @dataclass(frozen=True, slots=True)
 class DeferredEnvelope:
-    """A message sent after GST, which is delivered only after all those already in flight."""
+    """A message sent after GST, which is delivered only after the messages already in flight."""
 
     envelope: Envelope
 
@@ -182,8 +183,8 @@ class Outcome:
 def kind_name(value: object) -> str:
     """Return the name that ``value`` contributes to an action: "receive Vote", "fire retry".
 
-    Enum members and strings are their own names. A tuple that starts with one of those is named
-    after it. Any other value is named after its class.
+    Enum members and strings are their own names. A tuple that starts with an enum member or a
+    string is named after that first item. Any other value is named after its class.
     """
     if type(value) is tuple and value and isinstance(value[0], Enum | str):
         value = value[0]
@@ -281,7 +282,7 @@ class HandlerCall:
 def outcomes(
     model: Model, node: NodeId, local: LocalState, event: Event, *, once: bool = False
 ) -> Iterator[Outcome]:
-    """Yield every possible outcome of ``event`` at ``node``; none if the node ignores it.
+    """Yield every possible outcome of ``event`` at ``node``; nothing if the node ignores the event.
 
     Handlers are called repeatedly to check that they are pure, unless ``once`` is set: the caller
     then compares the results itself.
@@ -302,7 +303,7 @@ def outcomes(
             yield Outcome(f"fire {kind_name(ClockTimer.TICK)}", local, costs=(TickCost(node),))
         case _:
             call, outcome = call_for(model, node, local, event), None
-            restarts = isinstance(event, Recover)  # the crash may have preceded its first step
+            restarts = isinstance(event, Recover)  # the node may have crashed before any step
             if (
                 call
                 and model.faults.byzantine
@@ -433,8 +434,8 @@ def _run(
     def where() -> str:
         return f"{call.action} at {node} in state {local.state!r}"
 
-    # The order in which a handler lists its messages is kept for a monitor that watches them,
-    # unless it follows the order of a set, or symmetry permutes the receivers.
+    # If the monitor watches a handler's messages, keep them in the handler's order, unless that
+    # order comes from iterating over a set, or symmetry permutes the receivers.
     ordered = runs_user_code(call.handler) and not model.symmetry
 
     def unordered(result: object) -> object:
@@ -623,7 +624,8 @@ def _first_boot(model: Model, node: NodeId) -> Outcome:
 def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outcome]:
     """Split the delivery of an initial message in two, by whether its sender is Byzantine.
 
-    Such a message is in flight before the Byzantine nodes are chosen, and they may withhold it.
+    Such a message is in flight before the Byzantine nodes are chosen, and a Byzantine sender may
+    withhold it.
     """
     if isinstance(event, Deliver) and model.faults.byzantine and model.tracks_optional:
         source = event.envelope.source
@@ -654,7 +656,11 @@ def _become_byzantine(model: Model, node: NodeId) -> Outcome:
 def _collect(
     model: Model, node: NodeId, collected: Hashable, envelope: Envelope
 ) -> Iterator[Outcome]:
-    """Replay a message, also to its signer, and send the certificates that it completes."""
+    """Let a Byzantine node receive a message.
+
+    The node replays the message, even to its signer, and sends any certificates that the message
+    completes.
+    """
     source, message = envelope.source, envelope.message
     was_broadcast = (
         isinstance(message, model.adversary.broadcast_types) and not model.network.partitioned
@@ -678,7 +684,10 @@ def _collect(
 def _require_sent_to_all(
     model: Model, node: NodeId, where: Callable[[], str], effects: Iterable[Effect]
 ) -> None:
-    """Reject a ``broadcast_types`` message that is not broadcast: replay assumes that it is."""
+    """Reject a ``broadcast_types`` message that is not sent to all other nodes.
+
+    Byzantine nodes replay such a message only to its signer, assuming that the other nodes have it.
+    """
     receivers = defaultdict[Hashable, set[NodeId]](set)
     for each in effects:
         if isinstance(each, Send) and isinstance(each.message, model.adversary.broadcast_types):

@@ -1,13 +1,13 @@
 """Fairness: which enabled steps must eventually be taken.
 
 Deliveries are weakly fair: a continuously enabled delivery eventually occurs. Timers are strongly
-fair: a timer that is enabled infinitely often eventually fires. Faults and message losses have no
-fairness. Neither do client requests, except after GST if clients retry without limit. A duplicate
-need not arrive, and a Byzantine node may withhold any message that it signs or replays.
+fair: a timer that is enabled infinitely often eventually fires. No fairness is assumed for faults
+or message losses. Client requests are fair only after GST, and only if clients retry without limit.
+A duplicate need not arrive, and a Byzantine node may withhold any message that it signs or replays.
 
-Timers need strong fairness because one that waits for an idle network is not continuously enabled,
-so weak fairness would let it starve. Deliveries must not be strongly fair: every message would then
-sometimes arrive in time, which would hide livelocks such as dueling proposers.
+Timers need strong fairness because a timer that waits for an idle network is not continuously
+enabled, so weak fairness would let it starve. Deliveries must not be strongly fair: every message
+would then sometimes arrive in time, which would hide livelocks such as dueling proposers.
 """
 
 from enum import Enum

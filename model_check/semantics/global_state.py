@@ -116,7 +116,7 @@ def steps_at(model: Model, state: GlobalState, position: int) -> Iterator[Transi
 
 
 def events_at(model: Model, state: GlobalState, position: int) -> Iterator[Event]:
-    """Yield the enabled events at a node. After GST, deliveries take priority over all others."""
+    """Yield the enabled events at a node. After GST, deliveries take priority."""
     node, local = model.nodes[position], state.locals[position]
     if model.synchrony is None:
         yield from local_events(model, local)
@@ -415,7 +415,8 @@ def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
 def reconnected(model: Model, state: GlobalState) -> GlobalState:
     """Return the state from which a trace continues at GST.
 
-    Messages dropped at GST simply never arrive, except that they would block a FIFO queue.
+    Messages dropped at GST simply never arrive, but in a FIFO network they must be removed, because
+    they would block their queues.
     """
     blocked = model.empty_at_gst and model.network.delivery is Delivery.FIFO
     return replace(state, flight=frozenset()) if blocked else state
@@ -449,7 +450,10 @@ def evaluate_property(prop: Property, *observed: Any) -> bool:
 
 
 def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
-    """Whether ``prop`` holds in ``state``: for all groups of nodes; for ``@reachable``, for any."""
+    """Whether ``prop`` holds in ``state`` for every group of nodes.
+
+    For a ``@reachable`` property, one group suffices.
+    """
     nodes = tuple(observation(model, local) for local in state.locals)
     results = (
         evaluate_property(prop, *arguments)

@@ -72,7 +72,7 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
 
 
 def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None:
-    """Repeat the calls of a search. Any variable that it changed must behave like a cache."""
+    """Repeat the calls of a search. Any variable that the search changed must act as a cache."""
     calls = [*log.calls.values()]
     changed = {each: change for each in before.variables if (change := each.change())}
     after_search = Dependencies(_roots(model)).variables if changed else []
@@ -95,7 +95,11 @@ def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None
 
 
 def _behave_as_caches(variables: list[Container | Bindings], calls: Calls) -> bool:
-    """Whether results are unchanged with the variables reset, and after any one call's writes."""
+    """Whether the variables have no influence on the results of ``calls``.
+
+    Each call is repeated with the variables reset. Then the calls that write nothing are repeated
+    after each call that writes a variable.
+    """
     writers, readers = Calls(), Calls()
     for call in calls:
         _restore(variables)

@@ -1,9 +1,9 @@
 """Detect dependence on iteration order by calling a function with sets and mappings reordered.
 
-Sets and mappings in the arguments are replaced by rotated ones. To rotate those that the function
-builds itself, a copy of it is compiled from source, with a hook around each loop and call. The
-user's functions and classes are not modified. The copy's result is only compared with the real
-result and never enters a search.
+Sets and mappings in the arguments are replaced by rotated ones. To rotate the collections that the
+function builds itself, a copy of the function is compiled from source, with a hook around each loop
+and call. The user's functions and classes are not modified. The copy's result is only compared with
+the real result and never enters a search.
 """
 
 import __future__
@@ -54,7 +54,7 @@ ITERATING_CLASSES = {
 # Built-in functions and methods that iterate over their first argument.
 ITERATING_FUNCTIONS = {"iter", "repr", "sum", "join", "extend", "update"}
 ITERATING_FUNCTIONS |= {"fromkeys", "from_iterable"}
-SORTING_FUNCTIONS = {"min", "max", "sorted"}  # they break ties by the order
+SORTING_FUNCTIONS = {"min", "max", "sorted"}  # they break ties by iteration order
 MEMOIZED = type(cache(len))
 
 
@@ -62,8 +62,8 @@ class Rotation(threading.local):
     """The rotation to apply in the current call, and counters of the collections seen so far."""
 
     offset = 0
-    mask = 0  # if not 0, rotate only those collections in the arguments whose index has this bit
-    collections = 0  # in the arguments
+    mask = 0  # if not 0, rotate a collection in the arguments only if its index has this bit set
+    collections = 0  # the number of collections seen in the arguments
     orders = 0  # rotations needed for each member to come first
     unseeded = False  # whether a random generator was created without a seed
 
@@ -72,10 +72,11 @@ rotation = Rotation()
 
 
 def orders() -> Iterator[tuple[int, int]]:
-    """Yield the offset and mask for each repetition of a call; their number adapts to the call.
+    """Yield the offset and mask for each repetition of a call.
 
-    First, each member of a collection comes first once. Then, for any two collections, one is
-    rotated without the other.
+    The number of repetitions depends on the collections that the call uses. The first repetitions
+    move each member of a collection to the front in turn. The remaining repetitions ensure that,
+    for any two collections, one is rotated while the other is not.
     """
     rotation.orders = 0
     yield 1, 0
@@ -111,7 +112,7 @@ def _rotate_argument(members: list[Any]) -> tuple[Any, ...]:
 
 
 def rotated(value: Any) -> Any:
-    """Return an equal value with its sets and mappings rotated; the same object if it has none."""
+    """Return an equal value with its sets and mappings rotated, or ``value`` if it has none."""
     kind: Any = type(value)
     if not _is_compound(kind) or _orderless.get(id(value)) is value:
         return value
@@ -271,7 +272,10 @@ def _attribute(owner: object, name: str) -> Any:
 
 @lru_cache(4096)
 def _descriptor(kind: type, name: str) -> Any:
-    """Return an attribute of a class if it hides a call, except a protocol's cached constants."""
+    """Return the descriptor for ``name`` if reading that attribute calls a function.
+
+    A protocol's cached properties are constants, so they are excluded.
+    """
     descriptor = getattr_static(kind, name, None)
     if isinstance(descriptor, cached_property) and not issubclass(kind, Protocol):
         return descriptor
@@ -307,7 +311,7 @@ def _memoized_copy(function: Any, _offset: int) -> Callable[..., Any]:
 
 
 def _copy(function: FunctionType) -> FunctionType:
-    """Return a copy with hooks, unless the function is a library's or has no source."""
+    """Return a copy with hooks, unless the function comes from a library or has no source."""
     if not (is_user_defined(function) or module_of(function).startswith("paxiom.impl.")):
         return function
     code = _code_with_hooks(function.__code__)

@@ -5,11 +5,11 @@ no faults, all messages have the same delay, and no other event occurs until the
 is the round model of Dwork, Lynch and Stockmeyer, "Consensus in the Presence of Partial Synchrony"
 (JACM 35(2), 1988).
 
-All election timeouts have the same length, so none fires twice before every other enabled one has
-fired. A node's election timer is also suppressed while it receives heartbeats: that is, while
-another node's timer would send it a message that it would handle. A leader that the node ignores
-does not suppress it. With ``backoff``, timeouts grow with the round, so those of earlier rounds
-fire first.
+All election timeouts have the same length, so no election timer fires twice before every other
+enabled election timer has fired. A node's election timer is also suppressed while the node receives
+heartbeats: that is, while another node's timer would send a message that this node would handle. A
+leader whose messages the node ignores does not suppress the timer. With ``backoff``, timeouts grow
+with the round, so the timers of nodes in earlier rounds fire first.
 """
 
 from collections.abc import Iterator, Mapping

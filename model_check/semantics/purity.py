@@ -126,7 +126,7 @@ def call_pure(
         function: The function to call. Its exceptions propagate.
         arguments: Its arguments, all hashable.
         convert: Applied to each result, for example to exhaust a generator.
-        unordered: Applied to results that differ, to remove an order that does not matter.
+        unordered: Applied to results that differ, to discard any ordering that does not matter.
         once: Do not repeat the call.
 
     Raises:
@@ -229,8 +229,8 @@ def intern(known: dict[Any, Any], what: Callable[[], str], value: Value) -> Valu
     """Return the first value in ``known`` that equals ``value``, or add it.
 
     Explorers identify values by ``==``. This function therefore rejects values that are equal but
-    distinguishable, such as 1 and True or named tuples of different classes, and values that cannot
-    be compared.
+    distinguishable, such as 1 and True, or named tuples of different classes. It also rejects
+    values that cannot be compared.
     """
     if type(value).__eq__ is object.__eq__ and value is not None and not isinstance(value, Enum):
         raise ModelError(f"{what()} is equal only to itself: use frozen dataclasses.\n  {value!r}")

@@ -37,7 +37,7 @@ class Trace:
 
     @property
     def end(self) -> GlobalState:
-        """The last state; if a handler raised, the one before."""
+        """The last state; if a handler raised, the state in which it was called."""
         return next((each.target for each in reversed(self.steps) if each.target), self.initial)
 
 
@@ -64,7 +64,7 @@ Goal = Callable[[GlobalState, Transition], bool]
 
 
 def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> Trace:
-    """Rebuild a trace from the initial state, taking the first step that meets each goal.
+    """Rebuild a trace from the initial state, taking for each goal the first step that meets it.
 
     ``lengths`` gives the number of steps in the macro-step that leads to each goal.
     """

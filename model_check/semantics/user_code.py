@@ -94,14 +94,17 @@ class Reads:
     """What the result of a function may depend on."""
 
     paths: set[Path] = field(default_factory=set)
-    attributes: set[str] = field(default_factory=set)  # of any object
-    prefixes: set[str] = field(default_factory=set)  # of attribute names that it computes
+    attributes: set[str] = field(default_factory=set)  # attribute names, read on any object
+    prefixes: set[str] = field(default_factory=set)  # prefixes of computed attribute names
     imports: dict[str, str] = field(default_factory=dict)  # inside the function: alias -> target
 
 
 @lru_cache(4096)
 def reads_of(code: CodeType) -> Reads:
-    """Return the names a function reads, ignoring logging. Without source, every name counts."""
+    """Return the names a function reads, ignoring logging.
+
+    If the source is unavailable, every name in the code object counts as read.
+    """
     node = definition(code)
     if node is None:
         names = {name for each in nested_code(code) for name in each.co_names}
@@ -137,7 +140,7 @@ class _Reader(ast.NodeVisitor):
         self.local_names = {
             n for each in nested_code(code) for n in each.co_varnames + each.co_cellvars
         }
-        # A user-defined function counts as a logger by its body, not by its name.
+        # Whether a user-defined function is a logger depends on its body, not on its name.
         functions = [
             each for each in definitions_in(code.co_filename) if isinstance(each, ast.FunctionDef)
         ]
@@ -226,7 +229,7 @@ class _Reader(ast.NodeVisitor):
         self.generic_visit(node)
 
     def _may_mutate(self, value: ast.expr) -> bool:
-        """Whether an expression passes a local variable to a call, so matters even if unused."""
+        """Whether an expression passes a local variable to a call, which might mutate it."""
         return any(
             isinstance(part, ast.Name) and part.id in self.local_names
             for call in ast.walk(value)

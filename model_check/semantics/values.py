@@ -32,8 +32,8 @@ class HashedOnce:
 def difference(first: Any, second: Any) -> Pair | None:
     """Return the first pair of parts that distinguishes two equal values, or None.
 
-    ``==`` ignores the classes of numbers, strings and named tuples, and fields with
-    ``compare=False``; this function does not.
+    Unlike ``==``, this function compares the classes of numbers, strings and named tuples. It also
+    compares fields with ``compare=False``.
     """
     if first is second:
         return None
@@ -68,7 +68,7 @@ def _paired_parts(first: Any, second: Any) -> Iterable[Pair]:
 
 @cache
 def field_names(kind: type) -> tuple[str, ...]:
-    """Return the fields of a dataclass; none for any other class."""
+    """Return the field names of a dataclass, or an empty tuple for any other class."""
     return tuple(each.name for each in fields(kind)) if is_dataclass(kind) else ()
 
 

@@ -1,7 +1,8 @@
 """Distributed search on a Ray cluster (https://docs.ray.io), with one partition per machine.
 
 Each partition is an actor that runs the engine. Partitions exchange data through Ray's object
-store. If one fails, all roll back to the last checkpoint, or to the start if there is none.
+store. If a partition fails, all partitions roll back to the last checkpoint, or to the start if
+there is none.
 """
 
 import asyncio
@@ -48,7 +49,7 @@ class Exchange:
         self.complete: dict[int, asyncio.Event] = defaultdict(asyncio.Event)
 
     async def swap(self, sequence: int, rank: int, given: Sequence[Any]) -> list[Any]:
-        """Wait for every partition's items of this exchange; return those for ``rank``."""
+        """Wait until every partition has sent its items; return the items addressed to ``rank``."""
         items, complete = self.given[sequence], self.complete[sequence]
         items[rank] = given
         if len(items) == self.partitions:  # so all have received the previous exchange
@@ -177,8 +178,9 @@ def explore(
 ) -> Result:
     """Check ``model`` exhaustively, on all machines of the Ray cluster at ``address``.
 
-    The result is that of :func:`paxiom.model_check.explore.engine.explore`, which documents the
-    other parameters. Without an address, a single-machine cluster is started.
+    The result and the other parameters are the same as for
+    :func:`paxiom.model_check.explore.engine.explore`. Without an address, a single-machine cluster
+    is started.
     """
     if model.temporal_properties or model.after_gst:
         temporal = model.temporal_properties

@@ -65,7 +65,10 @@ def combine_results(
     *,
     has_fair_behaviour: bool,
 ) -> tuple[LivenessResult, Violation | None]:
-    """Combine per-property results, keeping the first violation and first exit from the bounds."""
+    """Combine the results of all properties.
+
+    Only the first violation and the first trace that leaves the bounds are kept.
+    """
     properties, traces = {}, dict[Verdict, tuple[Property, Trace]]()
     for prop, result in results:
         properties[prop.name] = TemporalResult(result.verdict, result.pending)
@@ -122,7 +125,7 @@ def steps_from(states: States, state: GlobalState) -> Iterator[tuple[Transition,
 
 
 def fairness_action(model: Model, step: Transition) -> Action:
-    """Return the action that a step belongs to for fairness: its node, event and message.
+    """Return the action under which fairness counts a step: its node, event and message.
 
     With unbounded rounds, messages or timers that differ only in their rounds are one action.
     """
@@ -160,7 +163,7 @@ def trace_of(
 
 
 def groups_of(model: Model, prop: Property) -> list[Group]:
-    """Return the groups of nodes for each of which a temporal property must hold separately."""
+    """Return the groups of nodes; a temporal property must hold for each group separately."""
     count = len(model.nodes)
     if prop.subject is Subject.PAIR:
         return list(permutations(range(count), 2))
@@ -199,7 +202,7 @@ def check_groups(
 
 
 def worst(results: Iterable[GraphResult]) -> GraphResult:
-    """Return the first result with the worst verdict, preferring one that is not vacuous."""
+    """Return the first result with the worst verdict, preferring non-vacuous results."""
     return min(
         results,
         key=lambda each: (WORST_FIRST.index(each.verdict), not each.pending),
@@ -216,7 +219,7 @@ class Labels(NamedTuple):
 
 
 def labels_of(prop: Property, observed: tuple[Hashable, ...], history: Hashable) -> Labels:
-    """Evaluate a temporal property on the observations of a group, in their order."""
+    """Evaluate a temporal property on the observations of a group's nodes, in the given order."""
     arguments = next(prop.subject.arguments(observed, history), None)
     if arguments is None:
         return Labels(goal=False, start=False, down=True)

@@ -1,7 +1,7 @@
 """Fair-cycle detection and temporal properties on an explicit state graph.
 
 Stuttering steps are ignored: they neither enable an action nor count as taking it. A behaviour may
-stutter forever in a state, which is fair only if no fair action is enabled there.
+stutter forever in a state, but doing so is fair only if no fair action is enabled there.
 """
 
 from collections import deque
@@ -32,8 +32,8 @@ class Graph:
     beyond: frozenset[int] = frozenset()
     initial: tuple[int, ...] = (0,)
     round_increases: AbstractSet[tuple[int, Action]] = frozenset()
-    passive: AbstractSet[Action] = frozenset()  # do not rule out a deadlock: faults, for example
-    setup: AbstractSet[Action] = frozenset()  # precede a behaviour: they choose the Byzantine nodes
+    passive: AbstractSet[Action] = frozenset()  # not counted as progress, such as faults
+    setup: AbstractSet[Action] = frozenset()  # initial actions that choose Byzantine nodes
 
     def changes(self, state: int) -> Iterator[tuple[int, Action]]:
         """Yield the non-stuttering steps from ``state``."""
@@ -54,7 +54,7 @@ class Graph:
 
     @cached_property
     def starts(self) -> AbstractSet[int]:
-        """The first states of behaviours: those after any number of ``setup`` steps."""
+        """The states in which a behaviour may start, after zero or more ``setup`` steps."""
         return paths(self, self.initial, follows=self.setup.__contains__).keys()
 
 
@@ -187,7 +187,7 @@ def eventually_always(graph: Graph, goal: AbstractSet[int]) -> GraphResult:
 def stays_reachable(
     graph: Graph, goal: AbstractSet[int], exempt: AbstractSet[int] = frozenset()
 ) -> GraphResult:
-    """Check that ``goal`` is reachable without passive steps from every state not ``exempt``."""
+    """Check that every state outside ``exempt`` can reach ``goal`` without passive steps."""
     pending = graph.reached.keys() - goal - graph.beyond - exempt
     certain = leading_to(graph, goal & graph.reached.keys(), graph.passive)
     optimistic = leading_to(graph, certain | (graph.beyond & graph.reached.keys()), graph.passive)
@@ -235,8 +235,9 @@ def _verdict(
 ) -> GraphResult:
     """Return VIOLATED if a fair behaviour visits ``pending`` infinitely often.
 
-    ``fair`` are the fair SCCs of ``region``, in one of which such a behaviour must end. Otherwise
-    the verdict is INCONCLUSIVE if ``region`` leaves the bounds, and HOLDS if it does not.
+    Such a behaviour must end in one of the fair SCCs of ``region``, which ``fair`` lists. Without
+    such a behaviour, the verdict is INCONCLUSIVE if ``region`` leaves the bounds, and HOLDS
+    otherwise.
     """
     behaviour = _shortest(graph, region, pending, fair)
     if behaviour is not None:
@@ -301,7 +302,7 @@ class _Walk:
         return self.outbound + path(back, self.start)
 
     def extend(self, is_wanted: Callable[[Action, int], bool]) -> None:
-        """Extend the walk through the nearest step (action, successor) that is wanted."""
+        """Extend the walk through the nearest step for which ``is_wanted(action, to)`` holds."""
 
         def wanted(state: int) -> Iterator[tuple[int, Action]]:
             for to, action in self.graph.changes(state):
@@ -335,7 +336,7 @@ def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int
 
 
 def _starved(graph: Graph, states: Sequence[int], taken: AbstractSet[Action]) -> set[Action]:
-    """Return the actions that fairness requires of a cycle through ``states`` but it omits."""
+    """Return the actions that a cycle through ``states`` must take to be fair, but omits."""
     enabled = [graph.enabled(state) for state in states]
     return {
         action

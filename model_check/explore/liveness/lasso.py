@@ -27,8 +27,8 @@ class FairnessConstraint:
     """An action that is enabled in a cycle, or a timer that was enabled in the stem.
 
     The constraint is met if the cycle takes the action (at step ``taken``, counted from 1) or
-    disables it (after step ``disabled``). If it does neither and the action is fair, the cycle is
-    unfair.
+    disables it (after step ``disabled``). If the cycle does neither and the action is fair, the
+    cycle is unfair.
     """
 
     step: Transition
@@ -66,7 +66,7 @@ def closes(model: Model, trace: Trace) -> bool:
 
 
 def fairness_constraints(model: Model, trace: Trace) -> list[FairnessConstraint]:
-    """Return the fairness constraints on a cycle; those that it takes come first, in order."""
+    """Return a cycle's fairness constraints, starting with the actions it takes, in order."""
     return sorted(_constraints(model, trace), key=lambda each: each.taken or len(trace) + 1)
 
 
@@ -88,7 +88,7 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
     for action, step in {**earlier, **{k: s for each in enabled for k, s in each.items()}}.items():
         strength = fairness(model, step.event, step.outcome)
         if strength is None and not isinstance(step.event, ClientRequest | Recover):
-            continue  # nobody expects a fault or a loss to occur
+            continue  # faults and losses are never required to occur
         if action in taken:
             number, step = taken[action]  # noqa: PLW2901 - as it was taken
             yield FairnessConstraint(step, strength, taken=number)

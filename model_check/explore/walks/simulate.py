@@ -42,13 +42,13 @@ from paxiom.model_check.semantics.trace import replay
 INITIAL_BATCH, MAX_BATCH = 64, 4096  # walks per batch; start small while the cache is cold
 BATCH_STEPS = 1 << 20  # the approximate limit of steps per batch
 MAX_TABLE_BYTES = 1 << 28  # bytes: larger tables are reset between batches
-MAX_FAULT_ONE_IN = 1_000  # the 32 random bits of a choice would not suffice for more
-STRIDE = np.uint64(0xD1342543DE82EF95)  # between keys; odd, and different from GOLDEN
+MAX_FAULT_ONE_IN = 1_000  # larger weights would need more than 32 random bits per choice
+STRIDE = np.uint64(0xD1342543DE82EF95)  # spacing of the walks' keys; odd, and not GOLDEN
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WalkLimits:
-    """The parameters of a simulation; ``seconds`` None means no time limit."""
+    """The parameters of a simulation; if ``seconds`` is None, there is no time limit."""
 
     walks: int
     depth: int  # steps of one walk
@@ -159,7 +159,7 @@ class Simulator:
         return time.monotonic() - self.start_time
 
     def run(self) -> None:
-        """Run batches of walks until all are done, one finds a violation, or a limit is hit."""
+        """Run batches of walks until all are done, a walk finds a violation, or a limit is hit."""
         if violated := self.shared.violated_at_start():
             self.violation = self._violation(
                 ViolatingWalk(0, is_step_violation=False, property_index=min(violated), key=0)

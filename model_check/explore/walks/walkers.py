@@ -69,8 +69,8 @@ class Fingerprints:
 class WalkTables:
     """Tables shared by all random walks.
 
-    A state's fingerprint does not depend on its numbers in these tables, so distinct states can
-    still be counted after a ``reset``.
+    A state's fingerprint does not depend on how these tables number its parts, so distinct states
+    can still be counted after a ``reset``.
     """
 
     def __init__(
@@ -165,10 +165,10 @@ class WalkTables:
 
 @dataclass(frozen=True, order=True, slots=True)
 class ViolatingWalk:
-    """A walk that ends in a violation, by its last step or in its last state.
+    """A walk whose last step or last state violates a property.
 
-    ``property_index`` is -1 for a step, whose property is determined on replay.
-    ``key`` seeds the walk's random choices.
+    If the last step is the violation, ``property_index`` is -1 and the property is determined on
+    replay. ``key`` seeds the walk's random choices.
     """
 
     length: int
@@ -334,7 +334,7 @@ class WalkBatch:
         self._resolve(worker_stats, stop)
 
     def _check(self) -> None:
-        """Record the violating walks, and limit the others to fewer steps than the shortest."""
+        """Record the violating walks; from now on, search only for shorter violations."""
         walkers = self.walkers
         kept = np.arange(kernel.MAX_UNCHECKED) < walkers.unchecked[:, None]
         for property_index, position in self.shared.check_invariants(
