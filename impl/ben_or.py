@@ -4,9 +4,9 @@ Source: Michael Ben-Or, "Another Advantage of Free Choice: Completely Asynchrono
 Protocols", PODC 1983 (cited as BO): protocol A, among N nodes of which t < N/2 may crash.
 
 In each round, every node *reports* its value to all, and waits for N - t reports. If more than half
-of all nodes report the same value, it *proposes* that value, and otherwise none. Of N - t
-proposals, one is enough to adopt its value, and more than t decide it. A node that receives none
-tosses a coin.
+of all nodes report the same value, the node *proposes* that value; otherwise its proposal is empty.
+It then waits for N - t proposals. It adopts a value that at least one of them carries, and decides
+the value if more than t do. If all are empty, it tosses a coin.
 
 Why it is safe: two majorities of reports share a node, so a round has only one proposed value. If
 more than t nodes propose it, it is among any N - t proposals: all nodes adopt it, and decide it in
@@ -75,7 +75,7 @@ class Node:
 
     @property
     def has_just_begun(self) -> bool:
-        """Whether it has received only its own message in this round."""
+        """Whether the node has received only its own message in this round."""
         return self.awaits is Awaited.REPORTS and len(self.heard) == 1
 
     def count(self, value: Value) -> int:
@@ -85,7 +85,7 @@ class Node:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BenOr(Protocol[Node, Report | Proposal]):
-    """Ben-Or's protocol among ``nodes``, of which up to ``stops`` may stop: fewer than half."""
+    """Ben-Or's protocol among ``nodes``, of which up to ``stops`` (fewer than half) may crash."""
 
     nodes: tuple[NodeId, ...]
     stops: int

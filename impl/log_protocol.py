@@ -27,7 +27,7 @@ class LogProtocol(Protocol[State, Message]):
     def read(self, state: State, command: Hashable) -> Step[State] | None:
         """Handle a read-only ``command``; by default, like any other request.
 
-        Emit ``Reply(command)`` once the local state machine may serve it.
+        Emit ``Reply(command)`` once the local state machine may serve the command.
         """
         return self.request(state, command)
 

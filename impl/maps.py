@@ -97,7 +97,7 @@ class Map(Mapping[K, V]):
         return self.discard(key)
 
     def unshared(self, newer: "Map[K, V]") -> tuple[dict[K, V], dict[K, V]]:
-        """Return the items of each map, except subtrees that both share.
+        """Return the items of this map and of ``newer``, omitting the subtrees that they share.
 
         The cost is proportional to the number of edits between the two maps.
         """
@@ -144,7 +144,7 @@ def _pairs(root: Node, height: int) -> Iterator[Any]:
 
 
 def _replaced(node: Node, height: int, rank: Any, added: list[Any]) -> tuple[Node, list[Any]]:
-    """Copy ``node`` with ``added`` (one pair or none) at ``rank``; return also the pair removed."""
+    """Return a copy of ``node`` with ``added`` (0 or 1 pairs) at ``rank``, and any removed pair."""
     order, items = node[0].copy(), node[1].copy()
     if not height:
         start = bisect_left(order, rank)

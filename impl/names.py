@@ -1,7 +1,8 @@
 """Labels for nodes and values, and the integer types that the checker treats specially.
 
 A ``Round`` is a ballot number, term, view or epoch. Code may only compare and increment it, so that
-:class:`~paxiom.UnboundedRounds` can renumber it. A ``Tally`` is a counter that only bounds read.
+:class:`~paxiom.UnboundedRounds` can renumber it. A ``Tally`` is a counter that is read only by a
+model's bounds.
 
 Example:
     >>> from paxiom import Round

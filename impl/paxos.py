@@ -5,9 +5,9 @@ Source: Leslie Lamport, "Paxos Made Simple", ACM SIGACT News 32(4), 2001 (cited 
 Every node plays all three roles. A *proposer* that receives a value picks a ballot that no other
 proposer can pick and runs two phases. Phase 1: it asks the acceptors to promise to ignore lower
 ballots (prepare, 1a); each responds with the last vote it cast (promise, 1b). Phase 2: with a
-quorum of promises it asks for votes on the value of the highest vote reported, or on its own if
-there is none (accept, 2a); an *acceptor* that has promised no higher ballot votes (accepted, 2b). A
-*learner* decides a value once a quorum has voted for it in one ballot.
+quorum of promises it asks for votes on the value of the highest vote reported, or on its own value
+if there is none (accept, 2a); an *acceptor* that has promised no higher ballot votes (accepted,
+2b). A *learner* decides a value once a quorum has voted for it in one ballot.
 
 Why it is safe:
 - P2b: if a value is chosen, every proposal with a higher ballot has that value.
@@ -17,7 +17,7 @@ Why it is safe:
 Departures. Ballots are ordered by round, then by the proposer's name, and a proposer picks its
 lowest ballot above all that it knows. An acceptor that votes raises its promise to the ballot of
 the vote, which PMS does not state but needs: see :meth:`Paxos.promise_after_vote`. A learner keeps
-only the last vote of each acceptor: it may miss a chosen value, but never invents one.
+only the last vote of each acceptor: it may miss a chosen value, but never decides wrongly.
 
 Left out: leader election (any proposer may retry at any time), rejections (a stale request is
 ignored), spreading a decision among learners.

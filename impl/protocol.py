@@ -119,7 +119,7 @@ class Apply(Effect):
 
 @dataclass(frozen=True, slots=True)
 class Restore(Effect):
-    """Replace the state machine by the snapshot ``machine``, which covers the log to ``index``."""
+    """Replace the state machine by the snapshot ``machine``, covering the log up to ``index``."""
 
     index: int
     machine: Hashable

@@ -3,7 +3,7 @@
 For information to pass from one quorum to another, they must intersect. The required intersection
 depends on the fault model: one node under crash faults, f + 1 nodes under f Byzantine faults, and
 one data node if there are witnesses. Majorities are one way to ensure that. Phases may also use
-different quorum systems, as long as every two quorums intersect.
+different quorum systems, as long as each quorum of one phase intersects each quorum of the other.
 
 Sources: Thomas, "A majority consensus approach to concurrency control", TODS 1979; Gifford,
 "Weighted voting for replicated data", SOSP 1979; Pâris, "Voting with witnesses", ICDCS 1986;
@@ -131,11 +131,11 @@ class Joint:
 
     @property
     def members(self) -> Nodes:
-        """The members of both."""
+        """The members of both systems."""
         return tuple(dict.fromkeys((*self.one.members, *self.other.members)))
 
     def is_quorum(self, nodes: AbstractSet[NodeId]) -> bool:
-        """Return whether ``nodes`` contain a quorum of both."""
+        """Return whether ``nodes`` contain a quorum of both systems."""
         return self.one.is_quorum(nodes) and self.other.is_quorum(nodes)
 
 
@@ -176,7 +176,7 @@ class QuorumPair:
 
     @property
     def members(self) -> Nodes:
-        """The members of both."""
+        """The members of both systems."""
         return Joint(self.first, self.second).members
 
     def mismatch(self) -> tuple[frozenset[NodeId], frozenset[NodeId]] | None:
@@ -266,8 +266,8 @@ def with_witnesses(data: Nodes, witnesses: Nodes) -> QuorumPair:
 def byzantine(members: Nodes) -> QuorumPair:
     """Return Byzantine quorums, which intersect in a correct node: (n+f+1)/2 of n > 3f nodes.
 
-    Of 3f+1 nodes these are 2f+1, the quorums of PBFT (Malkhi and Reiter 1998; Castro and Liskov,
-    OSDI 1999).
+    With 3f+1 nodes, a quorum has 2f+1, as in PBFT (Malkhi and Reiter 1998; Castro and Liskov, OSDI
+    1999).
     """
     faulty = max_byzantine(len(members))
     system = Threshold(members, (len(members) + faulty) // 2 + 1)
@@ -296,7 +296,7 @@ def minimal_quorums(system: QuorumSystem) -> tuple[frozenset[NodeId], ...]:
 
 
 def tolerates(system: QuorumSystem) -> int:
-    """Return the number of crash-stop faults that always leaves a quorum."""
+    """Return the largest number of crash-stop faults after which a quorum always remains."""
     members = frozenset(system.members)
     for failures in range(1, len(members) + 1):
         if not all(

@@ -2,18 +2,19 @@
 
 Sources: Hagit Attiya, Amotz Bar-Noy and Danny Dolev, "Sharing Memory Robustly in Message-Passing
 Systems", JACM 42(1), 1995 (ABD: one writer); Nancy Lynch and Alexander Shvartsman, "Robust
-Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts", FTCS 1997 (LS: many).
+Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts", FTCS 1997 (LS: many
+writers).
 
 Every node is a replica and a client. A call has two phases. First the client *queries* the replicas
 until a quorum has returned their latest values and *timestamps*. Then it *stores*: a writer stores
 its value with a higher timestamp, and a reader writes back the value that it is about to return.
 When a quorum has stored it, the call returns. A replica keeps the value with the highest timestamp.
 
-Why it is linearizable: a quorum of ``queried`` intersects every quorum of ``stored`` on which an
-earlier call has stored its value, so timestamps never decrease from one call to the next. Quorums
-of ``stored`` need not intersect each other, because writers query too.
+Why it is linearizable: the quorum that a call queries intersects the quorum on which any earlier
+call stored its value, so timestamps never decrease from one call to the next. Write quorums need
+not intersect each other, because writers query too.
 
-Departures: none but names. Left out: recovery; faults are crash-stop.
+Departures: only the names differ. Left out: recovery; faults are crash-stop.
 """
 
 from collections.abc import Hashable
@@ -116,7 +117,7 @@ class Storing:
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """One node: the value it stores, the number of its calls, and the pending one, if any."""
+    """One node: the value it stores, the number of its calls, and the pending call, if any."""
 
     id: NodeId
     stored: Stamped = Stamped()

@@ -35,7 +35,7 @@ Members = tuple[tuple[NodeId, str], ...]  # with their addresses, where known
 
 @dataclass(frozen=True, slots=True)
 class ConfChange:
-    """A request to ``add`` voters, to add ``learners``, and to ``remove`` any of them.
+    """A request to ``add`` voters, to add ``learners``, and to ``remove`` voters or learners.
 
     ``addresses`` locates the nodes that join or move.
     """

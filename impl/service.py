@@ -8,8 +8,8 @@ protocol a *replica* of it. All replicas start in the same state and apply the s
 same order, so they return the same results.
 
 :class:`Sessions` wraps a service to deduplicate requests. A client that gets no response cannot
-tell whether its request was executed, and retries, perhaps at another leader. Its session executes
-the request once, and repeats the cached response.
+tell whether its request was executed, and retries, perhaps at another leader. The client's session
+ensures that the request is executed once, and repeats the cached response.
 """
 
 from collections.abc import Hashable, Iterable
@@ -30,7 +30,7 @@ MAX_SESSIONS = 10_000
 
 @runtime_checkable
 class Service(Interface):
-    """A state machine, as one client at a time sees it.
+    """A sequential state machine: it applies one operation at a time.
 
     States, operations and results are immutable values. ``apply`` must be deterministic: no clock,
     no random numbers, no I/O, and nothing that depends on the order of a set.
@@ -75,7 +75,7 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
         )
     except KeyboardInterrupt:
         raise
-    except SystemExit as error:  # from a signal handler of the host, unless it happens again
+    except SystemExit as error:  # from the host's signal handler, unless a retry raises it too
         try:
             with suppress(Exception):
                 service.apply(state, operation)
@@ -97,7 +97,7 @@ class Batch:
     size: int = 0
 
     def __hash__(self) -> int:
-        """Return a cheap hash: the enclosing request is unique without the batch."""
+        """Return a cheap hash: the enclosing request's client and number already identify it."""
         return len(self.requests)
 
 
@@ -123,7 +123,7 @@ def size_of(command: Any) -> int:
 
 @dataclass(frozen=True, slots=True)
 class OwnReply(Reply):
-    """A reply to a read that bypassed the log, which only this replica gives."""
+    """A reply to a read that bypassed the log; no other replica gives this reply."""
 
 
 def read_only(command: Any) -> bool:
@@ -268,7 +268,7 @@ class Response:
 class Open:
     """A request for a session; its result is the session's name.
 
-    The client in the request itself is a random token, which becomes a part of that name.
+    The request's ``client`` field is a random token, which becomes part of that name.
     """
 
 
@@ -331,7 +331,7 @@ class Sessions:
     # Rules.
 
     def session_of(self, table: Table, client: Client) -> Session | None:
-        """Never create a session implicitly: the client's may have expired (OD §6.3)."""
+        """Never create a session implicitly: an earlier session may have expired (OD §6.3)."""
         return table.sessions.get(client)
 
     def is_repeated(self, session: Session, request: Request) -> bool:
@@ -369,8 +369,8 @@ class Sessions:
     def open(self, table: Table, request: Request) -> tuple[Table, Response]:
         """Open a session under a name that no client has had (OD §6.3).
 
-        The counter makes it unique in this log, and the token also after a restore from a backup.
-        A full table drops its least recently used half.
+        The counter makes the name unique in this log; the random token keeps it unique after a
+        restore from a backup. A full table drops its least recently used half.
         """
         sessions, opened = table.sessions, table.opened + 1
         if len(sessions) >= MAX_SESSIONS:

@@ -3,17 +3,17 @@
 Source: sections 5 and 6 of the paper cited in :mod:`paxiom.impl.byzantine.hotstuff`, whose rules
 and messages are used here.
 
-Each view has a proposal and one vote on it, and the next leader extends the block with one that
-carries its quorum certificate. That certificate prepares its block, pre-commits the parent, and
-commits the grandparent.
+Each view has a proposal and one vote on it, and the next leader extends the block with a child that
+carries the block's quorum certificate. That certificate prepares the block, pre-commits its parent,
+and commits the grandparent.
 
-Why it is safe: when a block is decided, a quorum is locked on it or above. Only a later certificate
-on another branch could unlock it, and there is none: the views of the three certificates are
-consecutive, so none can have been made in between.
+Why it is safe: when a block is decided, a quorum is locked on it or on a descendant. Only a later
+certificate on another branch could release those locks, and there is none: the views of the three
+certificates are consecutive, so no other certificate can have been made in between.
 
 Departures. A replica ignores a proposal that does not arrive in its own view (as in section 5). It
 locks even if views were skipped (as in section 6, where the paper also fills them with blank
-blocks; here they are gaps in the views of a branch).
+blocks; here a branch simply has no block for a skipped view).
 """
 
 from collections.abc import Iterator
@@ -50,7 +50,7 @@ class ChainedHotStuff(HotStuff):
         return all(upper.view == lower.view + 1 for lower, upper in pairwise(chain))
 
     def lock(self, replica: Replica, block: Block) -> Block:
-        """Lock on the second of them, unless the lock is higher (Algorithm 4, update)."""
+        """Lock on the second certified block, unless the lock is higher (Algorithm 4, update)."""
         return max(replica.locked, block, key=lambda each: each.view)
 
     def block_to_extend(self, leader: Replica, received: Received) -> Block:

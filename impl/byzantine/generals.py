@@ -1,8 +1,8 @@
 """The Byzantine generals: a commander sends an order, and some of the generals are traitors.
 
-Sections are those of Lamport, Shostak, Pease, "The Byzantine Generals Problem", TOPLAS 1982. Loyal
-lieutenants must obey the same order (IC1), and the commander's if he is loyal (IC2). Rounds are
-synchronous, and a missing order counts as retreat.
+Section numbers refer to Lamport, Shostak, Pease, "The Byzantine Generals Problem", TOPLAS 1982.
+Loyal lieutenants must obey the same order (IC1), which must be the commander's order if he is loyal
+(IC2). Rounds are synchronous, and a missing order counts as retreat.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -65,8 +65,8 @@ def signed(
 ) -> dict[NodeId, Order]:
     """Run SM(``rounds``), and return the order that each loyal lieutenant obeys (§4).
 
-    ``forge`` returns the traitors' messages with a given number of signatures, from those of the
-    loyal generals.
+    ``forge`` returns the traitors' messages with a given number of signatures, built from the
+    messages of the loyal generals.
     """
     commander, *lieutenants = generals
     held = {each: set[Order]() for each in lieutenants if each not in traitors}

@@ -1,17 +1,17 @@
 """HotStuff: three-phase Byzantine consensus with linear communication.
 
 Source: Yin, Malkhi, Reiter, Golan Gueta and Abraham, "HotStuff: BFT Consensus in the Lens of
-Blockchain", arXiv 1803.05069 (cited as HS). This is the basic protocol of section 4; for that of
-section 5 see :mod:`paxiom.impl.byzantine.chained_hotstuff`.
+Blockchain", arXiv 1803.05069 (cited as HS). This is the basic protocol of section 4; for the
+chained protocol of section 5, see :mod:`paxiom.impl.byzantine.chained_hotstuff`.
 
 Blocks form a tree. The leader of a *view* extends a block, and collects votes in three phases: to
 *prepare* it, to *pre-commit* it and to *commit* it. After each phase it broadcasts a *quorum
 certificate*: the signatures of a quorum. Replicas lock on a block that a quorum has prepared, and
-decide one that a quorum has committed, with its ancestors.
+decide a block, with its ancestors, once a quorum has committed it.
 
 Why it is safe: two quorums share a correct replica, which votes once in each phase of a view. So a
 view has at most one certificate for each phase. When a block is decided, a quorum is locked on it,
-and votes for a conflicting block only if that has a certificate from a later view.
+and votes for a conflicting block only if that block's parent has a certificate from a later view.
 
 Departures. A block names its view, so there is one certificate for each block and phase. A replica
 may change views at any time: see :meth:`HotStuff.next_view`. Signatures are the names of senders.
@@ -35,7 +35,7 @@ from paxiom.impl.quorum import QuorumSystem, max_byzantine
 class Block:
     """A command that the leader of ``view`` has proposed as a child of ``parent``.
 
-    A block implies a certificate for its parent: none can be made without one.
+    A block implies a certificate for its parent: no block can be built without that certificate.
     """
 
     view: Round
@@ -139,7 +139,7 @@ class Leading:
 
 @dataclass(frozen=True, slots=True)
 class Replica:
-    """One node. ``phase`` is the last one of the view in which it has voted."""
+    """One node. ``phase`` is the last phase in which it has voted in the current view."""
 
     id: NodeId
     view: Round = 1
@@ -157,8 +157,8 @@ class Replica:
 class HotStuff(ByzantineProtocol[Replica, Message]):
     """Basic HotStuff among ``nodes``.
 
-    Any two sets of ``quorum`` must share a correct node. The ``leaders`` rotate, one view each. A
-    correct leader proposes the first of ``commands``. A Byzantine leader equivocates only in its
+    Any two quorums of ``quorum`` must share a correct node. The ``leaders`` rotate, one view each.
+    A correct leader proposes the first of ``commands``. A Byzantine leader equivocates only in its
     first view, so a model needs as many leaders as views.
     """
 

@@ -1,7 +1,8 @@
 """The Byzantine generals with oral messages, as an asynchronous protocol.
 
 Source: Lamport, Shostak, Pease, "The Byzantine Generals Problem", TOPLAS 1982 (cited as LSP), the
-algorithm OM(1). :mod:`paxiom.impl.byzantine.generals` has OM(m) and SM(m) in rounds.
+algorithm OM(1). :mod:`paxiom.impl.byzantine.generals` implements OM(m) and SM(m) with synchronous
+rounds.
 
 Departures. There are no rounds: a general waits for every message. A silent traitor is equivalent
 to one that orders retreat, so silence need not be modelled.
@@ -43,7 +44,7 @@ class General:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OralMessages(ByzantineProtocol[General, Command | Report]):
-    """OM(1) among ``nodes``, commanded by the first. Tolerating a traitor takes four."""
+    """OM(1) among ``nodes``, commanded by the first. Tolerating a traitor takes four nodes."""
 
     broadcast_types = (Command, Report)
 

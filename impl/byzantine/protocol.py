@@ -10,8 +10,8 @@ from paxiom.impl.protocol import Message, Protocol, State, Step
 class ByzantineProtocol(Protocol[State, Message]):
     """A protocol that also defines what a Byzantine node can send.
 
-    ``Faults(byzantine=...)`` requires one. Signatures cannot be forged, but a Byzantine node can
-    equivocate, and can replay any message that it has received.
+    ``Faults(byzantine=...)`` requires such a protocol. Signatures cannot be forged, but a Byzantine
+    node can equivocate, and can replay any message that it has received.
 
     Attributes:
         broadcast_types: Message types that correct nodes always send to all other nodes. A
@@ -55,6 +55,6 @@ class ByzantineProtocol(Protocol[State, Message]):
         """Return what a Byzantine ``node`` can also send once it has ``message`` from ``source``.
 
         Override this if the protocol has certificates, which are built from the signatures of
-        other nodes. ``collected`` is the state of the previous such step, initially None.
+        other nodes. ``collected`` is the state returned by the previous call, initially None.
         """
         return None

@@ -9,14 +9,16 @@ and respond to the client. The request *completes* if all 3f+1 responses match, 
 sends 2f+1 matching responses, a *commit certificate*, to the replicas, and 2f+1 acknowledge it.
 Replicas that suspect the primary start the next view with what 2f+1 of them report.
 
-Why it is safe: of any 2f+1 reports, f+1 have a request that completed with all responses, and one
-has the certificate of a request that completed with acknowledgements. Later views keep that
-request, so whatever contradicts it is older, or of the same view and without a certificate.
+Why it is safe: of any 2f+1 reports, f+1 contain a request if it completed with all responses, and
+at least one contains its certificate if it completed with acknowledgements. Later views keep that
+request, so any conflicting order is either from an earlier view, or from the same view and without
+a certificate.
 
 Departures. ZYZ prefers certificates to orders, and long histories to short ones, whatever their
-view: both are unsafe (AGM 2). Clients are not nodes: responses go to all replicas, which gather the
-certificate themselves. Reports go to all as well, so the first order of a view stands for NewView,
-which repeats them. Certificates in reports are trusted, since they cannot be forged.
+view: both preferences are unsafe (AGM 2). Clients are not nodes: responses go to all replicas,
+which gather the certificate themselves. Reports go to all as well, so the first order of a view
+stands for NewView, which would only repeat the reports. Certificates in reports are trusted, since
+they cannot be forged.
 
 Left out: all slots but the first, and so histories, checkpoints and fill-hole; the votes against a
 primary, since a replica may leave a view at any time here; ViewConfirm; repeated messages.
@@ -68,7 +70,7 @@ class LocalCommit:
 
 @dataclass(frozen=True, slots=True)
 class ViewChange:
-    """To all: the sender has left all views before ``view``; its last certificate and order."""
+    """To all: the sender's last certificate and order, on leaving all views before ``view``."""
 
     view: Round
     certificate: Certificate | None = None
@@ -99,7 +101,7 @@ class Starting:
 
 @dataclass(frozen=True, slots=True)
 class Ready:
-    """Waits for an order of ``request``, or of any if that is None."""
+    """Waits for the primary to order ``request``, or any request if ``request`` is None."""
 
     request: Value | None = None
 
@@ -154,9 +156,10 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
     # Rules.
 
     def may_execute(self, replica: Replica, order: OrderRequest) -> bool:
-        """Execute one request in a view, the current one (ZYZ 3, agreement).
+        """Execute at most one request per view, and only in the current view (ZYZ 3, agreement).
 
-        If the reports with which the view started require a request, it is that one.
+        If the reports with which the view started require a particular request, execute only that
+        request.
         """
         return (
             order.view == replica.view
@@ -178,9 +181,9 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         return latest[1] if latest else None
 
     def common_order(self, orders: Orders) -> OrderRequest | None:
-        """Find a request that f+1 replicas executed last, in its view or later (ZYZ 3).
+        """Find an order whose request f+1 replicas last executed in that view or later (ZYZ 3).
 
-        One of them is correct. Two requests cannot both be common to f+1 of 2f+1.
+        One of those replicas is correct. Two requests cannot each appear in f+1 of 2f+1 reports.
         """
         for _, order in sorted(orders, key=lambda each: (-each[1].view, each[0])):
             same = {
@@ -222,7 +225,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         return Step(after, self.send_all(state.id, report))
 
     def receive(self, state: Replica, source: NodeId, message: Message) -> Step[Replica] | None:
-        """Call the handler of a message; one that is not yet needed stays in flight."""
+        """Call the handler of a message; a message that arrives early stays in flight."""
         match message:
             case OrderRequest():
                 return self.on_order(state, source, message)

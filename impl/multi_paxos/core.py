@@ -16,14 +16,14 @@ all slots, and in a slot for which a quorum reports no vote, any command may be 
 a no-op. Two concurrent leaders do no harm, because their ballots differ.
 
 Departures. PMMC's scout and commanders are the states ``Candidate`` and ``Leader``, not processes,
-and the same nodes are its replicas: commands go directly to the leader, which assigns each a slot.
-An acceptor reports only votes from the first slot that the candidate does not know to be decided,
-and keeps the last vote of each slot (PMMC §4.1). A preempted leader is not notified: it steps down
-when its own acceptor receives a higher ballot.
+and the same nodes act as PMMC's replicas: commands go directly to the leader, which assigns each a
+slot. An acceptor reports only votes from the first slot that the candidate does not know to be
+decided, and keeps the last vote of each slot (PMMC §4.1). A preempted leader is not notified: it
+steps down when its own acceptor receives a higher ballot.
 
 Left out: when to run for leader (any of ``leaders`` may campaign at any time); catching up on
-decisions of earlier leaders; discarding slots that all have applied; reconfiguration; reads (see
-:mod:`paxiom.impl.multi_paxos.lease`).
+decisions of earlier leaders; discarding slots that all nodes have applied; reconfiguration; reads
+(see :mod:`paxiom.impl.multi_paxos.lease`).
 """
 
 from collections.abc import Hashable, Iterable
@@ -65,7 +65,7 @@ class Prepare:
 
 @dataclass(frozen=True, slots=True)
 class Promise:
-    """1b, acceptor to candidate: a promise, with the last votes cast in those slots."""
+    """1b, acceptor to candidate: a promise, with the last vote in each requested slot."""
 
     ballot: Ballot
     votes: Votes
@@ -231,8 +231,8 @@ class MultiPaxos(LogProtocol[Server, Message]):
     def slots_to_fill(self, server: Server, candidate: Candidate) -> set[int]:
         """Propose in all undecided slots up to the last one in use, gaps included (PMS §3).
 
-        A slot is in use if it has votes or a decision: a decision may have arrived since, for a
-        slot whose votes were not reported.
+        A slot is in use if it has votes or a decision: a decision may have arrived during phase 1,
+        for a slot whose votes were not reported.
         """
         voted = {vote.slot for _, votes in candidate.promises for vote in votes}
         decided = {vote.slot for vote in server.decided}

@@ -6,9 +6,9 @@ Cheriton, "Leases: An Efficient Fault-Tolerant Mechanism for Distributed File Ca
 SOSP 1989.
 
 With each promise and each vote, an acceptor *grants* a lease to the leader: for ``lease_ticks``
-ticks of its own clock it promises nothing to others. Once a quorum has responded, the leader
-*holds* the lease. It counts from its request, on its own clock, and ends the lease ``margin`` ticks
-early.
+ticks of its own clock it sends no promise to any other proposer. Once a quorum has responded, the
+leader *holds* the lease. It measures the lease from the time of its request, on its own clock, and
+ends the lease ``margin`` ticks early.
 
 Why it is safe: the granters are a quorum of phase 2, which intersects every quorum of phase 1, so
 nobody else is elected before the grant of one of them expires. Until then only the holder's
@@ -17,8 +17,8 @@ Clocks that are at most ``skew`` ticks apart can gain ``2 * skew`` ticks on each
 margin must be at least that.
 
 Departures. In PML only votes grant, and an acceptor ignores all messages from others; here it only
-refuses them promises, which is enough, since nobody leads without them. A restarted acceptor, which
-has forgotten its grants, makes no promise for one lease duration.
+withholds promises from other proposers, which is enough, since no node can lead without promises. A
+restarted acceptor, which has forgotten its grants, makes no promise for one lease duration.
 
 Left out: renewing a lease when there is nothing to write (PML proposes a dummy value); releasing a
 lease; concurrent clients: a node accepts one write at a time.
@@ -58,9 +58,9 @@ class Grant:
 class LeasedServer(Server):
     """One node, with its grant as an acceptor and its lease as a leader.
 
-    The lease is held for ``lease`` more ticks. ``requested`` has, for each open slot, the lease
-    that its votes would grant if they arrived now. ``found`` is the last slot in use when this
-    leader was elected; ``call`` is the slot of the write that its client is waiting for.
+    The lease is held for ``lease`` more ticks. ``requested`` has, for each open slot, the ticks of
+    lease that the slot's votes would grant if they arrived now. ``found`` is the last slot in use
+    when this leader was elected; ``call`` is the slot of the write that its client is waiting for.
     """
 
     grant: Grant | None = None
@@ -135,7 +135,7 @@ class LeasedMultiPaxos(MultiPaxos):
         return LeasedServer(node, role=Retired())
 
     def tick(self, state: Server) -> Step[Server]:
-        """Decrement the grant and the leases."""
+        """Decrement the remaining ticks of the grant, the lease and the requested leases."""
         server = leased(state)
         grant = server.grant and replace(server.grant, left=server.grant.left - 1)
         requested = frozenset((slot, left - 1) for slot, left in server.requested if left > 1)
@@ -183,7 +183,7 @@ class LeasedMultiPaxos(MultiPaxos):
                 return None
 
     def propose(self, server: LeasedServer, command: Hashable) -> Step[Server] | None:
-        """Propose in the next slot, and with that request a new lease."""
+        """Propose in the next slot; the proposal also requests a new lease."""
         step = super().request(server, command)
         if step is None:
             return None
@@ -218,7 +218,7 @@ class LeasedMultiPaxos(MultiPaxos):
     # Acceptors.
 
     def with_acceptor(self, server: Server, acceptor: Acceptor) -> Server:
-        """Grant a lease with each promise and vote; a leader that steps down loses its own."""
+        """Grant a lease with each promise and vote; a leader that steps down loses its lease."""
         after = leased(super().with_acceptor(server, acceptor))
         if after.role != server.role:
             after = LeasedServer(

@@ -4,12 +4,12 @@ Source: van Renesse and Altinbuken (PMMC, see :mod:`paxiom.impl.multi_paxos.core
 Collection".
 
 At any time a node may replace its votes and decisions for the applied slots with a *snapshot* of
-the state machine. Nodes exchange their progress, and one that is behind receives the missing
+the state machine. Nodes exchange their progress, and a node that is behind receives the missing
 decisions, or the snapshot.
 
 Why it is safe: votes only serve to discover what may have been decided, and a snapshot records what
-was. A candidate that is behind the snapshot receives it instead of a promise, since that promise
-would omit votes.
+was actually decided. A candidate that is behind an acceptor's snapshot receives the snapshot
+instead of a promise, since the promise would omit votes.
 
 Departures. PMMC discards a slot once f + 1 replicas have learned it, because its replicas have no
 stable storage; here, a snapshot is persisted in place of the votes. A PMMC acceptor adds its first
@@ -189,7 +189,7 @@ class SnapshotPaxos(MultiPaxos):
         )
 
     def slots_to_fill(self, server: Server, candidate: Candidate) -> set[int]:
-        """Propose as in Multi-Paxos, except in slots that have been compacted since."""
+        """Propose as in Multi-Paxos, except in slots that were compacted during phase 1."""
         assert isinstance(server, CompactedServer)
         return {s for s in super().slots_to_fill(server, candidate) if s > server.snapshot_slot}
 

@@ -5,10 +5,10 @@ Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consen
 Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014 (OD).
 
 A *follower* that hears from no leader becomes a *candidate*: it starts a new term and asks for
-votes. With votes from a quorum it becomes the *leader* of that term, the only one. The leader
-appends clients' commands to its log and replicates them; a follower accepts entries if its log
-matches the leader's up to that point. An entry of the leader's own term that is stored on a quorum
-is *committed*, and so are all entries before it; committed entries are *applied* in order.
+votes. With votes from a quorum it becomes the only *leader* of that term. The leader appends
+clients' commands to its log and replicates them; a follower accepts entries if its log matches the
+leader's up to that point. An entry of the leader's own term that is stored on a quorum is
+*committed*, and so are all entries before it; committed entries are *applied* in order.
 
 Why it is safe (RAFT Figure 3):
 - Election Safety: at most one leader per term, because a server votes once per term.
@@ -24,9 +24,9 @@ depend on the hint: the follower checks the next AppendEntries like any other.
 Departures. A server that denies its vote responds only if the candidate's term is old: other
 denials carry no information. The conflict hint is an index without its term, so the leader may
 resend uncommitted entries of that term that the follower already has. A rejection never increases
-nextIndex, nor decreases it to matchIndex, so late or repeated ones do no harm. A leader sends
-entries as soon as it has them, and again with every heartbeat. Servers that do not lead ignore
-client requests; ``leader_hint`` says where to redirect them.
+nextIndex and always leaves it above matchIndex, so late or repeated rejections do no harm. A leader
+sends entries as soon as it has them, and again with every heartbeat. Servers that do not lead
+ignore client requests; ``leader_hint`` says where to redirect them.
 
 The other modules of this package add pre-vote, leadership transfer, ReadIndex, snapshots and
 membership changes. Clusters run their combination, :mod:`paxiom.impl.raft.full`. Sessions are in
@@ -121,7 +121,7 @@ class Stable:
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """Follows ``leader``, or None before it has heard from the leader of its term."""
+    """Follows ``leader``, which is None until the server hears from the leader of its term."""
 
     leader: NodeId | None = None
 
@@ -202,8 +202,8 @@ class Raft(LogProtocol[Server, Message]):
 
     Any two quorums must intersect; ``majority(nodes)`` is the usual choice. A message carries at
     most ``batch`` entries. With ``noop``, a new leader appends a no-op entry, so that earlier
-    entries are committed without waiting for a client's request (RAFT §8). ``state`` makes the
-    state of a server: extensions may need more fields.
+    entries are committed without waiting for a client's request (RAFT §8). ``state`` is the class
+    of a server's state; extensions replace it to add fields.
     """
 
     state: ClassVar[type[Server]] = Server
@@ -290,7 +290,7 @@ class Raft(LogProtocol[Server, Message]):
         """Skip all missing entries, or all of the conflicting term (RAFT §5.3, OD §3.5).
 
         The hint is at most ``prev_index``, so the leader always backs up. Committed entries match
-        the leader's and are not searched; they include all that a snapshot has replaced.
+        the leader's and are not searched; they include every entry that a snapshot has replaced.
         """
         log, rejected = server.log, append.prev_index
         if rejected > len(log):
@@ -325,7 +325,7 @@ class Raft(LogProtocol[Server, Message]):
         return replace(peer, next=max(peer.match + 1, min(peer.next, index)))
 
     def may_commit(self, server: Server, peers: frozenset[Peer], index: int) -> bool:
-        """Commit by counting replicas only entries of the current term (RAFT §5.4.2, Figure 8)."""
+        """Count replicas only to commit entries of the current term (RAFT §5.4.2, Figure 8)."""
         return self.is_of_current_term(server, index) and self.is_stored(server, peers, index)
 
     def is_of_current_term(self, server: Server, index: int) -> bool:
@@ -577,5 +577,5 @@ class Raft(LogProtocol[Server, Message]):
 
 
 def with_log(server: Server, log: Log) -> Server:
-    """Return ``server`` with another log."""
+    """Return ``server`` with its log replaced by ``log``."""
     return replace(server, stable=replace(server.stable, log=log))

@@ -2,7 +2,7 @@
 
 Extensions are not orthogonal. A lease can outlive the configuration that granted it, or the
 transfer that deposes its holder; a witness can become a transferee, or campaign under the rules of
-membership changes. So only the combinations that this package defines, and tests, are supported:
+membership changes. So only the combinations that this package defines and tests are supported:
 
 - ``TransferRaft`` includes ``PreVoteRaft``.
 - ``FollowerReadRaft`` and ``LeaseRaft`` each include ``ReadIndexRaft``.
@@ -17,7 +17,7 @@ from typing import Any
 def check_extensions(cls: Any) -> None:
     """Raise TypeError unless a subclass of Raft has a supported combination of extensions."""
     built_in = [each for each in cls.__mro__ if each.__module__.startswith(f"{__package__}.")]
-    # Not issubclass: while an ABC is being created, that would fill the caches of its base.
+    # Not issubclass: while an ABC is being created, calling it would fill its base's caches.
     leaves = [a for a in built_in if not any(a in b.__mro__[1:] for b in built_in)]
     if len(leaves) > 1:
         names = " and ".join(each.__name__ for each in leaves)

@@ -19,7 +19,7 @@ from paxiom.impl.requests import ConfChange, Rejection
 
 Message = reads.Message | ReadIndex | ReadIndexResponse | snapshots.Message | transfer.Message
 
-TRAILING_BATCHES = 16  # full batches that a snapshot leaves in the log, at most
+TRAILING_BATCHES = 16  # a snapshot leaves at most this many full batches in the log
 
 
 @dataclass(frozen=True)

@@ -3,14 +3,14 @@
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section
 6.4.1 (cited as OD); leases for Multi-Paxos are in :mod:`paxiom.impl.multi_paxos.lease`.
 
-A server that confirms a round of :mod:`paxiom.impl.raft.reads` also *grants* a lease: for
+A server that confirms a ReadIndex round (:mod:`paxiom.impl.raft.reads`) also *grants* a lease: for
 ``lease_ticks`` ticks of its own clock it grants no vote. Once a quorum has confirmed, the leader
-*holds* the lease. It counts from the start of the round, on its own clock, and ends the lease
-``margin`` ticks early.
+*holds* the lease. It measures the lease from the start of the round, on its own clock, and ends the
+lease ``margin`` ticks early.
 
-Why it is safe: a later leader needs votes from a quorum, which shares a server with that of the
-lease. Clocks that are at most ``skew`` ticks apart can gain ``2 * skew`` ticks on each other, so
-the margin must be at least that.
+Why it is safe: a later leader needs votes from a quorum, which intersects the quorum that granted
+the lease. Clocks that are at most ``skew`` ticks apart can gain ``2 * skew`` ticks on each other,
+so the margin must be at least that.
 
 With leadership transfer, the transferee is elected despite the grants, so the leader stops using
 its lease when a transfer starts.
@@ -30,7 +30,7 @@ from paxiom.impl.raft.transfer import PermittedRequestVote, TransferRaft, Transf
 
 @dataclass(frozen=True)
 class LeaseServer(ReadServer):
-    """One server; ``grant`` and ``lease`` are the ticks that each has left.
+    """One server; ``grant`` and ``lease`` are the remaining ticks of its grant and its lease.
 
     ``requested`` holds, for each pending round, the lease that it would yield if confirmed now.
     """
@@ -82,7 +82,7 @@ class LeaseRaft(ReadIndexRaft):
         )
 
     def tick(self, state: Server) -> Step[Server]:
-        """Decrement the grant and the leases."""
+        """Decrement the remaining ticks of the grant, the lease and the requested leases."""
         server = leased(state)
         requested = frozenset((number, left - 1) for number, left in server.requested if left > 1)
         grant, lease = (max(0, left - 1) for left in (server.grant, server.lease))

@@ -1,25 +1,25 @@
 """Membership changes for Raft: servers are added, removed and replaced while the cluster runs.
 
 Sources: Ongaro and Ousterhout (cited as RAFT, see :mod:`paxiom.impl.raft.core`), section 6; Diego
-Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, chapter 4 (OD); the
-same, "Bug in single-server membership changes", raft-dev mailing list, 2015 (OB).
+Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, chapter 4 (OD);
+Ongaro, "Bug in single-server membership changes", raft-dev mailing list, 2015 (OB).
 
-The *configuration* is stored in the log, and each server uses the latest one in its own. One server
-can be added or removed at once: any majority of the old voters shares a server with any majority of
-the new ones. For other changes there is *joint consensus*: for a time, elections and entries need a
-majority of the old voters and one of the new. When that entry is committed, the leader appends the
-new configuration on its own.
+The *configuration* is stored in the log, and each server uses the latest configuration in its own
+log. A single server can be added or removed in one step: any majority of the old voters shares a
+server with any majority of the new ones. For other changes there is *joint consensus*: for a time,
+elections and entries need a majority of the old voters and a majority of the new voters. When the
+joint configuration is committed, the leader automatically appends the new configuration.
 
 Why it is safe: quorums before and after a change intersect, for any number of servers (``paxiom
-prove quorum``: single-server change, joint consensus). Quorums two changes apart need not. So a
-leader starts a change only after the previous one is committed, and after it has committed an entry
-of its own term, which rules out a competing change by an earlier leader.
+prove quorum``: single-server change, joint consensus). Quorums that are two changes apart need not
+intersect. So a leader starts a change only after the previous one is committed, and after it has
+committed an entry of its own term, which rules out a competing change by an earlier leader.
 
 *Learners* receive the log and do not vote. A new server should be a learner until it has caught up.
 
 Departures. Removed servers keep receiving the log until the next change, so that they learn of
-their removal and stop campaigning. One that was down meanwhile can still disrupt the cluster (RAFT
-§6); pre-vote prevents that. One entry type serves both kinds of change.
+their removal and stop campaigning. A removed server that was down during that time can still
+disrupt the cluster (RAFT §6); pre-vote prevents that. One entry type serves both kinds of change.
 """
 
 from collections.abc import Hashable, Iterable
@@ -114,7 +114,7 @@ class Membership(Raft):
         return self.settled_members(server)
 
     def quorum_of(self, server: Server) -> QuorumSystem:
-        """Joint consensus needs a majority of the old voters, and one of the new (RAFT §6)."""
+        """Joint consensus needs majorities of both the old and the new voters (RAFT §6)."""
         return quorums(self.members_of(server))
 
     def peers_of(self, server: Server) -> tuple[NodeId, ...]:
@@ -130,7 +130,7 @@ class Membership(Raft):
     # Rules: changes.
 
     def may_switch_at_once(self, old: Nodes, new: Nodes) -> bool:
-        """Majorities intersect if they differ by one server; else use joint consensus (OD §4.1)."""
+        """Skip joint consensus only if the voter sets differ by at most one server (OD §4.1)."""
         return len(old ^ new) <= 1
 
     def is_settled(self, server: Server) -> bool:
@@ -144,7 +144,7 @@ class Membership(Raft):
     def may_leave_joint(self, server: Server) -> bool:
         """Once joint consensus is committed, any leader moves on to the new voters (RAFT §6).
 
-        Like any other change, it waits for an entry of the leader's own term.
+        Like any other change, this waits until an entry of the leader's own term is committed.
         """
         joint = bool(self.members_of(server).outgoing)
         return joint and self.is_settled(server) and self.has_committed(server)
@@ -207,7 +207,7 @@ class Membership(Raft):
     def force_new_cluster(self, node: NodeId, stable: Stable) -> Stable:
         """Return the persistent state with which a stopped server restarts as the only member.
 
-        This is for the permanent loss of a majority. If that majority is alive, the logs diverge.
+        This is for the permanent loss of a majority. If it is in fact alive, the logs diverge.
         """
         entry = Entry(stable.term + 1, Configuration(frozenset({node})))
         return replace(stable, term=entry.term, vote=None, log=extended(stable.log, entry))

@@ -11,7 +11,7 @@ adopt that term and the leader steps down. With one broken link, this can repeat
 - *Stickiness*: a server that hears from a leader ignores vote requests from others.
 - *Check-quorum*: a leader that hears from no quorum steps down, since stickiness would protect it.
 
-None of them matters for safety: elections are those of Raft.
+None of the three affects safety: the elections themselves are unchanged.
 
 A server counts as having a live leader until its election timeout expires, so no further timer is
 needed. A pre-vote has the sender's current term, which others adopt as usual. Otherwise servers in
@@ -74,7 +74,7 @@ class PreVoteRaft(Raft):
     # Rules.
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        """Ignore a candidate while following a leader, unless it was that leader (OD §4.2.3)."""
+        """While following a leader, ignore vote requests from any other server (OD §4.2.3)."""
         return self.leader_hint(server) not in (None, candidate)
 
     def may_grant_pre_vote(self, server: Server, request: RequestPreVote) -> bool:

@@ -10,7 +10,7 @@ index. Nothing is written to disk.
 
 Why it is linearizable: a server that confirms a round is still in the leader's term. So no later
 leader could have committed anything when the round began. And an entry that an earlier leader has
-committed is in the log of this one, before the first of its own.
+committed is in the current leader's log, before the first entry of the current term.
 
 Departures. A leader that has committed nothing in its term uses its last index as the read index
 instead of waiting. Confirmation rounds have their own messages rather than heartbeats, and are
@@ -47,7 +47,7 @@ class Confirmed:
 
 @dataclass(frozen=True, slots=True)
 class ReadIndex:
-    """Follower to leader: a request for the read index of its read ``number``."""
+    """Follower to leader: a request for a read index for the follower's read ``number``."""
 
     term: Round
     number: int
@@ -104,7 +104,7 @@ class ReadIndexRaft(Raft):
     # Rules.
 
     def read_index(self, server: Server) -> int:
-        """Use the commit index, or the last index before any commit in this term (OD §6.4)."""
+        """Use the commit index; until an entry of this term commits, the last index (OD §6.4)."""
         committed = self.is_of_current_term(server, server.commit)
         return server.commit if committed else server.last_index
 
@@ -230,7 +230,7 @@ class FollowerReadRaft(ReadIndexRaft):
         return not isinstance(server.role, Leader) or super().is_confirmed(server, read)
 
     def is_covered_by(self, read: PendingRead, response: ReadIndexResponse) -> bool:
-        """A response covers every read that started no later than its request."""
+        """A response covers every read that started no later than the ReadIndex it answers."""
         return read.index is None and read.number <= response.number
 
     def receive(

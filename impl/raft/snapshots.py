@@ -5,8 +5,9 @@ Figure 13; Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, 
 chapter 5 (OD).
 
 At any time a server may take a *snapshot*: the state machine's state, with the index and term of
-the last entry that it has applied. It replaces the log up to there. A leader sends its snapshot to
-a follower that needs compacted entries. The follower replaces its own state and log with it.
+the last entry that it has applied. The snapshot replaces the log up to that entry. A leader sends
+its snapshot to a follower that needs compacted entries. The follower replaces its own state and log
+with the snapshot.
 
 Why it is safe: applied entries are committed, so every later leader has them, and any conflicting
 entry in another log will be overwritten.
@@ -15,7 +16,7 @@ Departures. A snapshot is sent in *chunks*, and the leader does not keep track o
 the snapshot with every heartbeat, and the follower reports how many chunks it has, so an
 interrupted transfer resumes. The snapshot is persisted together with the rest of the log. A server
 may keep trailing entries for followers that are slightly behind, and a follower ignores a snapshot
-that does not exceed its commit index.
+whose last index does not exceed the follower's commit index.
 
 With membership changes (:mod:`paxiom.impl.raft.membership`), a snapshot also stores the
 configuration.
@@ -46,7 +47,7 @@ from paxiom.impl.raft.core import (
 
 @dataclass(frozen=True, slots=True)
 class InstallSnapshot:
-    """Leader to follower: a chunk of the snapshot up to ``index``; without one, an offer."""
+    """Leader to follower: a chunk of the snapshot up to ``index``; without a chunk, an offer."""
 
     term: Round
     index: int
@@ -131,7 +132,7 @@ class CompactedStable(Stable):
 
 @dataclass(frozen=True, slots=True)
 class PartialSnapshot:
-    """The chunks received of the snapshot up to ``index`` from the leader of ``term``."""
+    """The chunks received so far from the leader of ``term``, for its snapshot up to ``index``."""
 
     term: Round
     index: int
@@ -338,7 +339,7 @@ class SnapshotRaft(Raft):
                 machine, last_term = self.join(part.chunks), install.last_term
                 snapshot = Snapshot(install.index, last_term, machine, install.members)
                 return self.install(server, source, snapshot)
-        elif install.number is not None:  # sent twice, or before a restart
+        elif install.number is not None:  # a duplicate, or sent before this server restarted
             return Step(server)
         received = InstallSnapshotResponse(server.term, install.index, len(part.chunks))
         return Step(replace(server, part=part), (Send(source, received),))

@@ -70,7 +70,7 @@ class TransferRaft(PreVoteRaft):
         return is_voter and is_only_one and peer.match == server.last_index
 
     def take_over(self, server: Server) -> Step[Server]:
-        """Campaign without a pre-vote, which would fail beside a live leader (OD §3.10)."""
+        """Campaign without a pre-vote, which would fail while the leader is alive (OD §3.10)."""
         return self.start_election(server, PermittedRequestVote)
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
@@ -85,7 +85,7 @@ class TransferRaft(PreVoteRaft):
     # Events.
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Leader: start a transfer, or append a command unless one is in progress."""
+        """Leader: start a transfer, or append a command unless a transfer is in progress."""
         server = as_transfer_server(state)
         if not isinstance(command, TransferLeadership):
             return super().request(state, command) if self.accepts_requests(server) else None

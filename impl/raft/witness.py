@@ -1,7 +1,8 @@
 """Witnesses for Raft: servers that vote but store no commands.
 
 Source: Jehan-François Pâris, "Voting with Witnesses: A Consistency Scheme for Replicated Files",
-ICDCS 1986, where a witness stores a version number instead of a file; here, the terms of entries.
+ICDCS 1986, where a witness stores a version number instead of a file; here it stores the terms of
+entries.
 
 With servers split evenly between two data centres, neither has a majority during a partition or
 after the loss of the other. A witness at a third site breaks the tie. It needs little storage and
@@ -38,7 +39,7 @@ class WitnessedRaft(Raft):
         return server.id not in self.witnesses
 
     def kept_by_witness(self, entry: Entry) -> Entry:
-        """A witness gets the term of a client's entry (Pâris 1986: version numbers)."""
+        """A witness gets only the term of a client's entry (Pâris 1986: version numbers)."""
         return entry if self.command(entry) is None else Entry(entry.term)
 
     def follower_commit_index(self, server: Server, append: AppendEntries) -> int:

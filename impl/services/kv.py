@@ -24,7 +24,7 @@ class Put:
 
 @dataclass(frozen=True, slots=True)
 class Cas:
-    """Set ``key`` to ``new`` if its value is ``old``, None for no value; return whether it was."""
+    """Set ``key`` to ``new`` if its value is ``old`` (None: absent); return whether it matched."""
 
     key: str
     old: str | None

@@ -6,22 +6,23 @@ MIT-CSAIL-TR-2012-021, 2012 (cited as VRR).
 Replicas move through *views*; the number of a view determines its primary. The *primary* appends
 requests to its log, and the backups *prepare* them in order. A request in the logs of a quorum is
 *committed*; committed requests are *executed* in order. When the primary times out, the replicas
-start the next view with the best log of a quorum: the longest of those from the latest view. A
-replica that has missed messages catches up by *state transfer*; one that has crashed *recovers*.
+start the next view with the best log of a quorum: the longest log among those from the latest view.
+A replica that has missed messages catches up by *state transfer*; a replica that has crashed
+*recovers*.
 
 Why it is safe: the log of a view, up to its last committed request, is on a quorum, and the quorum
 that starts a later view intersects it; a replica that has left a view prepares nothing in it.
 
 Departures. A replica persists its view before it sends messages in it: see
 :mod:`paxiom.impl.vr.recovery`. *State transfer* into a later view keeps the log until the new state
-arrives: to truncate it first, as in VRR 5.2, loses committed requests (Vanlightly, "VR Revisited:
-State Transfer", 2022). It also serves replicas that missed StartView, and is acknowledged with
-PrepareOk. Messages that carry a log carry no op-number. The *client table* is derived from the log;
-storing the results of requests is left to the application. The heartbeat does not repeat unprepared
-requests: state transfer fetches them with the next request.
+arrives: truncating the log first, as in VRR 5.2, loses committed requests (Vanlightly, "VR
+Revisited: State Transfer", 2022). State transfer also serves replicas that missed StartView, and is
+acknowledged with PrepareOk. Messages that carry a log carry no op-number. The *client table* is
+derived from the log; storing the results of requests is left to the application. The heartbeat does
+not repeat unprepared requests: state transfer fetches them with the next request.
 
-Left out: truncating the log (VRR 5.1), or sending a part of it in view changes (5.3); witnesses,
-batching and reads (6); reconfiguration (7).
+Left out: truncating the log (VRR 5.1); sending only part of the log in view changes (5.3);
+witnesses, batching and reads (6); reconfiguration (7).
 """
 
 from collections.abc import Hashable, Iterable
@@ -186,9 +187,9 @@ class Normal:
 
 @dataclass(frozen=True, slots=True)
 class ViewChange:
-    """Waits for its view to start; its primary collects the logs of the others."""
+    """Waits for its view to start; the primary of that view collects the other replicas' logs."""
 
-    ready: frozenset[NodeId] = frozenset()  # those that sent StartViewChange
+    ready: frozenset[NodeId] = frozenset()  # the replicas that sent StartViewChange
     logs: frozenset[tuple[NodeId, DoViewChange]] = frozenset()
 
 
@@ -220,12 +221,12 @@ class Replica:
 
     @property
     def view(self) -> int:
-        """Its view-number."""
+        """The replica's view-number."""
         return self.stable.view
 
     @property
     def op(self) -> int:
-        """Its op-number: that of the last request in its log."""
+        """The op-number of the last request in the replica's log."""
         return len(self.log)
 
 

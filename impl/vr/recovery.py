@@ -1,14 +1,14 @@
 """Recovery: a replica that has crashed gets its log from the others, since no log is on disk.
 
 In VRR 4.3 nothing is on disk, so a crash makes a replica forget which views it has left. A view
-change takes two rounds of messages so that one of f + 1 replicas remembers (VRR 8.2). That fails if
-replicas crash and recover one after the other: messages that each sent before its crash still count
-for a view that all of them have forgotten (Michael, Ports, Sharma, Szekeres, "Recovering Shared
-Objects Without Stable Storage", DISC 2017). Here a replica persists its view before it sends
-messages in it, as in the original Viewstamped Replication (VRR 8.2), and never recovers into an
-earlier view: if the others are in one, it resumes the view change. Nonces are a persisted counter,
-as VRR 4.3 suggests. Only these two numbers survive a crash. A replica that has lost its disk has no
-fresh nonce, and no longer participates.
+change takes two rounds of messages so that one of f + 1 replicas remembers the new view (VRR 8.2).
+That fails if replicas crash and recover one after the other: messages that each sent before its
+crash still count for a view that all of them have forgotten (Michael, Ports, Sharma, Szekeres,
+"Recovering Shared Objects Without Stable Storage", DISC 2017). Here a replica persists its view
+before it sends messages in it, as in the original Viewstamped Replication (VRR 8.2), and never
+recovers into an earlier view: if the others are still in an earlier view, it resumes the view
+change. Nonces are a persisted counter, as VRR 4.3 suggests. Only the view and this counter survive
+a crash. A replica that has lost its disk has no fresh nonce, and no longer participates.
 """
 
 from collections.abc import Hashable, Iterable
@@ -35,7 +35,7 @@ Responses = frozenset[tuple[NodeId, RecoveryResponse]]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ViewstampedReplication(Replication):
-    """Viewstamped Replication among ``nodes``, the primaries of successive views in this order.
+    """Viewstamped Replication among ``nodes``, which take turns as primary in this order.
 
     Any two quorums must intersect; ``majority(nodes)`` is VRR's f + 1 of 2f + 1.
     """
@@ -69,7 +69,7 @@ class ViewstampedReplication(Replication):
         return max(states, key=extent, default=None)
 
     def view_to_rejoin(self, replica: Replica, view: int) -> int:
-        """Rejoin no view earlier than the one before the crash: its messages still count."""
+        """Never rejoin a view below the persisted view: pre-crash messages still count."""
         return max(view, replica.view)
 
     def after_disk_loss(self, node: NodeId) -> Replica:

@@ -1,31 +1,32 @@
 """Zab: a primary broadcasts transactions to its backups, which deliver them in its order.
 
 Source: Flavio Junqueira, Benjamin Reed and Marco Serafini, "Zab: High-performance broadcast for
-primary-backup systems", DSN 2011 (cited as ZAB), whose steps of the leader are named l.1.1 to
-l.3.4, those of followers f.1.1 and so on.
+primary-backup systems", DSN 2011 (cited as ZAB), which names the leader's steps l.1.1 to l.3.4, and
+the followers' steps f.1.1 and so on.
 
-Each primary has its own *epoch* and numbers its transactions: (epoch, counter) is a *zxid*. An
-oracle names a leader to each node, possibly a wrong one. *Discovery*: followers send the leader the
-last epoch that they have promised (CEPOCH); the leader proposes a higher one (NEWEPOCH); they
-promise to ignore lower ones, and send their histories (ACK-E). *Synchronization*: the new epoch
-starts with the longest history of the latest epoch among these (NEWLEADER); once a quorum has
-adopted it (ACK-LD), it is committed (COMMIT-LD). *Broadcast*: the leader proposes transactions
-(PROPOSE); a transaction that is stored on a quorum (ACK) is committed (COMMIT).
+Each primary has its own *epoch* and numbers its transactions: (epoch, counter) is a *zxid*. A
+leader oracle, which may be wrong, tells each node whom to follow. *Discovery*: followers send the
+leader the last epoch that they have promised (CEPOCH); the leader proposes a higher one (NEWEPOCH);
+the followers promise to ignore lower epochs, and send their histories (ACK-E). *Synchronization*:
+the new epoch starts with the longest history of the latest epoch among these (NEWLEADER); once a
+quorum has adopted it (ACK-LD), it is committed (COMMIT-LD). *Broadcast*: the leader proposes
+transactions (PROPOSE); a transaction that is stored on a quorum (ACK) is committed (COMMIT).
 
 Why it is safe:
 - An epoch has one leader: a node promises an epoch once, and quorums intersect.
 - A transaction committed in an epoch was stored on a quorum. Any quorum that promises a later epoch
   contains one of these nodes, so the history that the later epoch starts with has the transaction.
-- Within an epoch, all histories are prefixes of one: channels are FIFO, and a follower receives
-  every proposal that follows the history it was sent.
+- Within an epoch, all histories are prefixes of the leader's history: channels are FIFO, and a
+  follower receives every proposal that follows the history it was sent.
 
-Departures. The leader counts itself without sending messages to itself. Every message carries its
-epoch, where the paper closes channels, so that old messages can be recognized. A leader starts with
-the reports of a quorum, without waiting for the rest of Q, the paper's set of followers: NEWEPOCH
-goes to those that sent CEPOCH, NEWLEADER to those that sent ACK-E, PROPOSE to those that were sent
-NEWLEADER, and COMMIT to those that sent ACK-LD. Commits are cumulative. COMMIT-LD carries the last
-committed zxid, because a late follower is sent a longer history. A follower that has already
-promised the proposed epoch does not respond, but waits for the history.
+Departures. The leader counts itself without sending messages to itself. The paper closes old
+channels; here every message carries its epoch, so that old messages can be recognized. A leader
+starts with the reports of a quorum, without waiting for the rest of Q, the paper's set of
+followers: NEWEPOCH goes to the followers that sent CEPOCH, NEWLEADER to those that sent ACK-E,
+PROPOSE to those that were sent NEWLEADER, and COMMIT to those that sent ACK-LD. Commits are
+cumulative. COMMIT-LD carries the last committed zxid, because a late follower is sent a longer
+history. A follower that has already promised the proposed epoch does not respond, but waits for the
+history.
 
 Left out: fast leader election (the oracle may name any of ``leaders`` at any time); observers;
 reconfiguration; reads; sending only the part of the history that a follower lacks.
@@ -107,7 +108,7 @@ class NewLeader:
 
 @dataclass(frozen=True, slots=True)
 class AckLeader:
-    """ACK-LD: the follower has adopted that history, which ends with ``last``."""
+    """ACK-LD: the follower has adopted the leader's history, which ends with ``last``."""
 
     epoch: Round
     last: Zxid
@@ -115,7 +116,7 @@ class AckLeader:
 
 @dataclass(frozen=True, slots=True)
 class CommitLeader:
-    """COMMIT-LD, leader to follower: that history is committed up to ``zxid``."""
+    """COMMIT-LD, leader to follower: the epoch's history is committed up to ``zxid``."""
 
     epoch: Round
     zxid: Zxid
@@ -210,7 +211,8 @@ class Prospective:
 class Peer:
     """A leader's view of a follower that was sent the history.
 
-    The follower stores at least ``acked`` transactions, or None before it adopts the history.
+    The follower stores at least ``acked`` transactions; ``acked`` is None until it acknowledges the
+    history.
     """
 
     node: NodeId
@@ -433,7 +435,7 @@ class Zab(LogProtocol[Server, Message]):
         return step and self.finish_step(state, step)
 
     def dispatch(self, server: Server, source: NodeId, message: Message) -> Step[Server] | None:
-        """Call the handler of a message; ignore those of other leaders."""
+        """Call the handler of a message; ignore leaders that this node does not follow."""
         match message:
             case CEpoch():
                 return self.on_cepoch(server, source, message)

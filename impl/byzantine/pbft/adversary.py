@@ -104,7 +104,7 @@ class Pbft(ViewChanges):
         return replace(evidence, prepares=rest, prepared=evidence.prepared | {proof})
 
     def _provable(self, node: NodeId, evidence: Evidence) -> Iterator[Message]:
-        """Every report, and as a primary every new view, that the evidence allows."""
+        """Yield every report that the evidence supports and, for a primary, every NEW-VIEW."""
         for view in range(1, self.views):
             reports = [*self._reports(node, view, evidence)]
             yield from reports

@@ -4,19 +4,20 @@ Source: Miguel Castro and Barbara Liskov, "Practical Byzantine Fault Tolerance",
 PBFT), the version with signatures.
 
 The *primary* of a view gives each request a *slot* (its sequence number) and proposes it with
-PRE-PREPARE. The *backups* repeat the proposal to each other in PREPARE: 2f+1 replicas that agree on
-it make it *prepared*, so that no other request can be prepared in that slot and view. Each prepared
-replica broadcasts COMMIT: 2f+1 of them make the request *committed*, and it is executed once all
-earlier slots are. Of n = 3f+1 replicas f may be Byzantine; two quorums share f+1, and hence a
-correct one.
+PRE-PREPARE. The *backups* repeat the proposal to each other in PREPARE. Once 2f+1 replicas agree on
+the proposal, it is *prepared*, and no other request can be prepared in that slot and view. Each
+prepared replica broadcasts COMMIT. With 2f+1 COMMITs the request is *committed*; it is executed
+after all earlier slots. Of n = 3f+1 replicas f may be Byzantine; two quorums share f+1 replicas,
+and hence a correct replica.
 
 When they suspect the primary, the replicas move to the next view. Each reports what is prepared,
 and the new primary must propose again what the reports of 2f+1 replicas show.
 
 Departures. A signature is the name of the sender, and a request or a state stands for its digest. A
-certificate records only whether its signatures are ``complete``; they cannot be forged. A replica
-ignores a message until its next rule needs it, so it must be delivered again. Clients send their
-requests to all replicas. Timeouts have no duration: a timer may fire at any time.
+certificate records only whether its signatures are ``complete``; signatures cannot be forged. A
+replica does not buffer a message that arrives early, so such a message must be delivered again.
+Clients send their requests to all replicas. Timeouts have no duration: a timer may fire at any
+time.
 
 Left out: message authentication codes, and the optimisations of section 5.
 """
@@ -32,7 +33,7 @@ from paxiom.impl.protocol import Apply, Effect, Reply, Restore, Send, Step, broa
 from paxiom.impl.quorum import QuorumSystem, max_byzantine
 from paxiom.impl.requests import Request, last_number
 
-State = tuple[Request, ...]  # of the service: the requests executed
+State = tuple[Request, ...]  # the state of the service: the requests executed
 Proposal = Request | None  # None is the null request, which fills a gap
 
 # --- messages ----------------------------------------------------------------------------------
@@ -49,7 +50,7 @@ class PrePrepare:
 
 @dataclass(frozen=True, slots=True)
 class Prepare:
-    """Backup to all: it has accepted the proposal."""
+    """Backup to all: the sender has accepted the proposal."""
 
     view: Round
     slot: int
@@ -58,7 +59,7 @@ class Prepare:
 
 @dataclass(frozen=True, slots=True)
 class Commit:
-    """To all: the proposal is prepared here."""
+    """To all: the proposal is prepared at the sender."""
 
     view: Round
     slot: int
@@ -94,7 +95,7 @@ class Prepared:
 
 @dataclass(frozen=True, slots=True)
 class ViewChange:
-    """To all: the sender has left all views below ``view``, with its certificates."""
+    """To all: the sender has left all views below ``view``, and reports its certificates."""
 
     view: Round
     stable: Stable
@@ -154,12 +155,12 @@ class Replica:
     view: Round = 0
     active: bool = True
     log: frozenset[Entry] = frozenset()
-    prepared: frozenset[Prepared] = frozenset()  # the latest of each slot above the checkpoint
+    prepared: frozenset[Prepared] = frozenset()  # the latest certificate per slot above ``stable``
     executed: int = 0  # the last slot executed
     state: State = ()
     stable: Stable = Stable()
     checkpoints: frozenset[tuple[NodeId, Checkpoint]] = frozenset()
-    reports: Reports = frozenset()  # for the view that it is to start as its primary
+    reports: Reports = frozenset()  # for the view that this replica will start as primary
     ahead: frozenset[tuple[NodeId, Round]] = frozenset()  # replicas that report for later views
 
 
@@ -220,7 +221,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         return prepare.request == entry.request
 
     def is_prepared(self, entry: Entry) -> bool:
-        """The PRE-PREPARE and 2f PREPAREs from different backups make it prepared (PBFT 4.2)."""
+        """Being prepared takes a PRE-PREPARE and 2f PREPAREs from different backups (PBFT 4.2)."""
         return self.quorum.is_quorum(entry.prepares | {self.primary(entry.view)})
 
     def counts_commit(self, entry: Entry, commit: Commit) -> bool:
@@ -380,8 +381,8 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
     ) -> Step[Replica] | None:
         """Count matching checkpoints; 2f+1 make one stable (PBFT 4.3).
 
-        Only checkpoints that match the replica's own count, unless it is too far behind to reach
-        them.
+        A checkpoint is counted only if it matches one that this replica has taken, or lies beyond
+        the replica's high water mark.
         """
         matches_own = (replica.id, checkpoint) in replica.checkpoints or source == replica.id
         is_far_ahead = checkpoint.slot > replica.stable.slot + 2 * self.interval

@@ -44,7 +44,7 @@ class ViewChanges(NormalCase):
     # Rules: starting a view.
 
     def is_valid_report(self, report: ViewChange) -> bool:
-        """Certificates must be complete, and prepared ones from earlier views (PBFT 4.4)."""
+        """Accept only complete certificates, prepared in views before the new one (PBFT 4.4)."""
         return report.stable.complete and all(
             each.complete and each.view < report.view for each in report.prepared
         )
@@ -122,7 +122,7 @@ class ViewChanges(NormalCase):
         return self.start_view(after) if self.may_start_view(senders | {source}) else Step(after)
 
     def waits_for(self, replica: Replica, view: int) -> bool:
-        """Whether the replica has left all earlier views, and this one has not started."""
+        """Whether the replica has left all earlier views, but has not yet entered ``view``."""
         return replica.view == view and not replica.active
 
     # Starting a view.
