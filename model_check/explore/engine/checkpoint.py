@@ -1,16 +1,19 @@
 """Checkpoints, from which a killed or interrupted search can be resumed.
 
-States are appended to one file per shard. The native tables and the log of handler calls go to a
-new file each time. The manifest records the length and checksum of each file. It is replaced
-atomically once everything else is on disk, so the last complete checkpoint is always intact.
+States are appended to one file per shard. Each checkpoint writes the native tables and the log of
+handler calls to a new file. The manifest records the length and checksum of each file. The manifest
+is replaced atomically once everything else is on disk, so the last complete checkpoint is always
+intact.
 
 In a distributed search each partition has its own directory, and the manifests are replaced in two
 phases. Every partition first writes its new manifest beside the old one; after a barrier, each
-renames it. Whenever the search is killed, there is thus a checkpoint that all partitions have.
+partition renames the new manifest over the old one. So no matter when the search is killed, all
+partitions have a checkpoint in common.
 
 Python objects are not stored. Resuming replays the handler calls in order and compares the results,
 which rebuilds the objects and detects a changed protocol. The invariants are then checked again on
-all saved states. A checkpoint written by another version of the engine is rejected unmodified.
+all saved states. A checkpoint written by another version of the engine is rejected and left
+untouched.
 """
 
 import hashlib
@@ -85,8 +88,8 @@ class Checkpoint:
         self._last = time.monotonic()
         self._number = 0
         self._files: dict[str, list[int]] = {}  # name -> [length, checksum]
-        self._packing: tuple[list[int], int] = [], 0  # of the states in the files
-        self._restarts = 0  # of the search that found those states
+        self._packing: tuple[list[int], int] = [], 0  # the packing of the saved states
+        self._restarts = 0  # the search's restart count when the states were saved
         self._generation = 0
 
     def close(self) -> None:
@@ -162,7 +165,7 @@ class Checkpoint:
         self._last = time.monotonic()
 
     def _write_states(self, search: Search) -> None:
-        """Append new states, to new files if the packing has changed or the search restarted."""
+        """Append the new states; after repacking or a restart, write all states to new files."""
         store = search.store
         if (self._packing, self._restarts) != (store.packing, search.restarts):
             self._packing, self._restarts = store.packing, search.restarts
@@ -217,7 +220,7 @@ class Checkpoint:
         raise ModelError(f"the checkpoint in {self.directory} is {reason}")
 
     def _manifest(self, search: Search) -> dict[str, Any]:
-        """Return the latest manifest that all partitions have, and complete its installation."""
+        """Return the latest manifest that all partitions have, renaming it into place if needed."""
         manifests = dict[int, tuple[str, dict[str, Any]]]()
         for name in (NEW_MANIFEST, MANIFEST):
             try:

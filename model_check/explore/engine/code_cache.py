@@ -25,7 +25,7 @@ class CodeCache:
     """A directory of compiled functions, under ``PAXIOM_CACHE`` or the user's cache directory."""
 
     def __init__(self, name: str) -> None:
-        """Locate the directory; it is None if the user has no home directory."""
+        """Locate the cache; ``directory`` is None if the user has no home directory."""
         self.directory: Path | None = None
         self._warned = False
         with suppress(RuntimeError):
@@ -91,7 +91,7 @@ class CodeCache:
             yield
 
     def _checksum(self, name: str, code: bytes) -> bytes:
-        """Hash the code with its name and the directory's, which identifies the sources."""
+        """Hash the code, its name and the directory name, which identifies the kernel's sources."""
         assert self.directory
         return hashlib.sha256(f"{self.directory.name}/{name} ".encode() + code).digest()
 

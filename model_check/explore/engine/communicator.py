@@ -1,7 +1,8 @@
 """Collective operations between the partitions of a distributed search.
 
-Each partition owns a range of shards. All run the same supersteps in lockstep and exchange their
-local results, so each ends with the same result as an unpartitioned search.
+Each partition owns a range of shards. All partitions run the same supersteps in lockstep and
+exchange their local results, so each partition ends with the same result as an unpartitioned
+search.
 """
 
 from collections.abc import Sequence
@@ -45,7 +46,7 @@ class Communicator:
         return incoming
 
     def all_gather(self, item: Item) -> Sequence[Item]:
-        """Send the same item to all partitions; return the items of all, by rank."""
+        """Send the same item to all partitions; return each partition's item, in rank order."""
         return self.all_to_all([item] * self.count)
 
     def abort(self, error: OSError) -> None:
@@ -56,9 +57,10 @@ class Communicator:
     def exchange_successors(
         self, out: NDArray[np.uint64], filled: NDArray[np.uint64], width: int
     ) -> None:
-        """Send successors to the partitions that own them, and receive this partition's.
+        """Send successors to the partitions that own them, and receive those owned by this one.
 
-        ``out[origin, target]`` is a buffer of ``filled[origin, target]`` states. Both are mutated.
+        ``out[origin, target]`` is a buffer of ``filled[origin, target]`` states. Both arrays are
+        mutated.
         """
         if self.count == 1:
             return

@@ -34,7 +34,7 @@ from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.code_cache import CodeCache
 
-ENTRIES: dict[str, "Entry"] = {}  # of the kernel modules imported so far, by module and name
+ENTRIES: dict[str, "Entry"] = {}  # the entry points imported so far, keyed by "module.name"
 MAX_PROCESSES = 4  # more do not help: one entry point accounts for a third of the time
 LARGE_GROUPS, TEMPORAL = "symmetry with many permutations", "temporal properties"
 ANY_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}

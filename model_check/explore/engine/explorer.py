@@ -56,16 +56,17 @@ def explore(
     """Check ``model`` by an exhaustive breadth-first search.
 
     ``reduce`` enables partial-order reduction and dead-message elimination, which preserve the
-    verdict and the length of a shortest counterexample. For a model where they would not, the
-    engine searches the full state space, and the result gives the reason.
+    verdict and the length of a shortest counterexample. If these reductions are unsound for a
+    model, the engine searches the full state space, and the result gives the reason.
 
     ``workers`` is the number of threads (default: all cores); it does not affect the result. The
-    search ends early, as INCOMPLETE, at a limit on distinct states, seconds or bytes of resident
-    memory (default: 90% of the machine's), and on Ctrl-C (``stopped`` is then "interrupted").
-    ``on_progress`` is called a few times per second. A resumed search keeps writing checkpoints to
-    the same directory, unless ``checkpoint`` names another. ``deadlock`` requests a shortest trace
-    to a deadlock. In a distributed search, each partition calls this function with its own
-    ``communicator``, and all return the same result.
+    search ends early, as INCOMPLETE, when it reaches ``max_states`` distinct states,
+    ``max_seconds`` or ``max_memory`` bytes of resident memory (default: 90% of physical memory).
+    Ctrl-C also ends it, and ``stopped`` is then "interrupted". ``on_progress`` is called a few
+    times per second. A resumed search keeps writing checkpoints to the same directory, unless
+    ``checkpoint`` names a different directory. ``deadlock`` requests a shortest trace to a
+    deadlock. In a distributed search, each partition calls this function with its own
+    ``communicator``, and all calls return the same result.
 
     Raises ModelError if the model is invalid, or its protocol is impure or asymmetric.
     """
@@ -194,7 +195,7 @@ def _run(search: Search, must_stop: Callable[[], str | None], reader: Checkpoint
         search.finish_level(must_stop)
         if search.frontier and not (search.violations or search.stopped):
             search.stopped = must_stop()
-    if search.violations and search.must_restart:  # the tables cannot reproduce their traces
+    if search.violations and search.must_restart:  # these violations cannot be traced reliably
         search.restart()
 
 
@@ -219,7 +220,7 @@ class Interruptible(Protocol):
 
 @contextmanager
 def interruptible(target: Interruptible) -> Iterator[None]:
-    """Make Ctrl-C stop the search after this superstep; a second one interrupts it at once."""
+    """Make Ctrl-C stop the search after this superstep; a second Ctrl-C stops it at once."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -243,7 +244,7 @@ def _result(
     violation: Violation | None,
 ) -> Result:
     model, store, tables = search.model, search.store, search.tables
-    components = sum(tables.native.component_counts)  # before tracing adds some
+    components = sum(tables.native.component_counts)  # counted before tracing adds more
     site = min(search.violations, key=lambda each: _order(search, each), default=None)
     if site and watchdog.on_progress:
         watchdog.on_progress(watchdog.progress("tracing"))
@@ -322,7 +323,7 @@ class _PartitionStats:
 
 
 def _order(search: Search, site: ViolationSite) -> tuple[int, int]:
-    """Rank violations by property, then by how early their components were found (simpler)."""
+    """Order violations by property, then prefer early components, which tend to be simpler."""
     return site.rank, int(search.ids(site.state).sum())
 
 

@@ -45,12 +45,13 @@ class Trie:
 class PropertyGroup:
     """The properties that share a subject, with their cached verdicts.
 
-    They are evaluated together, for each group of slots that the subject defines. The observations
-    of a group form a path from ``root`` in the trie, whose leaf records whether a property fails.
+    The properties are evaluated together, for each group of slots that the subject defines. The
+    observations of a group form a path from ``root`` in the trie. The leaf at the end of that path
+    records whether a property fails.
     """
 
     subject: Subject
-    ranks: list[int]  # of the properties
+    ranks: list[int]  # the properties' indices in the model
     groups: list[tuple[int, ...]]
     root: int
     verdicts: dict[tuple[int, ...], list[int]] = field(default_factory=dict)
@@ -161,7 +162,7 @@ class InvariantChecker:
         return sorted(violated)
 
     def _evaluate(self, properties: PropertyGroup, key: tuple[int, ...]) -> list[int]:
-        """Return the ranks of the properties that some observations violate."""
+        """Return the ranks of the properties that the observations in ``key`` violate."""
         observations, subject = self.tables.objects.observations, properties.subject
         node_observations = tuple(
             DOWN if observations[number] is DOWN else number

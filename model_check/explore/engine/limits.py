@@ -62,7 +62,7 @@ class Watchdog:
     def over_memory(self, size: int = 0) -> str | None:
         """Return the reason to stop if ``size`` more bytes would exceed the memory limit.
 
-        The visited set is first moved to disk, if that is necessary.
+        Before giving up, this method moves the visited set to disk and checks the limit again.
         """
         limit, store = self.limits.memory, self.search.store
         if not limit or self._resident() + size <= limit:

@@ -45,8 +45,8 @@ def check_liveness(
 ) -> tuple[LivenessResult, Violation | None]:
     """Check the temporal properties, once all states within the bounds have been visited.
 
-    If ``interrupted`` returns a reason to stop, it is stored in ``search.stopped``, and every
-    property not yet found to be violated is INCOMPLETE.
+    If ``interrupted`` returns a reason to stop, that reason is stored in ``search.stopped``, and
+    every property not yet found to be violated is INCOMPLETE.
     """
     unknown = GraphResult(Verdict.INCOMPLETE, 0)
     results = dict.fromkeys(search.model.temporal_properties, unknown)

@@ -24,7 +24,7 @@ _ADVICE = getattr(mmap, "MADV_HUGEPAGE", None)  # Linux
 
 
 def zeros(count: int, dtype: DTypeLike) -> NDArray[Any]:
-    """Return an array of zeros, in huge pages if it fills one."""
+    """Return an array of zeros, backed by huge pages if it is at least one huge page long."""
     size = count * np.dtype(dtype).itemsize
     if size < HUGE_PAGE or _ADVICE is None:
         return np.zeros(count, dtype)
@@ -80,7 +80,7 @@ def release(array: NDArray[Any]) -> None:
 
 
 _gc_lock = Lock()
-_thresholds: list[tuple[int, int, int]] = []  # the original ones, once per running search
+_thresholds: list[tuple[int, int, int]] = []  # original GC thresholds, one entry per search
 
 
 @contextmanager

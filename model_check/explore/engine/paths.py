@@ -16,7 +16,7 @@ Words = NDArray[np.uint64]  # packed states
 def path_to(search: Search, state: int) -> list[int]:
     """Return the states on a shortest path from the initial state, after the search.
 
-    Each predecessor is found by expanding the candidates on an earlier level again.
+    Each predecessor is found by re-expanding candidate states from an earlier level.
     """
     counts = search.actions.copy(), search.pruned.copy()
     path, orbits = [state], search.tables.objects.local_orbits()
@@ -87,7 +87,7 @@ class _PredecessorFinder:
     def may_precede(self, words: Words) -> NDArray[np.bool_]:
         """Return which states differ from the target in at most one local state, up to symmetry.
 
-        Only those can be predecessors, because a step changes the local state of only one node.
+        Only such states can be predecessors, because a step changes just one node's local state.
         """
         orbits = self._orbits_in(words)
         common = [

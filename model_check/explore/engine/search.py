@@ -1,10 +1,10 @@
 """Breadth-first search in supersteps: expand, insert, and compute missing table entries.
 
-In each superstep, all shards expand states in parallel, and then insert their own successors in
-parallel. A single thread then computes the table entries that were missing. A level ends when
-nothing is left to expand. The number of shards is fixed and supersteps end at fixed points, so the
-result depends neither on the number of workers nor on the number of partitions
-(:mod:`.communicator`).
+In each superstep, all shards expand states in parallel, and then, also in parallel, each shard
+inserts the successors that belong to it. A single thread then computes the table entries that were
+missing. A level ends when nothing is left to expand. The number of shards is fixed and supersteps
+end at fixed points, so the result depends neither on the number of workers nor on the number of
+partitions (:mod:`.communicator`).
 """
 
 import os
@@ -44,7 +44,7 @@ NO_INDICES, NO_OPERATIONS = np.zeros(0, np.uint32), np.zeros(0, np.uint64)
 
 @dataclass(frozen=True, slots=True)
 class ViolationSite:
-    """Where a property is violated. ``rank`` is its index, or -1 if a handler raised.
+    """Where a property is violated. ``rank`` is the property's index, or -1 if a handler raised.
 
     ``state`` is the violating state or, if ``item`` is given, the source of the violating step.
     """
@@ -79,7 +79,7 @@ class Search:
     workers: int
     communicator: Communicator
     depth: int = -1  # of the level being expanded
-    length: int = 1  # of the macro-steps being taken; longer ones start from earlier levels
+    length: int = 1  # current macro-step length; longer macro-steps start from earlier levels
     transitions: int = 0
     restarts: int = 0
     violations: list[ViolationSite] = field(default_factory=list)  # of all partitions
@@ -110,7 +110,7 @@ class Search:
         capacity, width = self._capacity, self.store.width
         shards, slots = packed.SHARDS, self.store.slots
         stride = capacity * width + 8  # not a power of two, to avoid cache conflicts
-        # Beyond the quota, every buffer can hold all steps of one state, but few ever do.
+        # Buffers exceed the quota only to fit all successors of one state, so most stay unused.
         oversized = capacity > kernel.SUPERSTEP_QUOTA
         empty: Callable[..., NDArray[Any]] = sparse if oversized else np.empty
         out = (sparse if oversized else zeros)(shards * shards * stride, np.uint64)
@@ -264,7 +264,7 @@ class Search:
         stored.cursor = self.expand_range(shard, stored.words, stored.cursor, stored.stop)
 
     def expand_range(self, shard: int, words: NDArray[np.uint64], begin: int, end: int) -> int:
-        """Expand packed states into a shard's buffers; return the first state not expanded."""
+        """Expand packed states into a shard's buffers; return the first unexpanded state."""
         work, tables = self.work[shard], self.tables
         work.io[kernel.IO_CURSOR] = begin
         length, losses = (1, self.length - 1) if tables.reduction.overwrites else (self.length, 0)
@@ -422,7 +422,7 @@ class Search:
         self._reallocate(self._make_buffers)
 
     def _reallocate(self, change: Callable[[], None]) -> None:
-        """Reallocate the buffers, keeping deferred items; all successors must be inserted."""
+        """Reallocate the buffers, keeping deferred items. Insert all successors before calling."""
         self._check_visible()
         deferred = self.deferred_items()
         change()

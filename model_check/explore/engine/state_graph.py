@@ -54,9 +54,9 @@ def graph_size(store: Store) -> int:
 class StateGraph:
     """The implicit graph of all visited states, numbered consecutively, shard by shard.
 
-    ``kinds`` gives the kind of each action, and ``fairness`` the constraint on each kind.
-    ``transitions`` is an upper bound on the edges. ``interrupted`` returns a reason to stop, or
-    None.
+    ``kinds`` gives the kind of each action, and ``fairness`` the fairness constraint on each kind.
+    ``transitions`` is an upper bound on the number of edges. ``interrupted`` returns a reason to
+    stop, or None.
     """
 
     def __init__(
@@ -179,7 +179,7 @@ class StateGraph:
     def find_sccs(self, labels: StateLabels, *, all_fair: bool = True) -> "SccResult":
         """Find the fair SCCs reachable from a START without passing a GOAL.
 
-        Unless ``all_fair`` is set, the search may stop once it has found one.
+        Unless ``all_fair`` is set, the search may stop at the first fair SCC.
         """
         count, edges = self.count + 1, self.transitions + 1
         dfs = scc.Tarjan(
@@ -227,7 +227,7 @@ class StateGraph:
     def bfs(self, labels: StateLabels) -> tuple[Marks, Marks]:
         """Return the states reachable from a START without passing a GOAL, in breadth-first order.
 
-        Also returns 1 + the parent of each state, or OUTSIDE for a root.
+        Also returns an array that holds, for each state, its parent plus 1, or OUTSIDE for a root.
         """
         search = self._start_bfs(labels)
         self._finish(lambda: self._continue_bfs(search))
@@ -435,7 +435,7 @@ class _Region:
             yield from self._order[wanted[self._order]].tolist()
 
     def path_to(self, state: int) -> Path:
-        """Return a path from the initial state whose last steps lie in the region."""
+        """Return a path from the initial state to ``state``, via a START and then the region."""
         if self._parents is None:
             return self._graph.path_to(state)
         states = _back_from(state, self._parents)

@@ -26,12 +26,12 @@ from paxiom.model_check.explore.engine.memory import (
 )
 
 INITIAL_STATES = 1 << 10  # a shard's initial capacity
-LINE, MIN_PER_BUCKET = 64, 4  # bytes per bucket (a cache line); entries, however large
+LINE, MIN_PER_BUCKET = 64, 4  # bytes in a cache line; minimum number of entries per bucket
 FIRST_WORD_BITS, FURTHER_WORD_BITS = 63, visited.MAX_FIELD_BITS  # available for slots
 ALL_SPARE_BITS = 1 << 10  # more than any layout has
-SPILL_THRESHOLD = 1 << 15  # words of states per shard; more are kept in a file
+SPILL_THRESHOLD = 1 << 15  # a shard with more words than this keeps its states in a file
 REPACK_THRESHOLD = 2  # repack if a bucket would then hold this many more states
-# Number of states -> (growth factor, maximum load factor) of a hash table with more than that.
+# Threshold -> (growth factor, maximum load factor) for hash tables with more states than that.
 GROWTH = {1 << 20: (1.1, 0.93), 1 << 15: (1.3, 0.9), 0: (2.0, 0.9)}
 
 
@@ -46,7 +46,7 @@ def weights(slots: int) -> NDArray[np.uint64]:
 
 
 def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packed.Layout]:
-    """Assign each slot a bit field of at least ``bits`` bits, in as few words as possible.
+    """Assign each slot a field of at least ``bits[slot]`` bits, in as few words as possible.
 
     Returns the number of words and the layout. No field crosses a word boundary. The first slot
     gets the lowest bits of the first word, whose highest bit is reserved for VISIBLE_BIT. Up to
@@ -160,7 +160,7 @@ class Store:
             )
             for phase in np.arange(packed.SHARDS) / packed.SHARDS
         ]
-        self.own = [self.shards[each] for each in own]  # other shards have only their counts
+        self.own = [self.shards[each] for each in own]  # for other shards, only counts are kept
 
     @property
     def count(self) -> int:
@@ -200,7 +200,10 @@ class Store:
         return int(geometry_for(layout, width, self.count // packed.SHARDS)[visited.PER_BUCKET])
 
     def _packing_for(self, counts: list[int]) -> tuple[list[int], int]:
-        """Choose the bits per slot and the spare bits; a large store gets only free ones."""
+        """Choose the bits per slot and the spare bits.
+
+        A large store gets only as many spare bits as fit into a bucket at no extra cost.
+        """
         if not self.is_large:
             # Any slot may still change, so each gets at least one bit.
             return bits_for([max(count, 2) for count in counts]), ALL_SPARE_BITS
@@ -289,7 +292,7 @@ class Store:
     def _table(
         self, states: int, phase: float
     ) -> tuple[NDArray[np.uint8], NDArray[np.uint64], int]:
-        """Return an empty hash table for at least ``states`` states, its geometry and capacity."""
+        """Return (empty hash table, geometry, capacity) for at least ``states`` states."""
         threshold = next(each for each in GROWTH if states > each)
         (growth, load_factor), threshold = GROWTH[threshold], max(threshold, INITIAL_STATES)
         steps = ceil(log(states / threshold, growth) - phase)

@@ -29,8 +29,8 @@ from paxiom.model_check.semantics.trace import Trace, replay
 def trace_of(search: Search, site: ViolationSite) -> Trace:
     """Return a shortest trace to a violation, replayed through the real handlers.
 
-    Under symmetry, the path consists of representatives, and the replay may reach any state in the
-    orbit of each.
+    Under symmetry, the path consists of representatives, and the replay may reach any state in each
+    representative's orbit.
     """
     path = path_to(search, site.state)
     goals = [_reaches(search, state) for state in path[1:]]
@@ -73,7 +73,7 @@ def _violates(search: Search, rank: int) -> Callable[[GlobalState, Transition], 
 
 
 def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
-    """Yield each initial state of the search after GST, with the shallowest state it comes from."""
+    """Yield each initial state of the post-GST search, with its shallowest pre-GST source state."""
     tables, store, after_gst = search.tables, search.store, search.model.after_gst
     slots = [*range(tables.history_slot), tables.budget_slot]
     assert after_gst
@@ -97,7 +97,7 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
 
 
 def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
-    """Number the components so that those that are equivalent after GST get the same number."""
+    """Map each component to the number of its equivalence class after GST."""
     c, numbers = tables.c, dict[object, int]()
     classes = np.zeros(len(c.local), np.uint32)
     for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():

@@ -13,6 +13,6 @@ These terms and parameter names are used throughout:
   the table entries that were missing.
 
 Docstrings give array parameters as ``name: dtype[shape]``; the arrays in a named tuple are
-described at its definition. All arrays are C-contiguous. A function mutates only what its docstring
-says it does, and never allocates. Boolean options of entry points are passed as integers.
+described at its definition. All arrays are C-contiguous. A function never allocates, and mutates
+only what its docstring lists as mutated. Boolean options of entry points are passed as integers.
 """

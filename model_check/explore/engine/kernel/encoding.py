@@ -8,12 +8,12 @@ both hold such records::
     +--------+------+-------------+-----+-------------+
 
 *Target* is the node's next local state in ``outcomes``, and the index of its next component in
-``transitions``. In a PRUNED record it is the number of the bound instead, or all ones for the
-network's capacity; in a RAISED record it is unused. An *operation* is the transition's effect on
-one slot: it adds messages to an inbox, extends the history or charges the budgets. Operations are
-sorted by descending slot, so the budgets, which can disable the transition, come first. Applying an
-operation to a component gives a *result*. In ``outcomes``, a *header* precedes the records of each
-event::
+``transitions``. In a PRUNED record the target is instead the number of the exceeded bound, or all
+ones if the network's capacity is exceeded; in a RAISED record the target is unused. An *operation*
+is the transition's effect on one slot: it adds messages to an inbox, extends the history or charges
+the budgets. Operations are sorted by descending slot, so the budgets, which can disable the
+transition, come first. Applying an operation to a component gives a *result*. In ``outcomes``, a
+*header* precedes the records of each event::
 
                 31    28 27    24 23             16 15                              0
                +-----------------+-----------------+---------------------------------+
@@ -48,7 +48,7 @@ from paxiom.model_check.explore.engine.compiling import inlined
 
 ACTION_BITS, FLAG_BITS, INDEX_BITS, HALF_KEY_BITS = 16, 8, 28, 32
 MAX_ACTIONS = 1 << ACTION_BITS
-MAX_INDICES = 1 << INDEX_BITS  # operations in all, or components per slot
+MAX_INDICES = 1 << INDEX_BITS  # limits the number of operations, and of components per slot
 MAX_RECORD_OPERATIONS = 255
 
 _COUNT_SHIFT = ACTION_BITS + FLAG_BITS

@@ -55,8 +55,9 @@ def make_element_images(c, slots, delivery, group, local_images, message_images,
     message_images: uint32[envelopes * elements], the image of each envelope.
     scratch: uint32[n], scratch space for one inbox; overwritten.
 
-    The images of one component determine those of its entire orbit. Mutates ``c``: fills
-    ``element_images`` and interns the images. Returns FITS or the code of the array to enlarge.
+    The images of one component determine the images of every component in its orbit. Mutates ``c``:
+    fills ``element_images`` and interns the images. Returns FITS or the code of the array to
+    enlarge.
     """
     elements = group.origins.shape[0]
     while c.sizes[SIZE_IMAGED] < c.sizes[SIZE_COMPONENTS]:

@@ -1,8 +1,8 @@
 """Partial-order reduction: merge a node's invisible steps into its next visible step.
 
-A step is invisible if it sends nothing to other nodes and changes neither the node's observation,
-the history nor the budgets. For example, votes stay in the inbox until they form a quorum, and are
-then counted in one *macro-step*. docs/explanation/reduction.md has the soundness argument.
+A step is invisible if it sends nothing to other nodes and leaves the node's observation, the
+history and the budgets unchanged. For example, votes stay in the inbox until they form a quorum,
+and are then counted in one *macro-step*. docs/explanation/reduction.md has the soundness argument.
 
 ``exact`` is set on FIFO and bounded networks, where an additional message can disable a step.
 """
@@ -88,8 +88,9 @@ def invisible_closure(c, slots, exact, g, max_distance, found, distance, reachab
     distance: int64[n], receives the number of steps to each.
     missing: int64[1 + m], a count followed by components whose steps are not built; appended to.
 
-    Returns the number of components, or 0 if some steps must be built first. Unless ``g`` is known
-    to be ``reachable``, unbuilt components are not reported and the closure may be incomplete.
+    Returns the number of components, or 0 if some steps must be built first. ``reachable`` says
+    whether ``g`` is known to be reachable. If it is false, unbuilt components are not reported and
+    the closure may be incomplete.
     """
     found[0], distance[0] = g, 0
     count, at, built = 1, 0, True
@@ -218,10 +219,11 @@ def are_comparable(c, last, one, other):
 
 @inner
 def write_macro_steps(c, slot, last, lengths, total):
-    """Append macro-steps to ``c.transitions``; return their offset, or -1 if it is full.
+    """Append macro-steps to ``c.transitions``; return their offset, or -1 if they do not fit.
 
-    They are grouped by length. Those that differ only in their action share one record, which lists
-    the additional actions as operations on the node's own slot. Also mutates ``c.sizes``.
+    The macro-steps are grouped by length. Those that differ only in their action share one record,
+    which lists the additional actions as operations on the node's own slot. Also mutates
+    ``c.sizes``.
 
     last: int64[n], the last record of each of the ``total`` macro-steps.
     lengths: int64[n], their lengths; set to 0 for those merged into another record.

@@ -1,7 +1,7 @@
 """Native hash tables, and the interning of inboxes and components.
 
 The kernel cannot allocate. Before it appends to an array, it checks the capacity and returns a
-FULL_* code if that is too small; Python then enlarges the array and calls again.
+FULL_* code if the array is too small; Python then enlarges the array and calls again.
 
 Numba converts mixtures of signed and unsigned 64-bit integers to floats, so values are cast to
 unsigned on entry.
@@ -34,7 +34,7 @@ ONCE, DUPLICATING, FIFO = 0, 1, 2
 
 
 class Components(NamedTuple):
-    """The interned components and their transitions; read only while shards expand states.
+    """The interned components and their transitions; not mutated while shards expand states.
 
     G is the capacity of the arrays that are indexed by ``g = index * slots + slot``. Arrays without
     a stated length grow on demand. The capacity of each hash table is a power of two. See
@@ -45,13 +45,13 @@ class Components(NamedTuple):
     local: U32  # [G] g -> local state
     inbox: U32  # [G] g -> inbox
     step_at: U32  # [G] g -> offset of its single steps in transitions; NONE if not built
-    transition_at: U32  # [G] g -> offset of what the search takes: single steps or macro-steps
+    transition_at: U32  # [G] g -> offset of the steps that the search uses (single or macro)
     order: U32  # [G] the components g, in order of creation
     # Groups of records, each preceded by the offset of its end. Single steps form one group.
     # Macro-steps form one group per length, followed by 0.
     transitions: U32
     component_map: U64  # hash table: key (local state, inbox) -> index
-    inbox_at: U32  # [inboxes + 1] inbox -> offset in pool; it ends where the next one starts
+    inbox_at: U32  # [inboxes + 1] inbox -> offset in pool; an inbox ends where the next begins
     pool: U32  # the envelopes of each inbox: sorted, or grouped by source on a FIFO network
     inbox_map: U32  # hash set of inbox + 1, hashed by contents
     block: U64  # [G] g -> offset and size of its hash table in results; 0 if it has none
@@ -230,10 +230,10 @@ FULL_RESULTS, FULL_SCRATCH, FULL_IMAGES, FULL_LISTS = range(5, 9)
 
 @entry(Components, int, int, int, int, int)
 def full_table(c, slots, slot, components, words, record_words):
-    """Return FITS if the tables can take some new entries, or else the code of one that cannot.
+    """Return FITS if the tables have room for new entries, or else the code of a full table.
 
-    The entries are ``components`` components of ``slot``, as many inboxes with ``words`` envelopes
-    in total, and ``record_words`` words of transitions.
+    The caller wants to add ``components`` components to ``slot``. They need up to one new inbox
+    each, with ``words`` envelopes in total. The new transitions need ``record_words`` words.
     """
     if (c.sizes[PER_SLOT + slot] + components + 1) * slots >= c.local.shape[0]:
         return FULL_COMPONENTS
@@ -318,7 +318,7 @@ def put_result(c, g, operation, result):
 
 @inner
 def insert_result(c, g, entry):
-    """Write an entry to the block of ``g`` in ``c.results``, which must have a free place."""
+    """Write an entry to the block of ``g`` in ``c.results``; the block must not be full."""
     block = uint64(c.block[g])
     first, mask = block_start(block), block_size(block) - ONE
     at = (key_high(entry) - ONE) & mask

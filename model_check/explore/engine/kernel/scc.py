@@ -1,9 +1,9 @@
 """Fair cycle detection on the implicit state graph, by strongly connected components (SCCs).
 
 After a search the tables are complete, so successors are recomputed by lookup instead of stored.
-One depth-first search (Tarjan 1972) generates them once. It keeps a state's edges only while the
-state may still lie on a cycle. When an SCC is complete, its states and edges are on top of the
-stacks, where its fairness is decided.
+One depth-first search (Tarjan 1972) generates each state's successors once. The search keeps a
+state's edges only while the state may still lie on a cycle. When an SCC is complete, its states and
+edges are on top of the stacks, so its fairness can be decided there.
 
 States are numbered consecutively, shard by shard. The *kind* of a step is an action at one node;
 fairness constraints apply to kinds.
@@ -54,9 +54,10 @@ PRUNED_TO_START = uint8(8)  # it has a pruned successor that is a START and not 
 PRUNED_TO_GOAL = uint8(16)  # it has a pruned successor that is a GOAL
 REQUEUED = uint8(32)  # it is in ``Tarjan.requeued``
 
-# A state's mark is 0 if it is unvisited, 1 + its place while on the stack, then these bits.
+# A state's mark is 0 while it is unvisited, and 1 + its stack position while it is on the stack.
+# Once the state is popped, its mark consists of the following bits.
 DONE = uint32(1 << 31)
-TO_GOAL, BEYOND = uint32(1), uint32(2)  # a GOAL is reachable; so is a pruned non-GOAL
+TO_GOAL, BEYOND = uint32(1), uint32(2)  # it can reach a GOAL; it can reach a pruned non-GOAL
 FAIR = uint32(4)  # a fair behaviour can stay in its SCC
 SCC_SHIFT = uint32(3)  # the higher bits number its SCC, if that is fair and has several states
 OUTSIDE = uint32(0xFFFFFFFF)  # as a mark: excluded; as a successor: outside the search
@@ -87,9 +88,9 @@ class Tarjan(NamedTuple):
     """The state of Tarjan's algorithm, for N - 1 states and T - 1 transitions.
 
     The stacks are sized for the worst case; most of their pages are never touched. A *place* is a
-    position on the state stack. ``io`` holds, in the order of IO_*: the roots left to try, the
-    stack's height, 1 + the current place, the length of ``requeued``, and the numbers of states
-    finished, of fair SCCs, and of fair SCCs with several states.
+    position on the state stack. ``io`` holds, in the order of IO_*: the number of roots left to
+    try; the stack's height; 1 + the current place; the length of ``requeued``; the number of
+    finished states; the number of fair SCCs; and the number of fair SCCs with several states.
     """
 
     io: I64  # [8]
@@ -328,14 +329,15 @@ def list_pruned(c, limited, after, pruned):
 def label_states(
     c, slots, layout, width, words, begin, end, predicate, pruned, observation_of, labels, ids
 ):
-    """Label the states in ``range(begin, end)`` by a predicate, and by its pruned successors.
+    """Label each state in ``range(begin, end)`` by a predicate on it and on its pruned successors.
 
     words: uint64[states * width], packed states.
     observation_of: uint32[local states], the observation of each local state.
     labels: uint8[states], receives the labels.
     ids: uint32[slots], scratch; overwritten.
 
-    Returns ``end``, or the first state with a cache miss, which is written to ``predicate.miss``.
+    Returns ``end``, or the first state with a cache miss. The observations that missed are written
+    to ``predicate.miss``.
     """
     for state in range(begin, end):
         node, origin = ZERO, uint64(state) * uint64(width)
@@ -472,7 +474,7 @@ def find_sccs(c, slots, layout, width, visited, steps, kinds, labels, dfs, max_s
 
 @inner
 def next_root(visited, labels, dfs):
-    """Return the next unvisited root, or -1. Deep states come first, to keep the stack low.
+    """Return the next unvisited root, or -1. Deep states come first, to keep the stack small.
 
     labels: uint8[states], in which REQUEUED is cleared.
 
@@ -553,7 +555,7 @@ def push(kinds, labels, dfs, state, steps, count):
 def backtrack(kinds, labels, dfs):
     """Return to the parent state in ``dfs``, popping an SCC if the current state is its root.
 
-    labels: uint8[states], mutated with ``kinds`` as in :func:`pop_scc`.
+    labels: uint8[states], mutated as in :func:`pop_scc`, which also mutates ``kinds``.
     """
     place = dfs.io[IO_CURRENT] - 1
     parent, low, reach = int64(dfs.parent[place]), dfs.low[place], dfs.reach[place]
@@ -571,7 +573,7 @@ def pop_scc(kinds, labels, dfs, bottom, mark):
 
     If a fair kind is enabled in every state and never taken, no subset of the SCC is fair. If a
     strongly fair kind is enabled in some states and never taken, a fair behaviour must avoid those
-    states, and the others are requeued.
+    states, and the SCC's remaining states are requeued.
 
     labels: uint8[states], in which REQUEUED is set.
 

@@ -3,8 +3,8 @@
 A state's shard is determined by a weighted sum of its component indices, so a transition updates
 both the packed state and its hash incrementally. Expansion reads only the shard's own states and
 the shared tables, and writes successors to one buffer per target shard. Insertion (:mod:`.visited`)
-reads the buffers for one shard and writes only to that shard. Neither needs a lock, and the result
-does not depend on the number of threads.
+reads the buffers for one shard and writes only to that shard. Neither phase needs a lock, and the
+result does not depend on the number of threads.
 """
 
 from typing import NamedTuple
@@ -57,15 +57,16 @@ from paxiom.model_check.explore.engine.kernel.symmetry import (
 from paxiom.model_check.explore.engine.kernel.visited import VISIBLE_BIT
 
 PREFETCH_WORDS = uint64(32)  # how far to prefetch ahead of a buffer's write position
-SUPERSTEP_QUOTA = 1024  # a shard stops expanding once one buffer has more successors
+SUPERSTEP_QUOTA = 1024  # a shard stops expanding once a buffer holds more successors than this
 
 
 class Work(NamedTuple):
     """The buffers and counters that one shard mutates while it expands states.
 
-    An *item* is three numbers (state, slot, record): one transition of one component. A record of
-    -n stands for all macro-steps of length n. An item is deferred if it needs a table entry that is
-    missing, and retried in the next superstep. B is the number of successors per buffer.
+    An *item* is three numbers (state, slot, record): one transition of one component. A negative
+    record, -n, stands for all macro-steps of length n. An item is deferred if it needs a table
+    entry that is missing, and retried in the next superstep. B is the number of successors per
+    buffer.
     """
 
     io: I64  # [8] the cursor, the used lengths of the lists below, and a count; indexed by IO_*
@@ -254,8 +255,9 @@ def step_bound(c, slots, ids, first_slot, last_slot, length):
 def may_overflow(work, max_steps, item, record):
     """Whether a list in ``work`` other than ``out`` could overflow within ``max_steps`` steps.
 
-    Deferring a single record again needs no extra space. New states may fill only half of the
-    deferred list, because an item that stands for many records can later split into several.
+    An item for a single record needs no extra space if it is deferred again. New states may fill
+    only half of the deferred list, because an item that stands for many records can later split
+    into several.
     """
     io = work.io
     pending = io[IO_TODO] - item
@@ -291,7 +293,7 @@ def take_steps(
     words: uint64[states * width], packed states.
 
     ``only_record`` selects the transitions as in an item, and ``base`` is the state's weighted sum.
-    Mutates only ``work``. Indices are unsigned so that Numba omits its check for negative ones.
+    Mutates only ``work``. Indices are unsigned so that Numba omits its negative-index check.
     """
     ids, packed, slot = work.ids, work.packed, uint64(slot)
     own = uint64(ids[slot])
@@ -380,7 +382,7 @@ def take_steps(
             continue
         taken += 1
         if selection.losses:
-            work.pruned[-1] += 1  # the step exceeded the capacity before the losses
+            work.pruned[-1] += 1  # without the losses, the step exceeds the capacity
         work.actions[action_of(info)] += 1
         while merged_actions < stop:
             work.actions[action_of(c.transitions[merged_actions])] += 1

@@ -94,8 +94,9 @@ def unpack(words, state, width, layout, slots, ids):
 def shard_of(total, word, weight):
     """Return a state's shard, given its weighted sum, its first word and the first slot's weight.
 
-    The lowest SHARD_BITS of that word belong to the first slot, and are added after hashing. They
-    can therefore be recovered from the shard and the other bits, so the visited set omits them.
+    The lowest SHARD_BITS bits of the first word belong to the first slot, and are added after
+    hashing. They can therefore be recovered from the shard and the other bits, so the visited set
+    omits them.
     """
     lowest = word & SHARD_MASK
     return (mix(total - lowest * weight) + lowest) & SHARD_MASK
@@ -227,7 +228,7 @@ def deadlocks(c, slots, layout, width, words, count, unconditional, ids):
     """Return the number of deadlocks among the first ``count`` states, and the first one or -1.
 
     words: uint64[states * width], packed states.
-    unconditional: bool[G], whether a component has a successor in every state; a cache, mutated.
+    unconditional: bool[G], caches which components always have a successor; mutated.
     ids: uint32[slots], scratch; overwritten.
     """
     found, first = 0, -1
@@ -250,9 +251,10 @@ def deadlocks(c, slots, layout, width, words, count, unconditional, ids):
 
 @inner
 def has_successor(c, slots, slot, ids):
-    """Return whether a slot has a non-stuttering step in this state, and whether in every state.
+    """Return whether a slot has a non-stuttering step, and whether that step is always enabled.
 
-    Pruned steps count. The results of all operations must be known, as they are after a search.
+    A step is always enabled if it is enabled whatever the other slots contain. Pruned steps count
+    as non-stuttering. The results of all operations must be known, as they are after a search.
 
     ids: uint32[slots], component indices.
     """

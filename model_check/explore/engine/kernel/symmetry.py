@@ -3,12 +3,13 @@
 A small group is enumerated. For a large group, the representative is found by individualization and
 refinement. Each label gets a *colour* that does not depend on its name: a hash of its roles in the
 state's components. Labels are then sorted by colour. The order of labels with equal colours is
-irrelevant if swapping them leaves the state unchanged. Otherwise each is individualized in turn,
-and the least resulting state is the representative.
+irrelevant if swapping them leaves the state unchanged. Otherwise each of these labels is
+individualized in turn, and the least resulting state is the representative.
 
-A *renaming* is a permutation packed into four bits per label. The image of a component is cached
-under the renaming restricted to the labels that it depends on. A cache miss is reported in
-``Scratch.missing``. ``at`` is the offset of one depth's colouring in ``Scratch.colours``.
+A *renaming* is a permutation packed into four bits per label. The image of a component is cached.
+The cache key uses the renaming, restricted to the labels that the image depends on. A cache miss is
+reported in ``Scratch.missing``. ``at`` is the offset of one depth's colouring in
+``Scratch.colours``.
 """
 
 from typing import NamedTuple
@@ -41,7 +42,7 @@ NO_LABEL, IMAGE_MISSING = int64(-1), int64(-2)
 
 
 class Group(NamedTuple):
-    """A symmetry group: by its sets of interchangeable labels if large, or else by its elements."""
+    """A symmetry group: small groups list their elements, large ones their sets of labels."""
 
     slot_label: I64  # [slots] the label that names a slot, or -1
     label_slot: I64  # [labels] the slot that a label names, or -1
@@ -123,7 +124,7 @@ def sum_profiles(c, ids, labels, colours):
 
 @inner
 def update_profiles(c, before, ids, labels, expanded, colours):
-    """Colour the labels of a state incrementally, from those of its predecessor.
+    """Colour the labels of a state incrementally, from its predecessor's colours.
 
     before, ids: uint32[slots], the component indices of the predecessor and of the state.
     expanded: uint64[labels], the predecessor's colours.
@@ -272,7 +273,8 @@ def target_cell(c, group, ids, work, at):
     ids: uint32[slots], component indices.
 
     Returns NO_LABEL if there is none, or IMAGE_MISSING. Swappability is transitive, so each label
-    is compared only with the first of its colour. Mutates ``work.swappable`` and ``work.missing``.
+    is compared only with the first label of its colour. Mutates ``work.swappable`` and
+    ``work.missing``.
     """
     colours, found = work.colours, NO_LABEL
     for label in range(group.label_slot.shape[0]):
@@ -374,7 +376,7 @@ def individualize(c, group, ids, best, work, cell):
 
 @inner
 def next_to_individualize(c, group, ids, work, at, cell, first):
-    """Return the cell's next label, from ``first``, that is not swappable with an earlier one.
+    """Return the cell's next label from ``first`` on that is not swappable with an earlier label.
 
     ids: uint32[slots], component indices.
 

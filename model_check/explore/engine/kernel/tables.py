@@ -1,9 +1,10 @@
 """Build the transitions of components from cached handler outcomes, and apply operations.
 
-The events of a component are addressed by a position ``at`` in ``c.pool``: each envelope of its
-inbox, and the position just before the inbox for the node's local events. ``outcome`` is the offset
-of a record in ``c.outcomes``, and ``first`` that of a header. ``drop_dead`` enables dead-message
-elimination. With ``overwriting``, new messages replace the contents of a full inbox.
+An event of a component is identified by a position ``at`` in ``c.pool``. A position within the
+inbox stands for the delivery of that envelope, and the position just before the inbox stands for
+the node's local events. ``outcome`` is the offset of a record in ``c.outcomes``, and ``first`` is
+the offset of a header. ``drop_dead`` enables dead-message elimination. With ``overwriting``, new
+messages replace the contents of a full inbox.
 """
 
 from numpy import int64, uint32, uint64
@@ -57,8 +58,9 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 def deliverable(c, delivery, start, at):
     """Whether the event at ``at`` is enabled, in the inbox that begins at ``start``.
 
-    Local events always are. On a FIFO network, only the head of each queue is; otherwise only the
-    first of equal envelopes, because the others have the same outcomes.
+    Local events are always enabled. On a FIFO network, only the head of each queue is enabled. On
+    other networks, only the first of several equal envelopes is enabled, because the others have
+    the same outcomes.
     """
     if at <= start:
         return True
@@ -163,9 +165,9 @@ def find_missing_outcomes(c, slots, delivery, drop_dead, wanted, missing, scratc
     missing: uint64[m], receives the keys (local state, event).
     scratch: uint32[n], scratch space for one inbox; overwritten.
 
-    Dead-message elimination also needs the outcome of each message in each successor. Such a key
-    has SPECULATIVE_MISS set if the budgets may disable the step. Returns early when ``missing`` is
-    nearly full, so call it until it returns 0.
+    Dead-message elimination also needs the outcome of each message in each successor. The keys of
+    these outcomes have SPECULATIVE_MISS set if the budgets may disable the step to the successor.
+    This function returns early when ``missing`` is nearly full, so call it until it returns 0.
     """
     count = 0
     for g in wanted:
@@ -197,7 +199,7 @@ def find_missing_arrivals(c, keys, missing):
     """List the cache misses that prevent deciding whether new messages are dead; return how many.
 
     keys: uint64[operations], the keys (g, operation) that add the messages.
-    missing: uint64[m], receives the keys (local state, envelope); one place per message.
+    missing: uint64[m], receives the keys (local state, envelope); m >= number of messages.
     """
     count = 0
     for key in keys:
@@ -211,7 +213,7 @@ def find_missing_arrivals(c, keys, missing):
 
 @inner
 def has_cost(slots, words, at):
-    """Whether the record at ``words[at]`` charges the budgets, which may disable it.
+    """Whether the record at ``words[at]`` charges the budgets, which may disable its step.
 
     words: uint32[n], either ``c.outcomes`` or ``c.transitions``.
     """

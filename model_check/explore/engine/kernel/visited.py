@@ -3,7 +3,7 @@
 It uses compact hashing (Cleary, "Compact Hash Tables Using Bidirectional Linear Probing", IEEE
 Transactions on Computers 33(9), 1984). A bijection permutes the first word of a state into a *key*.
 The key's high bits select the home *bucket*, so only the *remainder* is stored, together with the
-entry's distance from its home bucket. Further words are stored verbatim.
+entry's distance from its home bucket. The state's other words are stored verbatim.
 
 The lowest bits of the first word are omitted, because the shard and the other bits determine them.
 Entries are bit-packed to fit as many as possible into a cache line. In this module, ``bucket`` is a
@@ -40,9 +40,9 @@ DISTANCE_BITS, DISTANCE_MASK = uint64(4), uint64(15)  # holds 1 + distance; 0 if
 # A bucket holds the low halves of its remainders side by side, for one SIMD comparison. They are
 # followed by the *tail* of each entry: the used bits of the high half, and the further words.
 #
-# A table's geometry holds, at these indices: the bits of a key; the number of buckets; its log2,
-# rounded down; the bytes per bucket; the entries per bucket; the bits of a tail; and the bits of a
-# remainder's high half. The bits of each further word follow.
+# A table's geometry holds, at these indices: the bits per key; the number of buckets; the log2 of
+# that number, rounded down; the bytes per bucket; the entries per bucket; the bits per tail; and
+# the bits in a remainder's high half. Then comes the number of bits in each further word.
 BITS, BUCKETS, LEVEL, STRIDE, PER_BUCKET, TAIL, UPPER = range(7)
 LANES, HALF = 16, 4  # remainders per SIMD comparison; bytes in half a remainder
 MAX_FIELD_BITS = 57  # so that one 64-bit load covers a field at any bit offset
@@ -176,8 +176,8 @@ def locate(key, geometry):
     """Return the home bucket of a key, and its remainder at distance 0.
 
     The key's top 32 bits are multiplied by the number of buckets. The product's high half selects
-    the bucket. Within a bucket, low halves differ by at least the number of buckets, so their
-    lowest LEVEL bits can be dropped.
+    the bucket. For keys in the same bucket, distinct products differ in their low halves by at
+    least the number of buckets, so the lowest LEVEL bits can be dropped.
 
     geometry: uint64[6 + width], the table's dimensions.
     """
@@ -300,9 +300,9 @@ def insert_new(table, geometry, bucket, remainder, words, state, width, carried)
 def insert_displaced(table, geometry, bucket, remainder, words, state, width, carried):
     """Insert a state whose home bucket is full; return PRESENT, NEW or OVERFLOW.
 
-    It takes the next empty place, or displaces an entry that is closer to its own home bucket
-    (Celis, "Robin Hood Hashing", 1986). OVERFLOW means that the maximum distance was exceeded: an
-    entry may then have been lost, and the table must be rebuilt.
+    The state takes the next empty place, or displaces an entry that is closer to its own home
+    bucket (Celis, "Robin Hood Hashing", 1986). OVERFLOW means that the maximum distance was
+    exceeded: an entry may then have been lost, and the table must be rebuilt.
 
     table: uint8[bytes], the hash table; mutated.
     geometry: uint64[6 + width], its dimensions.
@@ -362,8 +362,9 @@ def insert(
     scratch: uint64[2 * BATCH + width], overwritten.
     visible: int64[n], the new states that have VISIBLE_BIT; appended to from ``visible_count``.
 
-    Returns the new ``count`` and ``visible_count``, and whether it is done. It stops early at
-    ``max_states`` or when the table overflows; the caller must then enlarge it and call again.
+    Returns the new ``count`` and ``visible_count``, and whether all successors were inserted.
+    Insertion stops early at ``max_states`` or when the table overflows; the caller must then
+    enlarge ``words`` or the table, and call again.
     """
     wide = uint64(width)
     stride = uint64(out.shape[0]) // uint64(SHARDS * SHARDS)
@@ -430,7 +431,7 @@ def rehash_states(words, width, count, table, geometry, carried):
 
 @entry(U8, U64, U8, U64, int, U64, U64, nogil=True)
 def copy_table(old, geometry, table, new_geometry, width, taken, carried):
-    """Copy a table into a larger, empty one; return False if that overflows.
+    """Copy a table into a larger, empty table; return False if the new table overflows.
 
     Both tables are ordered by key, so memory is read and written sequentially.
 

@@ -1,14 +1,15 @@
 """Random walks: advance many walkers, each until it needs a result from Python.
 
-Walkers use the same handler cache as the search, and the same results of operations on histories
-and budgets. Each walker stores its own inboxes: a walk sees most inboxes only once, so interning
-them would dominate the running time.
+Walkers use the same caches as the search: the handler cache, and the cached results of operations
+on histories and budgets. Each walker stores its own inboxes: a walk sees most inboxes only once, so
+interning them would dominate the running time.
 
-A walker chooses among the transitions that the search would take: one per outcome of each event at
-each node, including crashes within a step, unless a budget or a bound disables it. The choice is
-weighted by action, and a stuttering step has the weight of a fault. Random numbers depend only on
-the walker's key and step count, so waiting for Python does not change a walk. Scaling a 32-bit
-random number to the total weight w biases no step by more than w / 2**32.
+A walker chooses among the transitions that the search would take. There is one transition per
+outcome of each event at each node, including crashes within a step. Transitions that a budget or a
+bound disables are excluded. The choice is weighted by action, and a stuttering step has the same
+low weight as a fault. Random numbers depend only on the walker's key and step count, so waiting for
+Python does not change a walk. Scaling a 32-bit random number to the total weight w changes each
+step's probability by a relative error of at most w / 2**32.
 
 ``begin`` and ``end`` delimit the operation words of a record in ``c.outcomes``. ``place`` is the
 position of the delivered message in its inbox, or -1 for a local event.
@@ -94,7 +95,8 @@ def result_of(c, config, walkers, walker, word, stats):
 def is_over_budget(c, config, walkers, walker, begin, end, stats):
     """Return ONE if the budgets disable these operations, ZERO if not, or UNKNOWN.
 
-    No other operation can disable a step, so no other is looked up. Reports a miss in ``stats``.
+    Only budget operations can disable a step, so only they are looked up. Reports a miss in
+    ``stats``.
     """
     for at in range(begin, end):
         if int64(operation_slot(c.outcomes[at])) == config.slots - 1:
@@ -131,7 +133,7 @@ def overflows(c, config, walkers, walker, slot, place, begin, end):
 
 @inner
 def is_stuttering(c, config, walkers, walker, begin, end, stats):
-    """Return ONE if these operations change nothing, ZERO if they do, or UNKNOWN.
+    """Return ONE if these operations change nothing, ZERO if they change the state, or UNKNOWN.
 
     Reports a miss in ``stats``.
     """
@@ -171,8 +173,9 @@ def is_deliverable(c, config, inbox, at):
 def weigh(c, config, data, walkers, walker, number, stats):
     """Return the total weight of the enabled steps, or -1 after reporting a miss in ``stats``.
 
-    Stops once the total exceeds ``number``, and writes that step to ``stats.chosen``. If ``number``
-    is ALL_STEPS, fills ``stats.options`` and ``stats.pruned_here`` instead.
+    Stops at the first step at which the running total exceeds ``number``, and writes that step to
+    ``stats.chosen``. If ``number`` is ALL_STEPS, fills ``stats.options`` and ``stats.pruned_here``
+    instead.
     """
     total, known, listing = int64(0), True, number == ALL_STEPS
     if listing:
@@ -231,7 +234,7 @@ def weigh(c, config, data, walkers, walker, number, stats):
 
 @inlined
 def list_option(stats, slot, place, outcome, total):
-    """Append an enabled step to ``stats.options``, unless that is full."""
+    """Append an enabled step to ``stats.options``, unless the array is full."""
     at = stats.io[IO_OPTIONS]
     if at < stats.options.shape[0]:
         stats.options[at, 0], stats.options[at, 1] = slot, place
@@ -243,7 +246,7 @@ def list_option(stats, slot, place, outcome, total):
 def pick(c, config, data, walkers, walker, number, stats):
     """Write the step at cumulative weight ``number`` to ``stats.chosen``.
 
-    Weighs the steps again if it did not fit in ``stats.options``.
+    If that step did not fit in ``stats.options``, calls :func:`weigh` again to find it.
     """
     for at in range(stats.io[IO_OPTIONS]):
         if stats.options[at, 3] > number:
@@ -288,7 +291,7 @@ def remove_message(walkers, walker, slot, place):
 
 @inner
 def operate(c, config, walkers, walker, word, stats):
-    """Apply an operation whose result is known to a walker; return the result's flags.
+    """Apply an operation to a walker; return the flags of its result, which must be cached.
 
     Mutates ``walkers.ids``, or ``walkers.inboxes`` and ``walkers.inbox_size``.
     """
@@ -362,7 +365,7 @@ def save_for_checking(c, config, layout, walkers, walker):
 def advance(c, config, data, layout, walkers, walker, limit, stats):
     """Advance one walker as far as possible; return its new status.
 
-    Mutates that walker's entries in ``walkers``, and ``stats``.
+    Mutates ``stats`` and that walker's entries in ``walkers``.
     """
     if walkers.length[walker] == 0:
         sample_state(stats, fingerprint_of(c, config, data, walkers, walker))
@@ -398,7 +401,7 @@ def walk(c, config, data, layout, walkers, begin, end, limit, stats):
     """Advance the walkers in ``range(begin, end)`` until each has ended or must wait for Python.
 
     A walker waits on a cache miss, on a full inbox array, and after saving MAX_UNCHECKED states.
-    Mutates those walkers' entries in ``walkers``, and ``stats``.
+    Mutates ``stats`` and those walkers' entries in ``walkers``.
     """
     for walker in range(begin, end):
         if walkers.status[walker] == WALKING:

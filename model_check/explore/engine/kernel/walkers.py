@@ -60,9 +60,9 @@ class Walkers(NamedTuple):
 class WalkStats(NamedTuple):
     """The counters and scratch space of one worker, which advances W walkers.
 
-    ``io`` holds, in the order of IO_*: the lengths of the two lists of misses, the steps taken, the
-    sample's level and size, whether an inbox is full, and the length of ``options``. At level k the
-    sample keeps the fingerprints that start with k zero bits: one state in 2**k.
+    ``io`` holds, in the order of IO_*: the lengths of the two lists of misses; the number of steps
+    taken; the sample's level and size; whether an inbox is full; and the length of ``options``. At
+    level k the sample keeps the fingerprints that start with k zero bits: one state in 2**k.
     """
 
     io: I64  # [IO_COUNT]
@@ -82,12 +82,12 @@ IO_COUNT = 7
 
 @inner
 def sample_state(stats, fingerprint):
-    """Add a fingerprint to the sample if it qualifies, raising the level when over half full.
+    """Sample a fingerprint at the current level; raise the level if the sample is over half full.
 
     Mutates ``stats.sample`` and ``stats.io``.
     """
     level, capacity = uint64(stats.io[IO_LEVEL]), stats.sample.shape[1]
-    fingerprint = max(fingerprint, ONE)  # zero is an empty place
+    fingerprint = max(fingerprint, ONE)  # zero marks an empty entry
     if level and fingerprint >> (uint64(64) - level):
         return
     if not insert_sample(stats.sample, fingerprint):

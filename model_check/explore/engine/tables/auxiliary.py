@@ -1,7 +1,8 @@
 """Operations on the two auxiliary slots of a state: the history variable and the budgets.
 
-The kernel applies operations on inboxes itself. Those on auxiliary slots need Python code, such as
-the monitor, so each is evaluated here once and its result is stored in the native tables.
+The kernel applies operations on inboxes itself. Operations on auxiliary slots need Python code,
+such as the monitor, so each of them is evaluated here once and its result is stored in the native
+tables.
 """
 
 from paxiom.model_check.explore.engine.kernel import encoding, maps

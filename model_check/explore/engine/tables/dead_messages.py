@@ -1,11 +1,12 @@
 """Dead-message elimination: which messages can still affect a node.
 
-A message is *dead* in a local state if it has no effect there or in any later state, such as a late
-vote or a request from an old ballot. The kernel drops dead messages from inboxes.
+A message is *dead* in a local state if it has no effect there or in any later state. Examples are a
+late vote and a request from an old ballot. The kernel drops dead messages from inboxes.
 
 The analysis is speculative, because it knows only the local states found so far. If the search
-later finds a state that an eliminated message would have affected (a *misspeculation*), it restarts
-with the larger table. A search that ends without misspeculation has dropped only dead messages.
+later finds a state that an eliminated message would have affected (a *misspeculation*), the search
+restarts and keeps what the analysis has learned. A search that ends without misspeculation has
+dropped only dead messages.
 """
 
 from collections import defaultdict
@@ -34,7 +35,7 @@ class DeadMessages:
         self.pending: list[int] = []  # keys of (local, message) to evaluate speculatively
         self._live = defaultdict[int, set[int]](set)  # local state -> live messages
         self._dead = defaultdict[int, set[int]](set)  # -> messages not known to be live
-        self._successors = defaultdict[int, set[tuple[int, int]]](set)  # with the message consumed
+        self._successors = defaultdict[int, set[tuple[int, int]]](set)  # (next, consumed message)
         self._predecessors = defaultdict[int, set[int]](set)
 
     def restart(self) -> None:
@@ -87,7 +88,7 @@ class DeadMessages:
                     self._propagate(local, successor, consumed)
 
     def _propagate(self, local: int, successor: int, consumed: int) -> None:
-        """Propagate over a new step: a message that is live after it is live before it."""
+        """Propagate backwards: a message that is live after a new step is also live before it."""
         dead = self._dead[local] - {consumed}
         for message in dead & self._live[successor]:
             self._mark_live(local, message)

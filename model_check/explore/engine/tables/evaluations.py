@@ -14,7 +14,8 @@ class Evaluations:
     """Caches the results of properties.
 
     A property is identified by its *rank*, its position in the model's properties. Each argument
-    is the number of an observation, None for a node that is down, or a tuple with one per node.
+    is the number of an observation, None for a node that is down, or a tuple with one such value
+    per node.
     """
 
     def __init__(self, objects: Interner, reduction: Reduction) -> None:
@@ -31,7 +32,7 @@ class Evaluations:
         self._cache: list[dict[tuple[Any, ...], bool]] = [{} for _ in self._properties]
 
     def evaluate(self, rank: int, arguments: tuple[Any, ...]) -> bool:
-        """Evaluate a property; under symmetry, for all renamings of the arguments."""
+        """Evaluate a property. Under symmetry, also evaluate all renamings of the arguments."""
         cache = self._cache[rank]
         if arguments in cache:
             return cache[arguments]
@@ -70,7 +71,8 @@ class Evaluations:
     def violates(self, subject: Subject, before: int, after: int) -> bool:
         """Whether a step between two observations violates an action property.
 
-        If an invisible step does, the reduction is unsound, and the search must restart without it.
+        If an invisible step violates an action property, partial-order reduction is unsound, and
+        the search must restart without reduction.
         """
         if self._objects.observations[after] is Observation.UNDEFINED:
             return True

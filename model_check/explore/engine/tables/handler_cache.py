@@ -1,8 +1,9 @@
 """The handler cache: each handler runs once per distinct (local state, event).
 
 Under symmetry a cache miss evaluates the call's entire orbit, and checks that the results are
-images of each other. The fast path applies when a handler returns exactly the renamed step: its
-record is then derived by table lookups. Any other result is encoded from scratch and compared.
+images of each other. The fast path applies when a handler returns exactly the renamed step for the
+renamed call: the step's record is then derived by table lookups. Any other result is encoded from
+scratch and compared.
 """
 
 from collections.abc import Iterable
@@ -70,8 +71,9 @@ class HandlerCache:
         self._encoder, self._outcomes, self._reduction = encoder, outcomes, reduction
         self.dead_messages: DeadMessages | None = None  # None unless elimination is enabled
         self.count = 0  # the number of handler calls
-        # Replayed on resuming a checkpoint: (key of (local, event), HANDLER) or (key of (local,
-        # operation), its result). Unlike component numbers, these survive a restart of the search.
+        # The calls to replay when resuming a checkpoint. An entry is either a (local, event) key
+        # with HANDLER, or a (local, operation) key with its result. Unlike component numbers, these
+        # keys stay valid when the search restarts.
         self.log: list[tuple[int, int]] = []
         self._speculative_model = replace(self.model)  # a copy has separate caches
         self._group_order = objects.symmetry.order if objects.symmetry else 1
@@ -178,7 +180,7 @@ class HandlerCache:
     ) -> tuple[Effect, ...] | None:
         """Return the renamed effects, or None if the monitor treats them differently."""
         images, key = self._effect_images[generator], (source_node, *map(id, effects))
-        if key not in images:  # effects are kept alive, so their identities are safe
+        if key not in images:  # effects are kept alive, so their ids are never reused
             interned = self.model._cache["effect"]
             renamed = [
                 intern(interned, lambda: "a renamed effect", each)

@@ -68,7 +68,7 @@ class Interner:
         self.envelopes: list[Envelope] = []
         self.actions: list[str] = []
         self.kinds: list[Hashable] = []  # action -> its fairness class, in a liveness check
-        self.observations: list[Hashable] = []  # of both nodes and histories
+        self.observations: list[Hashable] = []  # observations of nodes and of histories
         self.observation_images: list[dict[int | None, int | None]] = [
             {None: None}
             for _ in self.generators  # None stands for a node that is down
@@ -137,7 +137,7 @@ class Interner:
             return Observation.UNDEFINED
 
     def exceeded_bound(self, local: LocalState) -> str | None:
-        """Return the name of the exceeded bound, or None if there is none or a bound raises."""
+        """Return the exceeded bound's name; None if no bound is exceeded or if a bound raises."""
         try:
             return violated_bound(self.model, local)
         except UserCodeError:
@@ -223,7 +223,7 @@ class Interner:
         for envelope in sent:
             inboxes.setdefault(envelope.to, []).append(envelope)
         for node, added in inboxes.items():
-            if len(added) > 1 and self.delivery != maps.FIFO:  # their order may be a set's
+            if len(added) > 1 and self.delivery != maps.FIFO:  # they may be in arbitrary set order
                 added = in_order(self.model, added)  # noqa: PLW2901
             yield self._addition(map(self.envelope, added), self.slot_of[node])
 

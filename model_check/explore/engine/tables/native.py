@@ -25,12 +25,12 @@ class TablesFullError(Exception):
 
 
 def larger(array: NDArray[Any], size: int) -> NDArray[Any]:
-    """Return a copy of ``array`` with at least twice the length and at least ``size``."""
+    """Return a copy of ``array`` padded to twice its length, or to ``size`` if that is larger."""
     return grown(array, max(size, 2 * array.shape[0]))
 
 
 class NativeTables:
-    """The arrays that the kernel reads. Growing one replaces ``c``, so do not hold on to it."""
+    """The arrays that the kernel reads. Growth replaces ``c``, so do not keep a reference to it."""
 
     def __init__(self, slots: int, labels: int, elements: int) -> None:
         self.slots, self.labels, self.elements = slots, labels, elements

@@ -1,7 +1,7 @@
 """Handler results encoded as transition records, and the table that stores them.
 
 An *outcome* is one possible result of an event at a local state. The outcomes of an event are a
-list of words: a header, then one record each. ``kernel.encoding`` describes the layout.
+list of words: a header, then one record per outcome. ``kernel.encoding`` describes the layout.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -214,7 +214,7 @@ class OutcomeTable:
     ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
         """Count the stored outcomes that a reduced search may skip although they are enabled.
 
-        These are the outcomes that no budget can disable. Returns a count for each action, and a
+        Only outcomes that no budget can disable are counted. Returns a count for each action, and a
         count of pruned outcomes for each bound.
         """
         actions = np.zeros(len(objects.actions), np.int64)
@@ -228,7 +228,7 @@ class OutcomeTable:
             remaining = remaining[remaining > 0] - np.uint32(1)
             after, info = words[at], words[at + 1]
             flags, count = flags_of(info), operation_count(info)
-            first, last = words[at + 2 * (count > 0)], words[at + 1 + count]  # of its operations
+            first, last = words[at + 2 * (count > 0)], words[at + 1 + count]  # operation words
             costs = (count > 0) & (operation_slot(first) == objects.budget_slot)
             costs[costs] = may_disable[operation_number(first[costs])]
             sends = (count > 0) & (operation_slot(last) < objects.history_slot)
@@ -254,7 +254,7 @@ def _may_exceed_budget(operation: Iterable[Hashable]) -> bool:
 
 
 def has_effect(before: LocalState, outcome: Outcome) -> bool:
-    """Whether an outcome changes the local state, sends, raises or reaches the monitor.
+    """Whether an outcome changes the local state, sends messages, raises or has monitor events.
 
     If the outcome includes a crash, the changes that the crash itself causes do not count.
     """

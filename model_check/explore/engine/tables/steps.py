@@ -125,7 +125,7 @@ class Tables:
                 self.c.transition_at[distinct] = self.c.step_at[distinct]
             self._apply(np.unique(operations))
             self.canonicalizer.index_components()
-        finally:  # even full tables may be written to a checkpoint
+        finally:  # the tables may be checkpointed even after TablesFullError
             self.auxiliary.check_idle_steps()
 
     def _build_steps(self, components: NDArray[np.uint32]) -> None:
@@ -157,7 +157,7 @@ class Tables:
             self.native.grow(full)
 
     def _build_macro_steps(self, components: NDArray[np.uint32]) -> None:
-        """Merge invisible steps into macro-steps, building the steps of components on the way."""
+        """Merge invisible steps into macro-steps, building any missing single steps as needed."""
         while len(components):
             at, missing = 0, np.zeros(1 << 12, np.int64)
             while at < len(components):
