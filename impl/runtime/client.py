@@ -107,7 +107,7 @@ class Channel:
         self.connections[address].close()
 
     def receive(self, address: str, content: bytes) -> None:
-        """Pass a message to the core, unless it ends the handshake."""
+        """Pass a message to the core, or close the connection if the handshake has failed."""
         message = self.decode(content)
         if isinstance(message, Refusal):
             self.connections[address].close(message.reason)
@@ -157,7 +157,8 @@ class Channel:
 class AsyncClient:
     """A client for ``async with``; see :func:`connect`. Calls may be concurrent.
 
-    With the ``service``, it knows the group of an operation; otherwise a node redirects it.
+    Given the ``service``, the client computes the group of each operation itself; otherwise a node
+    redirects it to the right group.
     """
 
     def __init__(
@@ -317,7 +318,7 @@ class BlockingClient:
         pool = self.pools.setdefault(os.getpid(), [])
         try:
             runner = pool.pop()
-        except IndexError:  # with poll, because a fork would share the state of epoll
+        except IndexError:  # use poll: a forked child would share an epoll instance
             runner = asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(PollSelector()))
         try:
             return runner.run(self.client.call(operation, stale=stale))

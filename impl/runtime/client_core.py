@@ -30,7 +30,7 @@ from paxiom.impl.service import Close, Open, Response, SessionExpired, read_only
 
 ATTEMPT = 1.0  # seconds until another node is tried, on a fast network
 BACKOFF = 1.5  # the factor by which that time grows with each attempt
-PAUSE = 0.02  # seconds before a retry, and between two checks of the deadlines
+PAUSE = 0.02  # seconds before a retry, and between checks of the deadlines
 
 Done = Callable[[Any, Exception | None], object]  # called with a result or an error
 
@@ -57,7 +57,7 @@ class UnknownOutcome(Exception):  # noqa: N818 - not necessarily an error
 
 
 class Transport(Protocol):
-    """Connections to nodes, which report to the core's ``receive`` and ``disconnected`` later."""
+    """Connections to nodes, which call the core's ``receive`` and ``disconnected`` later."""
 
     def connect(self, address: str) -> None:
         """Open a connection. A Welcome follows, or else ``disconnected``."""
@@ -121,7 +121,7 @@ class ClientCore:
     """A client of one group; calls may be concurrent.
 
     Args:
-        nodes: Addresses of nodes; it learns the others.
+        nodes: The addresses of some nodes; the client discovers the others.
         clock: The time, and timers.
         transport: The connections.
         token: Returns a random string that no other client uses.
@@ -179,7 +179,7 @@ class ClientCore:
         return call
 
     def execute(self, call: Call, operation: Any) -> None:
-        """Send ``operation`` in an idle session, or open one first."""
+        """Send ``operation`` in an idle session; if there is none, open a session first."""
         now = self.clock.now()
         if self.idle and now > self.idle[-1].last_used + LIFETIME / 2:
             self.idle.clear()  # they may expire before the next request arrives
@@ -204,7 +204,7 @@ class ClientCore:
         self.execute(call, operation)
 
     def on_response(self, call: Call, operation: Any, response: Response) -> None:
-        """Finish a call; if its session has expired, repeat it only if it cannot have executed."""
+        """Finish a call. If its session has expired, retry the call only if that is safe."""
         if not isinstance(response.value, SessionExpired):
             self.finish(call, response.value)
             return
@@ -219,7 +219,7 @@ class ClientCore:
     def query(
         self, address: str, message: StatusRequest | ConfChange, timeout: float, done: Done
     ) -> Call:
-        """Send ``message`` once, to one node; the error is a ConnectionError."""
+        """Send ``message`` once, to one node. Any failure is reported as a ConnectionError."""
         call = Call(done, timeout, self.clock.now() + timeout, pinned=True)
         self.send(call, message, address, partial(self.finish, call))
         return call
@@ -230,14 +230,14 @@ class ClientCore:
         call.done(result, error)
 
     def cancel(self, call: Call) -> None:
-        """Stop retrying. Once its session sends a later request, this one can no longer execute."""
+        """Stop retrying a call. It may still execute, until a later request of its session does."""
         self.calls.pop(key_of(call.message) or call, None)
         if call.session:
             self.idle.append(call.session)
             call.session = None
 
     def close(self, timeout: float, done: Callable[[], object]) -> None:
-        """Fail the pending calls and close all sessions, if a node is connected."""
+        """Fail the pending calls. Then, if a node is connected, close all sessions."""
         for call in list(self.calls.values()):
             self.finish(call, error=UnknownOutcome("the client was closed"))
         sessions, self.idle = self.idle if self.connected else [], []
@@ -285,10 +285,10 @@ class ClientCore:
             call.is_sent, call.is_paused, call.retry_at = False, True, self.clock.now() + PAUSE
 
     def redirect(self, address: str, leader: NodeId | None) -> bool:
-        """Choose a node other than the one at ``address``; return whether it is ``leader``."""
+        """Switch from ``address`` to ``leader`` or the next node; return True for ``leader``."""
         leader_address = self.addresses.get(leader) if leader else None
         if leader and not leader_address and address in self.connected:
-            self.transport.close(address)  # it has joined since; the next Welcome has its address
+            self.transport.close(address)  # the leader is new; reconnect to learn its address
         if self.preferred == address:
             self.preferred = (
                 leader_address or self.nodes[(self.nodes.index(address) + 1) % len(self.nodes)]

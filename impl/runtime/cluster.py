@@ -41,9 +41,10 @@ class Cluster:
     """A ``service`` replicated by the protocol ``log``; ``name`` and ``protocol`` describe them.
 
     ``transfer_request`` is the protocol's request for a leadership transfer, if it has one. Keys
-    are sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data.
-    ``removed_rule`` names the rule that a mutant of the protocol or of ``sessions`` lacks. Nodes
-    reject peers and data directories whose description differs.
+    are sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data. If the
+    protocol or ``sessions`` is a mutant, ``removed_rule`` names the rule that it lacks. A node
+    rejects peers and data directories whose cluster description, ``str(cluster)``, differs from its
+    own.
     """
 
     name: str
@@ -112,7 +113,7 @@ class Cluster:
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """A ``service`` whose operations fail if their state or result cannot be serialized."""
+    """A ``service`` whose operations fail if the new state or the result cannot be serialized."""
 
     service: Service
     codec: Codec
@@ -133,7 +134,7 @@ class Checked:
 
 
 def hints_of(service: Service) -> tuple[Any, ...]:
-    """Return the type hints of the service's ``apply``: of the operation first, then the others."""
+    """Return the type hints of the service's ``apply``, starting with the operation's type."""
     try:
         hints = get_type_hints(service.apply)
         _, operation = signature(service.apply).parameters

@@ -1,10 +1,11 @@
 """Divergence detection: replicas compare digests of their states and results.
 
-Every ``PERIOD`` entries, a replica sends its digest to the others. It stops if a majority of them
-cannot agree with it, which means that ``apply`` is not deterministic.
+Every ``PERIOD`` entries, a replica sends its digest to the others. It stops if at least half of the
+replicas report a different digest, which means that ``apply`` is not deterministic.
 
 The digest of a value is a sum over its parts, each hashed with its position. So equal values have
-equal digests, whatever the order of their sets and mappings, and an update costs only what changed.
+equal digests, whatever the order of their sets and mappings, and updating a digest rehashes only
+the parts that have changed.
 """
 
 from collections.abc import Mapping
@@ -26,7 +27,7 @@ CONTAINERS = tuple, frozenset, Mapping
 
 
 def digest(value: Any, seed: int = 0) -> int:
-    """Return a 64-bit digest of a value that the codec accepts; ``seed`` is its position."""
+    """Return a 64-bit digest of a value that the codec accepts; ``seed`` encodes its position."""
     if isinstance(value, str):
         return crc32(value.encode(), seed) ** 2  # squared, because a CRC is linear
     match value:
@@ -50,11 +51,11 @@ def digest(value: Any, seed: int = 0) -> int:
 
 
 def digest_change(old: Any, new: Any, seed: int = 0) -> int:
-    """Return ``digest(new) - digest(old)`` up to the modulus, skipping the parts they share."""
+    """Return ``digest(new) - digest(old)`` modulo ``MODULUS``, skipping shared parts."""
     if old is new:
         return 0
     cls: type = type(new)
-    is_same_kind = cls is type(old) and not issubclass(cls, Enum)  # a member counts by its name
+    is_same_kind = cls is type(old) and not issubclass(cls, Enum)  # enums are hashed by name
     if not is_same_kind or not (field_names(cls) or issubclass(cls, CONTAINERS)):
         return digest(new, seed) - digest(old, seed)
     before, after = changes(old, new)
@@ -89,7 +90,7 @@ class PeriodEnd(Effect):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Audited(Replicated):
-    """A replicated service with sessions that reports its state at the end of each period."""
+    """A replicated service, with sessions, whose state is reported at the end of each period."""
 
     def after_entry(self, index: int, machine: Any) -> tuple[Effect, ...]:
         """Report the state after every ``PERIOD`` entries."""
@@ -111,7 +112,7 @@ class DivergedError(Exception):
 class Digests:
     """Compares the digests of ``node`` with those of the other ``replicas``.
 
-    ``dispute`` describes a mismatch for which no majority has reported yet.
+    ``dispute`` describes a mismatch that is unresolved because too few replicas have reported.
     """
 
     def __init__(self, node: NodeId, replicas: tuple[NodeId, ...]) -> None:
@@ -137,7 +138,7 @@ class Digests:
         self.state, self.state_digest, self.results_digest = state, digest(state), None
 
     def end_period(self, period: PeriodEnd) -> Digest | None:
-        """Return the digest of a period, if all of it was applied here."""
+        """Return the digest of a period, if this replica has applied all of its entries."""
         self.state_digest += digest_change(self.state, period.state)
         self.state = period.state
         if self.results_digest is None:

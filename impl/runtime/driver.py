@@ -1,9 +1,9 @@
-"""The driver: runs a node of any protocol, the same object that the checker explores.
+"""The driver: runs a node of any protocol, using the protocol object that the checker explores.
 
-It handles all queued events as one *batch*, and then writes only the batch's last record: no effect
-that depends on an earlier one has been executed. Every other effect waits until all records that
-precede it are synced. Batches continue during a write, and their records share the next one (group
-commit).
+The driver handles all queued events as one *batch*, and then writes only the batch's last record.
+This is safe because no effect that depends on an earlier record of the batch has been executed yet.
+Every effect other than Persist waits until all records that precede it are synced. Further batches
+run during a write, and their records share the next write (group commit).
 
 Effects keep the order that the handlers gave them, so to its peers the node is merely slow, which
 the model checker covers.
@@ -86,7 +86,7 @@ class MembersChanged(Effect):
 
 @dataclass(slots=True)
 class InFlight:
-    """The cumulative message ``number`` is unacknowledged; a probe follows it at ``deadline``."""
+    """The cumulative message ``number`` is unacknowledged, and becomes overdue at ``deadline``."""
 
     number: int
     has_data: bool
@@ -124,8 +124,8 @@ class Driver(Generic[State]):
         self.in_flight: dict[NodeId, InFlight] = {}
         self.numbers = count()
         self.record: Hashable = None  # the latest, which may not be written yet
-        self.records: list[Hashable] = []  # to write: one, unless a step has several
-        self.started_writes = self.synced = 0  # numbers of writes
+        self.records: list[Hashable] = []  # unwritten; at most one, unless a step persists more
+        self.started_writes = self.synced = 0  # counts of writes
         self.needed = 0  # the write that the next effect waits for
         self.has_space = True
         self.leader: NodeId | None = None
@@ -184,7 +184,7 @@ class Driver(Generic[State]):
         members = self.protocol.members(self.state)
         if members != self.members:
             self.members = members
-            self.perform(MembersChanged(members))  # before anything is sent to them
+            self.perform(MembersChanged(members))  # before anything is sent to the new members
         self.write()
         self.execute_effects()
         self.set_timers()
@@ -271,7 +271,7 @@ class Driver(Generic[State]):
     # Flow control.
 
     def send_latest(self) -> None:
-        """Send the cumulative messages, or a probe where an earlier one is overdue.
+        """Send each peer its latest cumulative message, or a probe if earlier data is overdue.
 
         On a slow link, a retransmission would queue up behind the message that it repeats.
         """
@@ -291,10 +291,14 @@ class Driver(Generic[State]):
         """Note that ``node`` has received the last cumulative message."""
         sent = self.in_flight.pop(node, None)
         if sent and sent.has_data:
-            self.latest.pop(node, None)  # it starts with the same data
+            self.latest.pop(node, None)  # the queued message would repeat the acknowledged data
 
     def on_probe(self, source: NodeId, probe: Probe | ProbeReply) -> None:
-        """Reply to a probe after all earlier messages; if a reply overtakes them, they are lost."""
+        """Handle a probe or its reply.
+
+        A reply is sent after all earlier messages. So if the probed message is still unacknowledged
+        when the reply arrives, it counts as lost.
+        """
         sent = self.in_flight.get(source)
         if isinstance(probe, Probe):
             self.effects.append((self.needed, Send(source, ProbeReply(probe.number))))

@@ -1,8 +1,9 @@
 """The fingerprint of a service: it changes when the service may behave differently.
 
 It covers the service's initial state, its instance attributes, and the syntax trees of the modules
-that define it and of those that they import from the same project. Comments, docstrings and layout
-do not count. Installed libraries, environment variables and data files are not covered.
+that define the service, including the modules that they import from the same project. Comments,
+docstrings and layout do not count. Installed libraries, environment variables and data files are
+not covered.
 """
 
 import ast
@@ -48,7 +49,7 @@ def fingerprint(service: Service) -> str:
 
 
 def _frozen(value: Any) -> Any:
-    """Convert configuration to what has a digest. Any other object, such as a logger, is None."""
+    """Convert a setting to a value that ``digest`` accepts; other objects (loggers) become None."""
     match value:
         case Enum() | int() | float() | str() | bytes():
             return value
@@ -68,7 +69,7 @@ def _frozen(value: Any) -> Any:
 
 
 def _source_files(cls: type) -> set[Path]:
-    """Return the files of ``cls`` and its bases, and those that they import from the project."""
+    """Return the source files of ``cls`` and its bases, and the project files that they import."""
     if _file_of(cls.__module__) is None:
         raise RefusedError(
             f"the source of {cls.__name__} cannot be read, so a change of it would go unnoticed; "

@@ -14,10 +14,10 @@ MAX_OPERATION, MAX_RESULT = 1 << 20, 1 << 23  # bytes, encoded
 
 @dataclass(frozen=True, slots=True)
 class Hello:
-    """The first message on every connection; a client names no node.
+    """The first message on every connection; ``node`` is None if the sender is a client.
 
     ``cluster`` and ``incarnation`` identify the node's data, and ``code`` is the fingerprint of its
-    service. Others reach it at ``address``. The connection serves one ``group``.
+    service. Other nodes reach the sender at ``address``. The connection serves one ``group``.
     """
 
     version: int = VERSION
@@ -58,8 +58,8 @@ class Welcome:
 class SyncStamp:
     """Accompanies each message between nodes, so that a rolled-back disk is detected.
 
-    ``boot`` is random for each start of the sender. Its write-ahead log had the sequence number
-    ``recovered`` then, and has ``synced`` now.
+    ``boot`` is a random ID that the sender draws each time it starts. ``recovered`` is the sequence
+    number of its write-ahead log at that start, and ``synced`` is the current sequence number.
     """
 
     boot: int
@@ -76,7 +76,7 @@ class Ping:
 
 @dataclass(frozen=True, slots=True)
 class RolledBack:
-    """At its start ``boot``, the receiver recovered fewer records than it had synced before."""
+    """Tells a node that it recovered fewer records than it had synced, in the start ``boot``."""
 
     boot: int
 
@@ -90,7 +90,7 @@ class Probe:
 
 @dataclass(frozen=True, slots=True)
 class ProbeReply:
-    """The message ``number`` has been acknowledged before this reply, or was lost."""
+    """The reply to a Probe: if message ``number`` is still unacknowledged, it counts as lost."""
 
     number: int
 
@@ -100,7 +100,7 @@ class ProbeReply:
 
 @dataclass(frozen=True, slots=True)
 class NotLeader:
-    """Retry the request, at ``leader`` if that is known; it may have been executed."""
+    """Tells a client to retry, at ``leader`` if known. The request may have been executed."""
 
     client: Client
     number: int

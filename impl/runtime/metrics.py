@@ -37,7 +37,7 @@ class Histogram:
         self.counts[bisect_left(LIMITS, duration)] += 1
 
     def lines(self, name: str) -> Iterator[str]:
-        """Write the samples; each bucket contains the smaller ones."""
+        """Yield the samples, with cumulative buckets."""
         totals = list(accumulate(self.counts))
         for limit, count in zip((*LIMITS, "+Inf"), totals, strict=True):
             yield f'{name}_bucket{{le="{limit}"}} {count}'

@@ -48,7 +48,7 @@ class LoopClock:
         self.is_closed = False
 
     def now(self) -> float:
-        """Return the time since the machine was started, sleep included."""
+        """Return the seconds since the machine booted, including time spent suspended."""
         return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
     def date(self) -> float:
@@ -90,12 +90,12 @@ class NodeConfig:
 
     Attributes:
         node: Its name.
-        peers: The addresses that the operator has given, its own included.
+        peers: The addresses that the operator has given, including this node's own.
         listen: The address to listen on.
         data: Its data directory.
         certificates: For TLS.
         metrics: The address at which it publishes metrics.
-        members: The members according to the node through which this one joins.
+        members: For a joining node, the members that the existing cluster has reported.
     """
 
     node: NodeId
@@ -108,7 +108,7 @@ class NodeConfig:
 
 
 class Node:
-    """A node of ``cluster``, with its ``config``. With ``upgrade``, the service's code may be new.
+    """A node of ``cluster``, with its ``config``. ``upgrade`` allows changed service code.
 
     Raises:
         RefusedError: The data directory cannot be used.
@@ -197,11 +197,11 @@ class Node:
         self.on_peer_members(members)
 
     def on_peer_members(self, members: Members) -> None:
-        """Learn of members, perhaps before this node's log has them: one of them may lead."""
+        """Learn the addresses of unknown members: the leader may not be in this node's log yet."""
         self.learn({node: at for node, at in members if node not in self.addresses})
 
     def on_hello(self, hello: Hello) -> None:
-        """Connect back to a peer at once, wherever it is now."""
+        """Connect back to a peer at once, at its current address."""
         assert hello.node
         if hello.node not in self.config.peers:
             parse(hello.address)
@@ -219,7 +219,7 @@ class Node:
     # Life cycle.
 
     async def run(self) -> None:
-        """Serve until the node is stopped; raise the exception that ends it otherwise."""
+        """Serve until the node is stopped or fails. If it fails, raise the exception."""
         try:
             await self.start()
             await self.has_ended.wait()
@@ -277,7 +277,7 @@ class Node:
         self.stop_when_replaced(leading)
 
     def stop_when_replaced(self, leading: list[Server]) -> None:
-        """Stop the node as soon as it knows of other leaders."""
+        """Stop the node as soon as each group in ``leading`` has another leader."""
         if any(server.leader in (None, self.name) for server in leading):
             self.clock.call_at(
                 self.clock.now() + POLL_INTERVAL, partial(self.stop_when_replaced, leading)
@@ -333,7 +333,7 @@ class Node:
 
 
 def new_event_loop() -> asyncio.AbstractEventLoop:
-    """Return an event loop: that of uvloop is faster, if it is installed."""
+    """Return a new event loop, using the faster uvloop if it is installed."""
     try:
         import uvloop  # noqa: PLC0415 - the extra "fast"
     except ImportError:

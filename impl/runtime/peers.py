@@ -1,9 +1,9 @@
 """What a node knows of its peers outside the protocol: which are alive, and which have lost data.
 
 Consensus assumes that a synced record is never lost. A node restored from a backup, or whose
-write-ahead log was truncated, breaks that assumption and cannot tell by itself. So each message
-carries the sequence number of the sender's log, and a peer that sees it go backwards across a
-restart ignores the node and tells it to stop. This evidence is kept in memory only.
+write-ahead log was truncated, breaks that assumption and cannot detect this by itself. So each
+message carries the sequence number of the sender's log, and a peer that sees the number decrease
+across a restart ignores the node and tells it to stop. This evidence is kept in memory only.
 """
 
 import logging
@@ -43,8 +43,8 @@ class Peers:
         """Return whether a message comes from a node that has not lost synced data."""
         latest = self.latest.get(source, stamp)
         if stamp.boot != latest.boot and stamp.recovered < latest.synced:
-            # A delayed message of an earlier start looks the same. Its successor ignores the
-            # accusation, and its next message withdraws it.
+            # A delayed message from before a restart looks the same. In that case the restarted
+            # node ignores the accusation, and its next message removes it from rolled_back.
             if source not in self.rolled_back:
                 log.warning("ignoring %s, which has lost data that it had synced", source)
             self.rolled_back.add(source)
@@ -57,6 +57,6 @@ class Peers:
         return True
 
     def on_rolled_back(self, source: NodeId, accusation: RolledBack) -> None:
-        """Raise RolledBackError if the accusation is about this start of the node."""
+        """Raise RolledBackError if the accusation carries this node's current boot ID."""
         if accusation.boot == self.boot:
             raise RolledBackError(f"{source} has seen it sync data that it no longer has")

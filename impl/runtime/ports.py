@@ -40,8 +40,8 @@ Done = Callable[[OSError | None], object]  # called asynchronously
 class Disk(Protocol):
     """One append-only file, which can also be replaced.
 
-    At most one write is in progress. ``done(None)`` means that it is durable. After ``done(error)``
-    it may not be, except that ENOSPC leaves the file unchanged.
+    At most one write is in progress. ``done(None)`` means that the write is durable. After
+    ``done(error)`` its outcome is unknown, except that ENOSPC leaves the file unchanged.
     """
 
     def read(self) -> bytes:

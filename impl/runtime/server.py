@@ -132,8 +132,9 @@ class Server:
     def submit(self) -> None:
         """Propose the writes that have arrived in as few entries as possible, and batch the reads.
 
-        The first batch also carries the time, which expires sessions, if it has not been logged for
-        a minute or this node may have just become the leader.
+        Sessions expire by the wall-clock time in the log. The first batch of writes carries the
+        time if no time has been logged for a minute, or if this node may have just become the
+        leader.
         """
         reads: list[tuple[Request, int]] = []
         writes: list[tuple[Request, int]] = []
@@ -160,8 +161,8 @@ class Server:
         return ConfChangeResponse(self.leader, rejection)
 
     def loses_quorum(self, change: ConfChange) -> Rejection | None:
-        """Reject a change until a majority of its voters has responded since it was requested."""
-        log: Any = self.cluster.log  # a protocol without membership changes has rejected it already
+        """Reject a change until a majority of the new voters has responded since the request."""
+        log: Any = self.cluster.log  # a protocol with fixed membership never gets here
         voters = log.members_of(self.driver.state.server).after(change).voters
         now = self.clock.now()
         since = self.changes.setdefault(change, now)

@@ -1,6 +1,6 @@
 """Timer durations and flow control for a protocol.
 
-The model checker fires each enabled timer at any time, so any setting is safe. A bad one costs
+The model checker fires each enabled timer at any time, so any setting is safe. A bad setting costs
 availability: an election timeout shorter than the heartbeat interval disrupts healthy leaders.
 """
 
@@ -22,10 +22,11 @@ class Timing:
 
     Flow control is stop-and-wait. A message of a type in ``cumulative`` supersedes earlier ones to
     the same node, so only the latest is sent, once the node has returned one of the
-    ``acknowledgements``; the protocol must tolerate message loss. ``has_data`` says whether such a
-    message is more than a heartbeat: then the protocol sends what follows when it is acknowledged.
+    ``acknowledgements``. The protocol must tolerate message loss. ``has_data`` says whether such a
+    message is more than a heartbeat. If so, the protocol must send the next data when the message
+    is acknowledged.
 
-    Protocols that count time do so in ticks, one at every ``tick``.
+    Protocols that measure time count ticks, which occur every ``tick`` seconds.
     """
 
     regular: frozenset[Hashable]

@@ -1,9 +1,10 @@
 """Opening a journal, and upgrading the code of a service.
 
-A log entry must only ever be applied by the code under which it was proposed. So a node that stops
-cleanly replaces its log by a snapshot, new code is accepted only on a journal without operations,
-and nodes with different fingerprints do not connect. A replica that was behind then catches up
-from a snapshot, because no upgraded node has the old entries.
+A log entry must only ever be applied by the code under which it was proposed. Three rules ensure
+this: a node that stops cleanly replaces its log by a snapshot; new code is accepted only if the
+journal has no operations outside its snapshot; and nodes with different fingerprints do not
+connect. After an upgrade, a lagging replica catches up from a snapshot, because no upgraded node
+has the old entries.
 """
 
 from collections.abc import Hashable, Sequence

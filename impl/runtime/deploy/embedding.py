@@ -31,7 +31,7 @@ class EmbeddedNode:
     _task: asyncio.Task[None]
 
     def status(self) -> Status:
-        """Return its leader, term, applied index and counters."""
+        """Return the node's status: leader, term, applied index and counters."""
         return self._node.status()
 
     async def wait(self) -> None:
@@ -60,12 +60,12 @@ async def serve(
     Args:
         service: The service, or its class.
         name: The name of this node.
-        peers: HOST:PORT of each initial member; with ``join``, only that of this node.
+        peers: HOST:PORT of each initial member; with ``join``, only this node's address.
         data: The data directory, which is created if necessary.
         listen: The address to listen on; by default ``peers[name]``.
-        join: The address of a member, to join its cluster; then run ``paxiom cluster member add``.
+        join: The address of a member of a cluster to join; then run ``paxiom cluster member add``.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
-        insecure: Allow listening to other machines without certificates.
+        insecure: Allow listening on a non-loopback address without certificates.
         upgrade: Accept data that another version of the service has written.
 
     Raises:
@@ -123,7 +123,7 @@ async def serve(
 
 
 def title_of(cls: type) -> str:
-    """Return the name that the command line gives a service, so that it accepts the same data."""
+    """Name a service as the command line does, so that both accept the same data directory."""
     module = sys.modules[cls.__module__]
     file = Path(getattr(module, "__file__", ""))
     return file.stem if module.__name__.startswith("paxiom.") else f"{file.name}:{cls.__name__}"
@@ -132,9 +132,10 @@ def title_of(cls: type) -> str:
 async def find_initial_members(
     config: NodeConfig, join: str | None
 ) -> tuple[tuple[NodeId, ...], NodeConfig]:
-    """Return the cluster's initial members, and ``config`` with the current ones.
+    """Return the cluster's initial members, and ``config`` with the current members if joining.
 
-    They are read from the data directory, or else fetched from ``join``, or else are the peers.
+    The initial members are read from the data directory. If it is new, they are fetched from the
+    node at ``join``; without ``join``, they are ``config.peers``.
     """
     if stored := read_initial_members(config.data):
         return stored, config

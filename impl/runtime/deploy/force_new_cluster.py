@@ -29,7 +29,7 @@ TIMEOUT = 5.0  # seconds until a node counts as down
 async def force_new_cluster(
     old: Cluster, new: Cluster, config: NodeConfig, report: Callable[[str], object]
 ) -> int:
-    """Make the node at ``config`` the only member of ``new``; return the length of its logs.
+    """Make ``config.node`` the only member of ``new``; return the total length of its logs.
 
     ``report`` gets a line for each node that was probed.
 

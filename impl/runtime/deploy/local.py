@@ -13,7 +13,7 @@ from paxiom.impl.names import NodeId
 
 MAIN = "from paxiom.model_check.cli.main import main; main()"
 FIXED_HASH_SEED = {"PYTHONHASHSEED": "0"}  # fixes the iteration order of sets across replicas
-PARENT = "PAXIOM_PARENT"  # a node exits when this process does
+PARENT = "PAXIOM_PARENT"  # holds the parent's PID; a node exits when its parent does
 GRACE = 5.0  # seconds
 
 
@@ -21,7 +21,7 @@ GRACE = 5.0  # seconds
 class Processes:
     """Runs ``paxiom cluster start`` with ``args`` for each node, at its address.
 
-    The nodes' directories are in ``data``. ``prelude`` is Python code that each runs first.
+    The nodes' directories are in ``data``. ``prelude`` is Python code that each node runs first.
     """
 
     args: Sequence[str]

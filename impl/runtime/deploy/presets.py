@@ -28,7 +28,7 @@ AnyProtocol = type[LogProtocol[Any, Any]]
 class Preset:
     """A log protocol, with its arguments and its timing.
 
-    ``transfer_request`` is its request for a leadership transfer, if it has one.
+    ``transfer_request`` is the protocol's request for a leadership transfer, if it has one.
     """
 
     protocol: AnyProtocol
@@ -96,8 +96,9 @@ def cluster(
 ) -> Cluster:
     """Return a cluster that replicates ``service``, called ``name``, sharded over ``groups``.
 
-    ``mutant`` is the name of a rule and the mutant that lacks it: a subclass of the protocol, of
-    one of its bases, or of ``Sessions``. Only Raft supports ``witnesses``.
+    ``mutant`` is a pair: the name of a rule, and a class that lacks the rule. That class derives
+    from the protocol, from one of the protocol's bases, or from ``Sessions``. Only Raft supports
+    ``witnesses``.
     """
     preset = PROTOCOLS[protocol]
     rule, cls = mutant or (None, preset.protocol)

@@ -1,4 +1,4 @@
-"""The data directory of a node: it holds one node of one cluster, and one process uses it."""
+"""A node's data directory, which belongs to one node of one cluster and is locked while in use."""
 
 import fcntl
 import os
@@ -41,10 +41,10 @@ class NodeIdentity:
         cluster: The description of the cluster.
         node: The name of the node.
         incarnation: A random ID, new for each directory.
-        known: The incarnation of each peer. One that presents another has lost its data.
+        known: The incarnation ID of each peer. A peer with a different ID has lost its data.
         initial_members: The members with which the cluster was created.
         addresses: The last known address of each node that is, or was, a member.
-        code: The fingerprint of the service that has written the journal; empty before it exists.
+        code: The fingerprint of the service that wrote the journal; empty if there is no journal.
         schemas: The classes of that service.
         rolled_back: The evidence that this directory has lost synced data, if any.
         format: The version of the directory's layout.
@@ -92,7 +92,7 @@ class DataDirectory:
             resources.pop_all()
 
     def check(self, cluster: str, node: NodeId) -> None:
-        """Raise RefusedError if the data is another node's."""
+        """Raise RefusedError if the directory belongs to another cluster or node."""
         if self.identity.cluster != cluster:
             raise RefusedError(
                 f"{self.path} has the data of another cluster: {self.identity.cluster}; this "
@@ -119,7 +119,7 @@ class DataDirectory:
 
 
 def read_identity(path: Path) -> NodeIdentity | None:
-    """Return the identity stored in a directory, or None if it is new."""
+    """Return the identity stored in a directory, or None if the directory is new."""
     file = path / "owner.json"
     if not file.exists():
         if others := {each.name for each in path.glob("*")} - {"owner.new", "lost+found"}:

@@ -17,7 +17,7 @@ from time import perf_counter
 from paxiom.impl.runtime.metrics import Histogram
 from paxiom.impl.runtime.ports import Done
 
-RESERVE = 1 << 20  # bytes, for votes on a full disk
+RESERVE = 1 << 20  # bytes set aside so that a node can still vote when its disk is full
 
 Job = tuple[Callable[[bytes], None], bytes, Done]
 Post = Callable[[Callable[[], object]], object]
@@ -52,7 +52,7 @@ class FileDisk:
         self.thread.start()
 
     def open(self) -> int:
-        """Open the file at its end."""
+        """Open the file for appending."""
         return os.open(self.path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
 
     def read(self) -> bytes:
@@ -136,7 +136,7 @@ def replace_file(path: Path, content: bytes) -> None:
 
 
 def sync_directory(path: Path) -> None:
-    """Make the names in a directory durable."""
+    """Make a directory's entries durable."""
     directory = os.open(path, os.O_RDONLY)
     try:
         sync(directory, metadata=True)
@@ -145,7 +145,7 @@ def sync_directory(path: Path) -> None:
 
 
 def write_all(file: int, content: bytes) -> None:
-    """Write all of ``content``: one call may write only a part."""
+    """Write all of ``content``: a single ``os.write`` may write only part of it."""
     rest = memoryview(content)
     while rest:
         rest = rest[os.write(file, rest) :]

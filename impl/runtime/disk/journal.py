@@ -1,12 +1,12 @@
 """The journal, a write-ahead log: the last record that a node has persisted, in one file.
 
 The file starts with a full record, followed by :mod:`differences
-<paxiom.impl.runtime.encoding.differences>`. Once they take more space than the record, the file is
-replaced.
+<paxiom.impl.runtime.encoding.differences>`. Once the file has grown to two or three times its
+initial size, it is replaced.
 
 An entry is a header (length, sequence number, checksum of the content), a checksum of the header,
 and the content. Only a file that ends inside an entry has a *torn write*: that entry was never
-acknowledged, and is dropped. A wrong checksum anywhere, also in the last entry, means that
+acknowledged, and is dropped. A wrong checksum anywhere, even in the last entry, means that
 acknowledged data may be corrupt, so the node must not start.
 """
 
@@ -33,17 +33,17 @@ class DamagedJournalError(Exception):
 
 
 class Journal:
-    """Keeps a record on ``disk``; ``is_new`` until there is one.
+    """Keeps a record on ``disk``. ``is_new`` is true until the first record is written.
 
     ``codec`` must know the types of the record, and those in ``Difference``. ``sequence`` counts
     the records that have been synced, over all files.
 
     Raises:
         DamagedJournalError: The file is corrupt.
-        MalformedError: It is intact, but has a value that ``codec`` cannot decode.
+        MalformedError: The file is intact, but has a value that ``codec`` cannot decode.
     """
 
-    small = 1 << 19  # bytes: a file that is not worth replacing
+    small = 1 << 19  # bytes: a smaller file is not worth replacing
 
     def __init__(self, disk: Disk, codec: Codec, random: Random) -> None:
         self.disk, self.codec = disk, codec
@@ -57,7 +57,7 @@ class Journal:
 
     @property
     def is_full(self) -> bool:
-        """Return whether the next write replaces the file: the time to take a snapshot."""
+        """Return whether the next write replaces the file, so that a snapshot is due."""
         return self.size >= self.limit
 
     def write(self, record: Hashable, done: Done) -> None:
@@ -76,7 +76,7 @@ class Journal:
         return FORMAT + self.entry(record)
 
     def is_small(self, record: Hashable) -> bool:
-        """Return whether ``record`` takes little space, for example if only a vote has changed."""
+        """Return whether the delta to ``record`` is small, as when only a vote has changed."""
         return len(self.codec.encode(difference(self.record, record))) < MAX_SMALL_ENTRY
 
     def written(
@@ -95,7 +95,7 @@ class Journal:
         return header + CHECKSUM.pack(crc32(header)) + content
 
     def limit_after(self, size: int) -> int:
-        """Return when to replace a file that starts with ``size`` bytes."""
+        """Return the size at which to replace a file whose initial size is ``size`` bytes."""
         return int(self.growth * max(size, self.small))
 
     # Recovery.

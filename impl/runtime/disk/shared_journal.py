@@ -22,7 +22,7 @@ class SharedJournal:
 
     def __init__(self, journal: Journal, clock: Clock, groups: int) -> None:
         self.journal, self.clock = journal, clock
-        self.files = 0  # begun so far
+        self.files = 0  # the number of journal files started so far
         self.views = tuple(GroupJournal(self, group) for group in range(groups))
         self.waiting: list[tuple[int, Hashable, Done]] = []
         self.is_writing = False

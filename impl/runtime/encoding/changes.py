@@ -1,4 +1,4 @@
-"""The changed parts of a value, found by identity so that the others are never visited."""
+"""The changed parts of a value, found by object identity so that unchanged parts are skipped."""
 
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass
@@ -21,7 +21,7 @@ def field_names(cls: type) -> tuple[str, ...]:
 
 
 def children(value: Any) -> Children:
-    """Return the parts of ``value`` by index, field name or key; set members are keys of None."""
+    """Return the parts of ``value`` by index, field name or key; a set's members map to None."""
     match value:
         case tuple():
             return dict(enumerate(value))
@@ -35,7 +35,7 @@ def children(value: Any) -> Children:
 
 
 def changes(old: Any, new: Any) -> tuple[Children, Children]:
-    """Return the children of ``old`` and of ``new`` that the other lacks in the same position."""
+    """Return the children of ``old`` and of ``new`` at the positions where the two differ."""
     if old is ABSENT:
         return {}, children(new)
     if type(old) is not type(new):

@@ -1,8 +1,8 @@
 """Serialization of protocol and service values, for a closed set of types.
 
-The set follows from type hints: the dataclasses, enums and labels that they name, and those that
-their fields name in turn. Any other type is rejected in both directions, and decoding never
-executes what it receives, as pickle would.
+The set is derived from type hints: it has the dataclasses, enums and labels that the hints name
+and, recursively, the types of their fields. Both encoding and decoding reject any other type.
+Unlike pickle, decoding never executes what it receives.
 
 The format is MessagePack. Numbers, strings, bytes and None are native; any other value is an array
 that starts with its *kind*: ``["Entry", 3, null]``. Trailing fields with defaults may be missing,
@@ -26,12 +26,12 @@ from paxiom.impl.names import Label
 from paxiom.impl.runtime.encoding.changes import ABSENT, changes, field_names
 
 Convert = Callable[[Any], Any]
-Kinds = dict[Any, Convert]  # how to unpack each kind of value; by type, for those without one
+Kinds = dict[Any, Convert]  # how to unpack a value, by its kind or, for a native value, its type
 
 TUPLE, SET, BIG = "()", "{}", "int"  # kinds that are not classes
 MAPS = {frozendict: "{:}", Map: "map"}
 PLAIN: frozenset[type] = frozenset({str, bytes, float, bool, int, NoneType})
-SMALL = range(-(2**63), 2**64)  # the integers that MessagePack has
+SMALL = range(-(2**63), 2**64)  # the integers that MessagePack can represent
 MAX_DEPTH = 64  # of nesting, so that no recursion over a value reaches Python's limit
 REMEDY = (
     "use numbers, strings, bytes, None, tuples, frozensets, frozendicts, Maps, and frozen "
@@ -102,18 +102,18 @@ class Codec:
         return tuple(filter(None, map(_schema, self.packers)))
 
     def pack_all(self, values: Iterable[Any]) -> list[Any]:
-        """Return ``values`` in terms of MessagePack."""
+        """Convert ``values`` to MessagePack types."""
         packers = self.packers
         return [each if type(each) in PLAIN else packers[type(each)](each) for each in values]
 
     def pack_map(self, kind: str, items: Mapping[Any, Any]) -> list[Any]:
-        """Return a map in terms of MessagePack."""
+        """Convert a map to MessagePack types."""
         return [kind, *self.pack_all(chain.from_iterable(items.items()))]
 
     # Validation.
 
     def check(self, value: Any, valid: Any = ABSENT, depth: int = 0) -> None:
-        """Raise UnsupportedTypeError unless decoding ``value`` would give it back exactly.
+        """Raise UnsupportedTypeError unless ``value`` survives an encoding round trip.
 
         Parts that it shares with ``valid``, a value that has passed this check, are skipped.
         """
@@ -178,7 +178,7 @@ class Codec:
         raise UnsupportedTypeError(hint.__name__ if isinstance(hint, type) else str(hint))
 
     def kinds_of_union(self, hints: Iterable[Any]) -> Kinds:
-        """Merge the kinds of ``hints``; where two share a kind, any value of that kind is valid."""
+        """Merge the kinds of ``hints``; if two of them share a kind, all its values are valid."""
         tables = [self.kinds(each) for each in hints]
         if any(table is self.open for table in tables):
             return self.open
@@ -212,7 +212,7 @@ class Codec:
         kinds = {kind: self.open[kind]}
         return (
             {**kinds, str: cls} if issubclass(cls, Label) else kinds
-        )  # fields have labels as text
+        )  # in a field, a label is encoded as a plain string
 
     def add_class(self, kind: str, cls: Any) -> None:
         """Add ``cls`` to the closed set."""
@@ -262,7 +262,7 @@ def _field_hints(cls: Any) -> dict[str, Any]:
     name, options = cls.__name__, cls.__dataclass_params__
     if not (options.frozen and options.eq and "__dataclass_params__" in vars(cls)):
         raise UnsupportedTypeError(name, "declare it with @dataclass(frozen=True)")
-    if not cls.__eq__.__code__.co_filename.startswith("<"):  # Maps and digests go by the fields
+    if not cls.__eq__.__code__.co_filename.startswith("<"):  # Maps and digests use the fields
         raise UnsupportedTypeError(name, "it needs the generated __eq__: normalize its fields")
     code = cls.__init__.__code__ if options.init else None
     parameters = code.co_varnames[1 : code.co_argcount + code.co_kwonlyargcount] if code else None
@@ -297,8 +297,8 @@ def _pack_member(kind: str, member: Enum) -> list[str]:
     return [kind, member.name]
 
 
-# Message handling spends much of its time here, so each dataclass has functions of its own,
-# compiled as its ``__init__`` is: they are several times as fast as a loop over the fields.
+# Message handling spends much of its time here, so each dataclass gets generated functions,
+# like its ``__init__``. They are several times as fast as a loop over the fields.
 
 
 def _packer(kind: str, field_kinds: dict[Field[Any], Kinds], packers: _Packers) -> Convert:
@@ -346,7 +346,7 @@ def _compile(*lines: str, **names: Any) -> Convert:
 def _decode(kinds: Kinds, content: bytes) -> Any:
     try:
         return _unpack(kinds, msgpack.decode(content))
-    except KeyError as error:  # a kind or member that the type does not have
+    except KeyError as error:  # a kind or enum member that the expected type does not have
         names = [getattr(each, "__name__", each) for each in error.args]
         raise MalformedError(f"unexpected {', '.join(map(repr, names))}") from None
     except Exception as error:  # noqa: BLE001 - a __post_init__ may raise anything
@@ -378,7 +378,7 @@ def _one_of(literals: tuple[Any, ...], unpack: Convert, packed: Any) -> Any:
 
 
 def _with_big_numbers(packed: Any) -> Any:
-    """Replace the integers that MessagePack does not have; decimal strings have a length limit."""
+    """Encode integers too large for MessagePack in hex; Python limits the length of decimals."""
     if isinstance(packed, list):
         return [_with_big_numbers(each) for each in packed]
     return [BIG, hex(packed)] if isinstance(packed, int) and packed not in SMALL else packed

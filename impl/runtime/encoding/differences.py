@@ -10,7 +10,7 @@ from typing import Any
 from paxiom.impl.requests import Request
 from paxiom.impl.service import Table
 
-# Stored whole: among a service's values, equal ones such as 1 and True are not interchangeable.
+# Never stored as deltas: a service may distinguish values that compare equal, such as 1 and True.
 OPAQUE = Request | Table
 
 

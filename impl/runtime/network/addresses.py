@@ -20,7 +20,7 @@ def parse(address: str) -> tuple[str, int]:
         )
     host = match[1] or match[2]
     try:
-        host.encode("idna")  # as the resolver does, which would raise no OSError
+        host.encode("idna")  # the resolver does this too, and its error is not an OSError
     except UnicodeError:
         raise RefusedError(f"{address!r} is not an address: its host name is invalid") from None
     return host, int(match[3])
@@ -37,8 +37,8 @@ def is_local(host: str) -> bool:
 class Certificates:
     """The TLS files in ``directory``: this party's ``cert.pem`` and ``key.pem``, and ``ca.pem``.
 
-    The authority has signed the certificates of all nodes and clients. A node's certificate has the
-    node's name as its common name.
+    The certificate authority has signed the certificates of all nodes and clients. A node's
+    certificate has the node's name as its common name.
     """
 
     def __init__(self, directory: Path) -> None:
@@ -55,7 +55,7 @@ class Certificates:
         try:
             context.load_verify_locations(authority)
             context.load_cert_chain(certificate, key)
-        except OSError as error:  # also those of OpenSSL
+        except OSError as error:  # includes ssl.SSLError
             files = ", ".join(FILES)
             raise RefusedError(f"{self.directory} must have {files}: {error}") from None
         return context
@@ -64,7 +64,8 @@ class Certificates:
 def certified_name(transport: Any) -> str | None:
     """Return the common name in the certificate of the other side, or None without TLS.
 
-    Only ``ca.pem`` itself names nodes: a client whose certificate may sign could claim any name.
+    Only a certificate issued directly by ``ca.pem`` identifies a node. Otherwise a client with an
+    intermediate CA certificate could claim any name.
     """
     if not (certificate := transport.get_extra_info("peercert")):
         return None

@@ -1,4 +1,4 @@
-"""Frames on a TCP connection: the length, a checksum and the content of each."""
+"""Framing on a TCP connection: each frame consists of a length, a checksum and the content."""
 
 import asyncio
 import logging
@@ -16,9 +16,9 @@ log = logging.getLogger("paxiom")
 
 HEADER = struct.Struct("<II")
 MAX_HANDSHAKE_FRAME = 1 << 12  # bytes in the largest frame before the handshake
-USER_TIMEOUT = 5_000  # milliseconds without an acknowledgement that end a connection
+USER_TIMEOUT = 5_000  # milliseconds without a TCP acknowledgement before a connection is closed
 MAX_UNSENT = 1 << 24  # bytes that may wait for a slow receiver
-LARGE = 1 << 16  # bytes in a buffer from which its growth is reported
+LARGE = 1 << 16  # bytes: the growth of a buffer is reported above this size
 
 
 def ignore(*_: object) -> None:
@@ -26,11 +26,12 @@ def ignore(*_: object) -> None:
 
 
 class Connection(asyncio.Protocol):
-    """Passes the content of each frame to ``receive``, and the reason for its end to ``closed``.
+    """Passes each frame's content to ``receive``, and the reason for disconnecting to ``closed``.
 
-    A frame of more than ``max_frame`` bytes ends it, as does an exception in ``receive``.
-    ``on_buffer_growth`` is called when its buffers are large, ``on_flush`` after frames were
-    written, and ``on_large_input`` before large input is parsed, so that it can pause reading.
+    A frame of more than ``max_frame`` bytes closes the connection, as does an exception in
+    ``receive``. ``on_buffer_growth`` is called when the buffers are large, and ``on_flush`` after
+    frames were written. ``on_large_input`` is called before large input is parsed, and may pause
+    reading.
     """
 
     def __init__(self) -> None:
@@ -40,7 +41,7 @@ class Connection(asyncio.Protocol):
         self.on_buffer_growth: Callable[[], object] = ignore
         self.on_flush: Callable[[], object] = ignore
         self.on_large_input: Callable[[], object] = ignore
-        self.transport: Any = None  # that of uvloop is no asyncio.Transport
+        self.transport: Any = None  # uvloop's transport is not an asyncio.Transport
         self.inbox = bytearray()
         self.outbox: deque[bytes | Callable[[], bytes]] = deque()
         self.unsent = 0  # bytes in the outbox
@@ -114,7 +115,7 @@ class Connection(asyncio.Protocol):
         return content
 
     def send(self, content: bytes | Callable[[], bytes]) -> None:
-        """Queue a frame. A function is called for the content only when that can be written."""
+        """Queue a frame. If ``content`` is a function, it is called just before the write."""
         if self.is_closed:
             return
         if not self.outbox:
@@ -158,10 +159,10 @@ class Connection(asyncio.Protocol):
             asyncio.get_running_loop().call_soon(self.take_frames)
 
     def close(self, reason: str = "") -> None:
-        """End the connection now, after writing what the socket takes without waiting."""
+        """End the connection now, after writing what the socket accepts without blocking."""
         if not self.is_closed:
             self.reason, self.is_closed = reason or self.reason, True
-            if self.transport:  # else it has not begun, or the TLS handshake is not complete
+            if self.transport:  # None until the connection and its TLS handshake are complete
                 self.flush()
                 self.transport.abort()
             self.inbox.clear()

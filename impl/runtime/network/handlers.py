@@ -1,4 +1,4 @@
-"""Authorization of connections, and validation and backpressure for what clients send."""
+"""Authorizes connections, validates the messages of clients, and applies backpressure."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -46,9 +46,9 @@ decode_stale_read = msgpack.Decoder(tuple[Literal["StaleRead"], int, Raw]).decod
 class Gateway:
     """Authorizes new connections, and passes them to the ``handlers`` of their groups.
 
-    ``nodes`` has the address of every node that is or was a member; ``on_hello`` is called when one
-    connects. If ``is_certified``, a certificate is a node's if its common name is in ``nodes``, and
-    any other is a client's.
+    ``nodes`` has the address of every node that is or was a member; ``on_hello`` is called when
+    such a node connects. With TLS (``is_certified``), a certificate identifies a node if its common
+    name is in ``nodes``, and a client otherwise.
     """
 
     def __init__(
@@ -144,7 +144,7 @@ class Gateway:
 
 @dataclass(slots=True)
 class ClientState:
-    """Whether a client may change the members, and its unanswered requests."""
+    """A client's unanswered requests, and whether it may change the membership."""
 
     is_admin: bool
     unanswered: set[tuple[Client, int]] = field(default_factory=set)
@@ -214,7 +214,7 @@ class GroupHandler:
             self.server.request(Request(client, number, operation), connection, size)
 
     def validated(self, content: Raw) -> tuple[Any, OtherGroup | Failure | None]:
-        """Decode an operation; return it, and the result if this group does not execute it."""
+        """Decode an operation; return it with the error or redirect to respond with, if any."""
         try:
             operation = self.decode_operation(content)
             self.strict.check(operation)
@@ -274,7 +274,7 @@ class GroupHandler:
         if client is None:
             return
         if len(client.unanswered) + len(connection.outbox) >= WINDOW:
-            connection.pause()  # until it has written a response
+            connection.pause()  # until a response has been written
         elif self.server.is_full:
             connection.pause()
             self.paused[connection] = None

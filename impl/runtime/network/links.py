@@ -1,4 +1,4 @@
-"""Connections to the other nodes. Each node opens one to each peer, and only sends on it."""
+"""Connections to the other nodes. Each node opens a send-only connection to each peer."""
 
 import asyncio
 import logging
@@ -27,7 +27,8 @@ decode_refusal = Codec(Refusal).decoder(Refusal)
 class Links:
     """The :class:`~paxiom.impl.runtime.ports.Network` of a node.
 
-    ``connect`` makes a link to a node; the first message to a node in ``addresses`` opens one.
+    ``connect`` creates a link to a node. The first message to a node in ``addresses`` opens its
+    link.
     """
 
     def __init__(
@@ -45,7 +46,7 @@ class Links:
     def send(self, to: NodeId, message: Hashable) -> None:
         """Send ``message``, unless there is no connection."""
         if link := self.link(to):
-            if message != self.last[0]:  # the others usually get the same
+            if message != self.last[0]:  # consecutive peers usually get the same message
                 self.last = message, self.codec.encode(message)
             link.send(self.last[1])
 
@@ -85,7 +86,7 @@ class Link:
         self.node, self.address, self.hello, self.random = node, address, hello, random
         self.certificates = certificates
         self.connection: Connection | None = None
-        self.peer_connected = asyncio.Event()  # the node has connected to this one: end the backoff
+        self.peer_connected = asyncio.Event()  # set when the peer connects; ends the backoff
         self.lost = 0  # messages
 
     def send(self, content: bytes) -> None:

@@ -2,7 +2,8 @@
 
 asyncio's own servers accept without limit, before any handshake. Here a connection is *pending*
 until its protocol admits it. A pending connection has a deadline, and the oldest is closed to make
-room for a new one, so unauthenticated peers cannot exhaust the descriptors or the slots.
+room for a new one, so unauthenticated peers can neither exhaust the descriptors nor lock out new
+connections.
 """
 
 import asyncio
@@ -67,7 +68,7 @@ class Listener:
     def accept(
         self, server: socket.socket, protocol: Callable[[Admit], Connection], tls: SSLContext | None
     ) -> None:
-        """Accept one connection, so that an evicted one is closed before many more come."""
+        """Accept only one connection per call, so that evicted connections close in time."""
         try:
             accepted, _ = server.accept()
         except (BlockingIOError, ConnectionError):
