@@ -1,1 +1,1 @@
-"""Fault injection for the runtime, simulated and live, and linearizability of its histories."""
+"""Simulated and live fault injection for the runtime, and linearizability checks of histories."""

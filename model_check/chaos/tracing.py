@@ -53,7 +53,7 @@ class NodeStep:
 
 
 def watch(node_driver: driver.Driver[Any], note: Note) -> None:
-    """Call ``note`` with each step of a node and the event before it; None is a restart."""
+    """Call ``note`` with each step of a node and the event that caused it (None for a restart)."""
     handle, restart, take = node_driver.handle, node_driver.restart, node_driver.take
     event: driver.Event | None = None
 

@@ -92,7 +92,7 @@ def _scalar(text: str) -> Any:
 
 
 def write_edn(value: Any) -> str:
-    """Return a value of :func:`read_edn` as EDN."""
+    """Format a value as EDN; the inverse of :func:`read_edn`."""
     match value:
         case Atom(text):
             return text

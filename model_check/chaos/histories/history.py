@@ -4,7 +4,7 @@ An event has a ``process``, a function ``f``, a ``value``, and one of four types
 
 - ``invoke``: an operation begins; the value is its argument.
 - ``ok``: it took effect; the value is the result of a read, or else the argument again.
-- ``fail``: it took no effect. That says nothing about the state.
+- ``fail``: it had no effect. A failure implies nothing about the state.
 - ``info``: it may take effect at any later time, or never.
 """
 
@@ -57,13 +57,13 @@ class Event(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """The events in a file, the line of each, and what else the file contains."""
+    """The events in a file, their line numbers, and the other lines and fields that are ignored."""
 
     name: str
     events: tuple[Event, ...]
     lines: tuple[int, ...]
-    other_lines: int  # of a log
-    other_fields: tuple[str, ...]  # of EDN maps
+    other_lines: int  # lines of a log that are not events
+    other_fields: tuple[str, ...]  # unknown keys in EDN maps
 
     def error(self, at: int, message: str) -> HistoryError:
         """Return an error about the event at position ``at``."""
@@ -105,7 +105,7 @@ def _parse(name: str, text: str) -> History:
     for line, record in records:
         fields = _named_fields(line, record)
         unknown |= fields.keys() - {*Event.__struct_fields__, *METADATA}
-        # Jepsen's checkers ignore other fields. In other formats they may hold a key or result.
+        # Jepsen's checkers ignore other fields. In JSON, they may hold a key or a result.
         if unknown and is_json:
             raise ValueError(
                 f"line {line}: unknown field {min(unknown)!r}; remove it, or rename it to one of "
@@ -172,7 +172,7 @@ def _json_value(value: Any) -> Any:
 def _from_log(text: str) -> Iterator[tuple[int, Any]]:
     """Yield the events of a log.
 
-    Other lines must not resemble an event, except in Jepsen's final analysis, which quotes some.
+    Other lines must not resemble an event, except in Jepsen's final analysis, which quotes events.
     """
     in_analysis = False
     for number, line in enumerate(text.split("\n"), 1):

@@ -118,7 +118,7 @@ def calls_of(history: History) -> list[Recorded]:
 
 
 def _reject_read_arguments(history: History, events: dict[int, Event]) -> None:
-    """The argument of a read may be its key, unless it is a register value, as Knossos allows."""
+    """Reject a read whose argument may be a key. As in Knossos, a register value is allowed."""
     values = {each.value for each in events.values() if each.f in WRITES or each.type == "ok"}
     values |= {None, UNSET}
     for at, event in events.items():
@@ -211,12 +211,12 @@ def _observed(call: Recorded) -> Any:
 
 # --- interpretations ----------------------------------------------------------------------------
 
-# Each after the first comes with the error to raise if it changes the verdict.
+# Each interpretation after the first comes with the error to raise if its verdict differs.
 Interpretations = Iterator[tuple[list[Recorded], HistoryError | None]]
 
 
 def _orders(history: History, calls: list[Recorded]) -> Interpretations:
-    """Order events by line, and by time and index where these disagree with it.
+    """Yield the calls in line order, then in time order and index order if those differ.
 
     Jepsen's own files have small inversions, because clients read the clock before they log.
     """
@@ -270,9 +270,9 @@ def _with_nil_for_empty(call: Recorded) -> Recorded:
 
 
 def _with_typed_appends(history: History, calls: list[Recorded]) -> list[Recorded]:
-    """Appends extend strings or lists, as the other operations on their key show.
+    """Infer from the other operations on each key whether appends extend a string or a list.
 
-    An element of a list is wrapped in a tuple, so that both are concatenations.
+    An element of a list is wrapped in a tuple, so that every append is a concatenation.
     """
     types = defaultdict[Any, set[type]](set)
     for call in calls:
@@ -312,7 +312,7 @@ def _with_traced_appends(calls: Sequence[Recorded]) -> list[Recorded]:
 
 
 def _append_results(calls: Sequence[Recorded]) -> dict[Any, Returned]:
-    """Map each piece that was written once to the prefix of a read that ends with it.
+    """Map each piece written exactly once to a read value, truncated just after that piece.
 
     A read splits into pieces in only one way if no piece is a prefix of another.
     """

@@ -72,8 +72,8 @@ class Recorder:
     def complete(self, number: int, value: Any, time: float) -> None:
         """Record the result of a call.
 
-        As in Jepsen's histories, an operation whose result is False fails, and one without a result
-        repeats its argument.
+        As in Jepsen's histories, a result of False is recorded as ``fail``, and the completion of
+        an operation without a result repeats the argument.
         """
         result = Returned(value)
         self.calls[number] = replace(self.calls[number], returned=len(self.events), result=result)

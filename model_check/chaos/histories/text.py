@@ -16,7 +16,7 @@ LINEARIZABLE, VIOLATED, INCOMPLETE = "LINEARIZABLE", "VIOLATED", "INCOMPLETE"
 STYLES = {LINEARIZABLE: "bold green", VIOLATED: BAD, INCOMPLETE: "bold yellow"}
 LONG = 60  # characters
 
-When = Callable[[Recorded], str]  # where in the recording a call is
+When = Callable[[Recorded], str]  # formats a call's position in the recording
 
 
 def verdict_on(calls: Sequence[Recorded], result: LinearizabilityResult) -> str:

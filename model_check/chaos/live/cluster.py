@@ -33,7 +33,7 @@ PAUSE = 0.0, 0.1  # seconds between two calls of a client
 QUIET = 1.0, 3.0  # seconds from the end of a fault to the next one
 DURATION = 0.5, 4.0  # seconds that a fault lasts
 PERIOD = 0.2  # seconds between two status polls
-START = 30.0  # seconds until there must be a leader
+START = 30.0  # seconds to wait for the first leader
 PRELUDE = "from paxiom.model_check.chaos.live.faulty_node import install; install(); "
 
 
@@ -51,7 +51,7 @@ class ChaosResult:
 
     @property
     def verdict(self) -> Verdict:
-        """PASSED only if a leader was lost, and calls have overlapped."""
+        """The verdict. PASSED requires at least one failover and some concurrent calls."""
         if self.linearizability.violation or self.exited_node:
             return Verdict.VIOLATED
         is_conclusive = len(self.leaders) > 1 and overlap(self.recorder.calls.values())

@@ -1,4 +1,4 @@
-"""A node as ``paxiom cluster start`` runs it, on a disk and with a clock that can fail.
+"""A node as ``paxiom cluster start`` runs it, but with injectable disk and clock faults.
 
 The current fault is read from the file ``fault`` in the data directory: see :class:`MachineFault`.
 """

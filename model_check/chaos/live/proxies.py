@@ -64,7 +64,7 @@ class Proxy:
 
 
 class Proxies:
-    """A proxy from each node to each other."""
+    """A proxy for each ordered pair of nodes."""
 
     def __init__(self, addresses: Mapping[NodeId, str]) -> None:
         self.between = {

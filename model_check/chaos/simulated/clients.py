@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def reraise(error: Exception) -> NoReturn:
-    """End the simulation: no fault excuses an exception in a client."""
+    """End the simulation: an exception in a client is a bug, whatever faults were injected."""
     raise error
 
 
@@ -65,7 +65,7 @@ class SimulatedConnection:
     is_open: bool = True
 
     def accept(self) -> None:
-        """Reach the machine, which refuses the connection if its node is down."""
+        """Accept the connection at the machine, or refuse it if the node is down."""
         self.machine.connections.append(self)
         self.machine.do(self.welcome, self.client.group)
         if not self.machine.process:

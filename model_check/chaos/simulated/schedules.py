@@ -24,8 +24,8 @@ from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, ov
 
 CLIENTS, CALLS, FAULT_COUNT = 5, 200, 7
 SECONDS, RECOVERY = 20.0, 5.0  # seconds with faults, and for recovery after them
-FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after that
-JITTER = 0.005  # seconds within which all clients call
+FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after recovery
+JITTER = 0.005  # the largest random delay of a call, in seconds
 RETRY_DELAY = 0.01  # seconds until a busy client is tried again
 
 
@@ -40,7 +40,7 @@ class ScheduledCall:
 
 @dataclass(frozen=True, slots=True)
 class FaultEvent:
-    """A fault at the leader, or at the node with this index, that lasts for ``seconds``.
+    """A fault that lasts for ``seconds``, at the node with index ``node`` (None: the leader).
 
     It is delayed until a client gets a result, when a lost write is most likely to show.
     """
@@ -98,7 +98,7 @@ class SimulationResult:
 
     @property
     def is_stuck(self) -> bool:
-        """Whether a final read, or every final call, is unanswered.
+        """Whether any final read is unanswered, or all final calls are.
 
         One unanswered write is fine: its outcome is unknown if it is retried in an expired session.
         """

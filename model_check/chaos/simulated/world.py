@@ -69,7 +69,7 @@ class Process:
     def call_at(self, when: float, action: Action) -> None:
         """Run ``action`` at ``when``, if the process is still alive."""
         exactly = (when - self.ahead) / self.rate
-        self.world.call_at(exactly + TICK, partial(self.do, action))  # not a rounding error early
+        self.world.call_at(exactly + TICK, partial(self.do, action))  # never early despite rounding
 
     def do(self, action: Action) -> None:
         """Run ``action`` now, or when the process resumes."""
@@ -132,7 +132,7 @@ class SimulatedDisk:
         return self.content
 
     def has_space(self) -> bool:
-        """Return whether the disk is not full; if so, there is a reserve again."""
+        """Return whether there is free space; if so, restore the reserve."""
         self.has_reserve = not self.is_full
         return self.has_reserve
 
@@ -164,7 +164,7 @@ class SimulatedDisk:
         self.world.call_at(self.world.now + wait, finish)
 
     def finish(self, process: Process, content: bytes, done: Action) -> None:
-        """End a write, unless a power cut has ended it."""
+        """Complete a write, unless a power cut has interrupted it."""
         if content is self.pending_content:
             self.content = content
             self.versions.append(content)
