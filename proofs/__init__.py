@@ -2,5 +2,5 @@
 
 :mod:`~paxiom.proofs.obligations` derives the proof obligations, :mod:`~paxiom.proofs.prove`
 discharges them, :mod:`~paxiom.proofs.vacuity` shows that the proofs are not vacuous, and
-:mod:`~paxiom.proofs.audit` reports which guards, axioms and invariants they need.
+:mod:`~paxiom.proofs.audit` reports which guards, axioms and invariants the proofs need.
 """

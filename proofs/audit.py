@@ -1,8 +1,9 @@
 """Which guards, axioms and invariants the proofs need: omit each in turn and re-prove.
 
-A proof breaks if there is a counterexample, not if the solver gives up. A guard that no proof needs
-may still be part of the protocol: a spec lists such guards in ``unneeded``, and the audit fails if
-the list is wrong. Axioms and invariants that no proof needs are reported, and are not an error.
+A proof counts as broken only if there is a counterexample; an ``unknown`` result does not count. A
+guard that no proof needs may still be part of the protocol: a spec lists such guards in
+``unneeded``, and the audit fails if the list is wrong. Axioms and invariants that no proof needs
+are reported, and are not an error.
 
 Only proofs that use the omitted formula, according to Z3's unsat core, are tried again.
 """
@@ -25,14 +26,14 @@ class Omission:
     kind: str  # guard, axiom, safety or invariant
     name: str  # "cast[1]" or the name of a formula
     formula: str
-    source: str  # its label in Obligation.sources
+    source: str  # the formula's label in Obligation.sources
     unneeded: bool = False  # according to the spec
     answer: SatResult = SatResult.UNKNOWN  # SAT if a proof breaks
     breaks: str = ""  # the first obligation with a counterexample
 
     @property
     def as_declared(self) -> bool:
-        """Whether ``unneeded`` is right about this guard; always true of other formulas."""
+        """Whether the result agrees with ``unneeded``; always true for anything but a guard."""
         expected = SatResult.UNSAT if self.unneeded else SatResult.SAT
         return self.kind != "guard" or self.answer is expected
 

@@ -1,8 +1,9 @@
 """Decide whether an axiom is an instance of the theorem that it names.
 
-Two things must match. The formula must be the theorem's conclusion; that is independent of size.
-And the model's interpretation of the symbols must satisfy the theorem's hypotheses; that is checked
-in the model's scope. The axiom then holds at every size at which the hypotheses do.
+There are two conditions. First, the formula must be the theorem's conclusion, which does not depend
+on the size of the model. Second, the model's interpretation of the symbols must satisfy the
+theorem's hypotheses, which is checked in the model's scope. The axiom then holds at every size at
+which the hypotheses do.
 """
 
 from collections import defaultdict
@@ -49,7 +50,7 @@ from paxiom.spec.logic.system import total_order
 
 
 def order_mismatch(axiom: Formula, scope: Scope) -> str | None:
-    """Return why ``axiom`` does not follow from how ``scope`` orders its sorts, or None."""
+    """Return None if ``axiom`` follows from the orders of ``scope``, or else an error message."""
     if satisfiable(scope.system, (*_order_axioms(scope), ~axiom)).answer is SatResult.UNSAT:
         return None
     return "it does not follow from total orders and their least elements"
@@ -58,8 +59,8 @@ def order_mismatch(axiom: Formula, scope: Scope) -> str | None:
 def _order_axioms(scope: Scope) -> Iterator[Formula]:
     """Yield the formulas about orders that hold regardless of the size of the scope.
 
-    Orders are total. A constant that denotes the first element is the least. If a sort consists of
-    tuples in lexicographic order, the projection onto their first component is monotone.
+    Orders are total. A constant that denotes the first element is the minimum. If a sort consists
+    of tuples in lexicographic order, the projection onto their first component is monotone.
     """
     system = scope.system
     yield from (total_order(sort) for sort in system.sorts if issubclass(sort, Ordered))
@@ -89,7 +90,7 @@ def _order_axioms(scope: Scope) -> Iterator[Formula]:
 
 
 class _Intersection(NamedTuple):
-    """For all ``variables``, if ``premise``, some ``node`` satisfies all ``literals``."""
+    """For all ``variables``, if ``premise`` holds, some ``node`` satisfies all ``literals``."""
 
     variables: Terms
     premise: Formula
@@ -98,7 +99,7 @@ class _Intersection(NamedTuple):
 
 
 def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | None:
-    """Return why ``axiom`` is not an instance of ``theorem`` in ``scope``, or None."""
+    """Return None if ``axiom`` instantiates ``theorem`` in ``scope``, or else an error message."""
     claim = _intersection(axiom)
     matches = list(_matches(claim, theorem)) if claim else []
     if not claim or not matches:
@@ -178,7 +179,10 @@ Case = Mapping[str, frozenset[int]]  # the members of each set in the goal of a 
 def _configurations(
     claim: _Intersection, sets: Mapping[str, Formula], scope: Scope
 ) -> dict[Row, list[Case]]:
-    """Evaluate ``sets`` wherever the premise holds, grouped by the premise-only variables."""
+    """Evaluate ``sets`` for each assignment that satisfies the premise.
+
+    The results are grouped by the values of the variables that occur only in the premise.
+    """
     outer = set(free_variables(claim.premise)) - set(free_variables(conjunction(*claim.literals)))
     members = {
         name: scope.rows_where((claim.node,), each, claim.variables) for name, each in sets.items()
@@ -199,9 +203,9 @@ def _satisfied(
 ) -> bool:
     """Whether some choice of the theorem's free numbers, sets and weights fits all ``cases``.
 
-    The theorem is applied to a subset of the ``size`` nodes, the voters. Every node whose
-    membership matters to some quorum must be a voter, unless ``any_voters`` is set, as it is for
-    the quorums of one configuration.
+    The theorem is applied to a subset of the ``size`` nodes, the voters. A node must be a voter if
+    adding or removing it can turn a quorum into a non-quorum. ``any_voters`` lifts this
+    requirement; it is set when the cases are the quorums of one configuration.
     """
     context = z3.Context()
     voters = [z3.Bool(f"voter {node}", context) for node in range(size)]

@@ -1,7 +1,7 @@
-"""Counterexamples to induction (CTIs): a state, a step from it, and the formula that it violates.
+"""Counterexamples to induction (CTIs): a state, a step from it, and the violated formula.
 
-The state satisfies axioms and inductive formulas but need not be reachable. So either the protocol
-is wrong or the inductive formulas are too weak.
+The state satisfies the axioms and the inductive formulas but need not be reachable. So either the
+protocol is wrong or the inductive formulas are too weak.
 """
 
 from collections.abc import Iterator
@@ -37,11 +37,11 @@ class Counterexample:
 
     @property
     def violated(self) -> Formula:
-        """The violated inductive formula or, if there is none, the goal over the pre-state."""
+        """The violated inductive formula, or the goal if the obligation names no formula."""
         return self.scope.system.inductive.get(self.obligation.formula, self.obligation.goal)
 
     def witness(self) -> tuple[Terms, Row]:
-        """Return the elements for which the formula is false."""
+        """Return the formula's universally quantified variables, and values that falsify it."""
         match self.violated:
             case ForAll(variables, body) if self.obligation.formula:
                 holds = self.scope.compiled(body, variables)

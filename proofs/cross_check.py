@@ -15,8 +15,8 @@ from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, check_sat, ne
 from paxiom.spec.logic.formulas import And, Formula
 from paxiom.spec.logic.system import System
 
-# cvc5 strategies to try in turn, with resource limits. Each is about twenty times faster than the
-# other on some obligations, so small limits come first.
+# cvc5 strategies to try in turn, with resource limits. Each strategy is about twenty times faster
+# than the other on some obligations, so small limits come first.
 STRATEGIES = (
     ("enum-inst", 30_000),
     ("finite-model-find", 300_000),
@@ -53,7 +53,7 @@ def prove_with_cvc5(
 def unsat_core(
     system: System, obligation: Obligation, limits: SolverLimits = LIMITS
 ) -> list[tuple[str, Formula]] | None:
-    """Return the conjuncts that Z3 uses in a proof, with their sources; None without a proof."""
+    """Return the assumptions in Z3's unsat core with their sources, or None if the proof fails."""
     lowering = Lowering(system)
     constants = lowering.constants(obligation.parameters)
     solver = new_solver(lowering, limits)

@@ -1,12 +1,13 @@
 """Check that an obligation is in EPR, a decidable fragment with the finite model property.
 
-An obligation is proved by showing its assumptions and negated goal unsatisfiable. In their
-quantifier alternation graph, a formula "for all a: A there is a b: B" or a function from A to B
-gives an edge from sort A to sort B. If the graph is acyclic, the obligation is in (extended) EPR.
+An obligation is proved by showing its assumptions and negated goal unsatisfiable. In the quantifier
+alternation graph of these formulas, a formula "for all a: A there is a b: B" or a function from A
+to B gives an edge from sort A to sort B. If the graph is acyclic, the obligation is in (extended)
+EPR.
 
 An existential variable depends only on the universal variables that occur free in its formula,
-since only they are arguments of its Skolem function. Specs should therefore push quantifiers as far
-inward as possible.
+since only those variables are arguments of its Skolem function. Specs should therefore push
+quantifiers as far inward as possible.
 
 Source: Padon, Losa, Sagiv, Shoham, "Paxos Made EPR", OOPSLA 2017, section 3.3.
 """

@@ -29,7 +29,7 @@ ELEMENTS = 5  # maximum size of a sort
 
 @dataclass(frozen=True)
 class Structure:
-    """A model found by Z3; elements are numbers, in the order of the sort if it has one."""
+    """A model found by Z3. Elements are numbered, in ascending order if their sort is ordered."""
 
     sizes: Mapping[type[Sort], int]
     relations: Mapping[str, Rows]
@@ -70,7 +70,7 @@ def possible(
     parameters: Terms = (),
     limits: SolverLimits = LIMITS,
 ) -> SatResult:
-    """Check whether formulas are satisfiable; if Z3 does not know, try small structures."""
+    """Check whether formulas are satisfiable; if Z3 returns unknown, look for a small model."""
     formulas = tuple(formulas)
     answer = satisfiable(system, formulas, parameters, limits).answer
     if answer is SatResult.UNKNOWN and smallest(
@@ -137,7 +137,7 @@ class _ModelFinder:
             self.solver.add(z3.ForAll([variable], is_element))
 
     def pin(self, sizes: Sizes) -> None:
-        """Make the elements distinct, and put those of an ordered sort in order."""
+        """Make the elements distinct, and number those of each ordered sort in ascending order."""
         self.at_most(sizes)
         for sort, size in sizes.items():
             elements = self.elements[sort][:size]

@@ -1,7 +1,8 @@
 """Proof obligations: each inductive formula holds initially, and every action preserves it.
 
-Then all inductive formulas hold in every reachable state, for any size, by induction over the
-steps; this last argument is not checked by the solver. Safety properties are inductive formulas.
+By induction over the steps, all inductive formulas then hold in every reachable state, for sorts of
+any size. The solver does not check this induction argument itself. The safety properties are among
+the inductive formulas.
 """
 
 from collections.abc import Iterator, Mapping
@@ -20,7 +21,7 @@ class Obligation:
     goal: Formula
     parameters: Terms = ()
     formula: str = ""  # the name of the inductive formula
-    action: str = ""  # the action that must preserve it; empty for the initial state
+    action: str = ""  # the action that must preserve the formula; empty for the initial state
     sources: tuple[str, ...] = ()  # the names of the formulas in ``given``
 
 
@@ -31,8 +32,8 @@ def obligations(system: System) -> Iterator[Obligation]:
         system: The ``system`` of a :class:`~paxiom.logic.Spec`.
 
     Yields:
-        For each formula an initiation obligation, then for each action and formula a consecution
-        obligation.
+        An initiation obligation for each formula, then a consecution obligation for each pair of an
+        action and a formula.
 
     Example:
         >>> from paxiom.logic import obligations

@@ -33,14 +33,14 @@ class Proof:
     seconds: float
     resources: int  # units of Z3's rlimit
     reason: str = ""  # why the outcome is unknown
-    cycle: tuple[Edge, ...] = ()  # of the quantifier alternation graph: none if in EPR
+    cycle: tuple[Edge, ...] = ()  # in the quantifier alternation graph; empty if in EPR
     counterexample: Counterexample | None = None
     cross_check: SatResult | None = None  # cvc5's result, if it was used
-    seeds: int = 0  # further seeds with which it was proved as well
+    seeds: int = 0  # number of additional seeds with which the proof succeeded
 
     @property
     def holds(self) -> bool:
-        """Whether every solver that was used proved it."""
+        """Whether every solver that was used proved the obligation."""
         return self.outcome is ProofOutcome.PROVED and self.cross_check in (None, SatResult.UNSAT)
 
     def __bool__(self) -> bool:
@@ -53,7 +53,7 @@ class Options:
 
     limits: SolverLimits = LIMITS
     cross_check: bool = False  # check each proof with cvc5
-    seeds: int = 0  # number of further seeds to prove each with
+    seeds: int = 0  # number of additional random seeds with which to repeat each proof
     workers: int | None = None
 
 

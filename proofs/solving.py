@@ -113,7 +113,7 @@ def in_parallel(
 
 
 def _stop(futures: list[Future[Any]]) -> None:
-    """Cancel waiting tasks and interrupt running ones, which may start another call meanwhile."""
+    """Cancel waiting tasks, and interrupt running ones repeatedly: they may call Z3 again."""
     for future in futures:
         future.cancel()
     while not all(future.done() for future in futures):

@@ -54,7 +54,7 @@ class Check:
 def checks(
     system: System, limits: SolverLimits = LIMITS, workers: int | None = None
 ) -> Iterator[Check]:
-    """Check that axioms are consistent, actions enabled, goals reachable and safety falsifiable."""
+    """Run the vacuity checks on the axioms, safety properties, actions and scenarios."""
     axioms = tuple(system.axioms.values())
     inductive = (*axioms, *system.inductive.values())
     queries: list[tuple[str, tuple[Formula, ...], Terms]] = [

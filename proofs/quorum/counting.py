@@ -1,8 +1,9 @@
 """The language of statements about quorums.
 
 A statement is about sets of nodes (``A & B``, ``A - F``), their sizes and weights, and natural
-numbers such as f; its hypotheses and goals compare sums of these. Here they are evaluated for
-finite sets; :mod:`paxiom.proofs.quorum.solving` proves them for every size.
+numbers such as f; its hypotheses and goals are linear inequalities over the sizes, weights and
+numbers. This module evaluates statements on concrete finite sets;
+:mod:`paxiom.proofs.quorum.solving` proves them for every size.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -70,7 +71,7 @@ class Combined(Nodes):
     other: Nodes
 
     def __str__(self) -> str:
-        """Write parentheses only on the right, since operations group to the left."""
+        """Parenthesize only the right operand, since the operations are left-associative."""
         right = f"({self.other})" if isinstance(self.other, Combined) else f"{self.other}"
         return f"{self.one} {self.operation} {right}"
 

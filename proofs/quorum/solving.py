@@ -1,7 +1,7 @@
 """Prove statements for every number of nodes in linear arithmetic, or find a counterexample.
 
 The named sets partition the nodes into Venn regions. The size of any set is a sum of region sizes,
-so a statement about all finite sets reduces to one about natural numbers.
+so a statement about all finite sets reduces to a statement about natural numbers.
 """
 
 import time
@@ -37,7 +37,7 @@ class Regions:
     def __init__(self, statement: Statement, context: z3.Context) -> None:
         self.statement = statement
         self.context = context
-        # Regions in more sets come first, which fixes the numbering of counterexamples.
+        # The order of the regions determines how the nodes of a counterexample are numbered.
         self.all: tuple[Region, ...] = tuple(
             product((True, False), repeat=len(statement.sets)),
         )
@@ -128,12 +128,12 @@ class Attempt:
 
     @property
     def holds(self) -> bool:
-        """Whether every solver that was used proves it."""
+        """Whether every solver that was used proved the statement."""
         return self.outcome is ProofOutcome.PROVED and self.cross_check in {None, SatResult.UNSAT}
 
 
 def prove(statement: Statement, *, cross_check: bool = False) -> Attempt:
-    """Search for a counterexample, and verify the one found on its finite sets."""
+    """Prove a statement, or find a counterexample and confirm it by direct evaluation."""
     start = time.perf_counter()
     regions = Regions(statement, z3.Context())
     formulas = regions.counterexample()

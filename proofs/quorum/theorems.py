@@ -1,8 +1,8 @@
 """Theorems about quorums, for any number of nodes.
 
-A, B and C are quorums, F the faulty nodes, n the number of all nodes; small letters, R and W are
-natural numbers. Every hypothesis is tight: weakened by one, it has a counterexample, which ``paxiom
-prove quorum`` shows.
+A, B and C are quorums, F is the set of faulty nodes, and n is the total number of nodes. R, W and
+the lowercase names are natural numbers. Every hypothesis is tight: if its bound is relaxed by one,
+the theorem has a counterexample, which ``paxiom prove quorum`` shows.
 """
 
 from collections.abc import Mapping
@@ -52,7 +52,7 @@ def _within(one: Nodes, other: Nodes) -> Nodes:
 
 
 def nonempty(*sets: Nodes) -> tuple[Comparison, ...]:
-    """Each of these sets has a node."""
+    """Each of these sets is nonempty."""
     return tuple(each.size >= 1 for each in sets)
 
 
