@@ -52,10 +52,11 @@ class Subject(Enum):
 
     Narrow subjects are faster: a predicate on pairs is evaluated once per distinct pair of
     observations, whatever the other nodes do. Predicates on one or two nodes skip nodes that are
-    down. Predicates on all nodes, and action properties, receive None for them.
+    down. Action properties and predicates on all nodes receive None for a node that is down.
 
     A temporal property of one or two nodes is checked separately for each node or ordered pair.
-    Being down does not satisfy it, but nothing is required of a node that stays down forever.
+    A node does not satisfy the property by being down, but nothing is required of a node that stays
+    down forever.
 
     Attributes:
         HISTORY: ``predicate(history)``.
@@ -123,7 +124,7 @@ class Subject(Enum):
 
 
 def visible(observation: Hashable) -> Hashable:
-    """Replace ``DOWN`` by None, as predicates on all nodes and action properties expect."""
+    """Replace ``DOWN`` by None, for action properties and for predicates on all nodes."""
     return None if observation is DOWN else observation
 
 
@@ -131,8 +132,8 @@ def visible(observation: Hashable) -> Hashable:
 class Explanation:
     """The reason for a violation, which is printed with the counterexample.
 
-    A property's ``explain`` function returns one. It receives the predicate's arguments, preceded
-    by the names of the nodes unless the subject is ``Subject.HISTORY``.
+    A property's ``explain`` function returns an Explanation. That function receives the predicate's
+    arguments, preceded by the names of the nodes unless the subject is ``Subject.HISTORY``.
 
     Attributes:
         description: One sentence that names the offending nodes and values.
@@ -301,7 +302,7 @@ def step(subject: Subject, *, explain: Explain = None) -> Callable[[Callable[...
 def reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
     """Declare that some reachable state satisfies the predicate, as a guard against vacuity.
 
-    If none does, the verdict is UNREACHED.
+    If no state does, the verdict is UNREACHED.
 
     Args:
         subject: What the predicate receives.
@@ -444,8 +445,8 @@ def leads_to(
 def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``AG EF P``: a state that satisfies the predicate is reachable from every state.
 
-    The path to it may use only fair steps and client requests: no faults, message loss, duplicates
-    or Byzantine nodes.
+    The path to that state may use only fair steps and client requests: no faults, message loss,
+    duplicates or Byzantine nodes.
 
     Args:
         subject: What the predicate receives.
@@ -475,7 +476,7 @@ def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Prop
     """Declare the valid terminal states, like Spin's end states. Any other is a deadlock.
 
     A state is terminal if no fair step and no client request changes it. Faults, message loss and
-    Byzantine nodes need not act, so they do not count.
+    steps of Byzantine nodes are not subject to fairness, so they do not count.
 
     Args:
         subject: What the predicate receives.

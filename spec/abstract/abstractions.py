@@ -1,7 +1,7 @@
 """Refinements: which specs implement consensus or a replicated log.
 
-The first step that decides a value chooses it. Deciding it again, in another round or at another
-node, is a stuttering step.
+The first step that decides a value maps to the abstract action ``choose``. Deciding the same value
+again, in another round or at another node, is a stuttering step.
 """
 
 from collections.abc import Callable, Mapping
@@ -87,7 +87,7 @@ def log_applied(raft: Raft) -> Abstraction:
 
 
 def log_committed(views: ViewChange) -> Abstraction:
-    """A value is chosen at an index if some view has committed up to there.
+    """A value is chosen at an index if a view has it there and has committed up to that index.
 
     Entries are committed in order, so each commit chooses at most one value.
     """
@@ -122,7 +122,7 @@ def log_of_honest(pbft: Pbft) -> Abstraction:
     )
 
 
-# As in SPECS.
+# Keyed by the same names as SPECS.
 ABSTRACTIONS: Mapping[str, Callable[[], Abstraction]] = {
     "paxos": lambda: consensus(FlexiblePaxos()),
     "lamport-paxos": lambda: consensus_of_votes(LamportPaxos()),

@@ -3,10 +3,10 @@
 Models the votes of honest nodes in the three phases. As in :mod:`paxiom.spec.abstract.pbft`,
 Byzantine nodes may send anything to anyone, so a certificate requires votes only from the honest
 members of a quorum. Leaders may be Byzantine, so their messages are not recorded either: a node may
-vote for any block that is safe, and two nodes for different ones.
+vote for any block that is safe, and two nodes may vote for different blocks.
 
-All blocks exist from the start, each as a tree of its own, and each may be given a parent once.
-That makes trees without an axiom.
+All blocks exist from the start, each as a single-node tree, and each may be given a parent once.
+The blocks therefore form a forest by construction, and no axiom is needed.
 
 Not modelled: signatures and hashes (certificates and parents cannot be forged), commands, which
 node is leader, NEW-VIEW messages and timeouts (a node leaves a view when it votes for a proposal in
@@ -46,7 +46,7 @@ class Block(Sort):
 
 
 class Quorum(Sort):
-    """n-f of n = 3f+1 replicas, or any sets with the axiom."""
+    """n-f of n = 3f+1 replicas, or any family of sets that satisfies the intersection axiom."""
 
 
 class HotStuff(Spec):
@@ -62,7 +62,7 @@ class HotStuff(Spec):
     honest: Rigid[Node]
     member: Rigid[Node, Quorum]
 
-    extends: Relation[Block, Block]  # the first is the second, or descends from it
+    extends: Relation[Block, Block]  # the first block equals or descends from the second
 
     left: Relation[Node, View]  # this and the following relations cover honest nodes only
     prepare: Relation[Node, View, Block]
@@ -77,7 +77,7 @@ class HotStuff(Spec):
         return exists(Node, lambda n: self.honest(n) & self.member(n, p) & self.member(n, q))
 
     def initial(self) -> tuple[Update, ...]:
-        """Each block extends itself alone."""
+        """Each block extends only itself."""
         return (self.extends.becomes(lambda b, a: b == a),)
 
     def have_all(self, q: Quorum, vote: Relation[Node, View, Block], w: View, b: Block) -> Formula:
@@ -106,10 +106,10 @@ class HotStuff(Spec):
         )
 
     def is_safe(self, n: Node, b: Block, v: View, c: Block, q: Quorum) -> Formula:
-        """``b`` extends the block ``n`` is locked on, or ``c``, certified in a higher view.
+        """``b`` extends either the locked block of ``n`` or a block ``c`` certified after the lock.
 
         HS checks only the latest lock. That is equivalent, because the latest lock is itself
-        certified in a higher view than all earlier ones.
+        certified in a higher view than all earlier locks.
         """
         certified = self.extends(b, c) & self.have_all(q, self.prepare, v, c)
         return forall(
@@ -175,7 +175,7 @@ class HotStuff(Spec):
 
     @invariant
     def lock_is_given_up_safely(self, u: View, w: View, b: Block, x: Block) -> Formula:
-        """A node votes against a lock only if that block cannot be decided in its view."""
+        """A node votes against its lock only if the locked block cannot be decided in that view."""
         blocked = forall(
             Quorum,
             lambda q: exists(

@@ -2,9 +2,10 @@
 
 In :mod:`~paxiom.spec.abstract.paxos`, proposers read the votes themselves. Here they only see what
 promises report: the highest vote of each acceptor at the time of its promise. The proof shows that
-this is enough. The states correspond one to one to those of the TLA+ module: a number such as
-maxBal is the set of rounds up to it, and maxVBal and maxVal are the acceptor's highest vote. There
-are no learners, as in the module; a value is chosen if a quorum has voted for it.
+this is enough. The states correspond one to one to those of the TLA+ module: a ballot number such
+as maxBal is represented by the set of all rounds up to that number, and maxVBal and maxVal are the
+acceptor's highest vote. As in the TLA+ module, there are no learners; a value is chosen if a quorum
+has voted for it.
 
 Sources: Lamport, the TLA+ modules Paxos and Voting (github.com/tlaplus/Examples,
 specifications/Paxos); the invariants follow Padon, Losa, Sagiv, Shoham, "Paxos Made EPR", OOPSLA
@@ -43,7 +44,7 @@ class LamportPaxos(Spec):
     prepared: Relation[Round]  # 1a
     promised: Relation[Node, Round]  # 1b
     reaches: Relation[Node, Round, Round]  # the promise reports a vote in this round or higher
-    reports: Relation[Node, Round, Round, Value]  # it reports this vote
+    reports: Relation[Node, Round, Round, Value]  # the promise reports this vote
     proposal: Relation[Round, Value]  # 2a
     vote: Relation[Node, Round, Value]  # 2b
     joined: Relation[Node, Round]  # maxBal is this round or a higher one
@@ -55,7 +56,7 @@ class LamportPaxos(Spec):
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 
     def moves_to(self, n: Node, r: Round) -> tuple[Update, Update]:
-        """Raise maxBal to ``r``, unless it is higher."""
+        """Raise maxBal to ``r``, unless maxBal is already higher."""
         return (
             self.joined.add_where(lambda m, s: (m == n) & (s <= r)),
             self.left.add_where(lambda m, s: (m == n) & (s < r)),
@@ -77,7 +78,7 @@ class LamportPaxos(Spec):
 
     @action
     def report(self, n: Node, r: Round, last: Round, v: Value) -> Action:
-        """Phase1b of an acceptor whose highest vote is that for ``v`` in round ``last``."""
+        """Phase1b of an acceptor whose highest vote is for ``v`` in round ``last``."""
         return when(
             self.prepared(r),
             ~self.joined(n, r),
@@ -92,7 +93,7 @@ class LamportPaxos(Spec):
 
     @action
     def propose(self, r: Round, v: Value, q: Quorum, highest: Round) -> Action:
-        """Phase2a: the value of the highest vote that the promises of ``q`` report."""
+        """Phase2a: propose the value of the highest vote that the promises of ``q`` report."""
         return when(
             forall(Value, lambda w: ~self.proposal(r, w)),
             self.have_promised(q, r),
@@ -160,7 +161,7 @@ class LamportPaxos(Spec):
 
     @invariant
     def proposal_is_safe(self, r: Round, s: Round, v: Value, w: Value, q: Quorum) -> Formula:
-        """If a value may still be chosen in a lower round, no higher round proposes another."""
+        """If a value may still be chosen in a round, no higher round proposes a different value."""
         blocked = exists(Node, lambda n: self.member(n, q) & self.left(n, r) & ~self.vote(n, r, v))
         return implies((r < s) & self.proposal(s, w) & (v != w), blocked)
 
@@ -169,7 +170,7 @@ class LamportPaxos(Spec):
         *("prepare", "report", "report", "propose", "cast", "cast"),
     )
     def chosen_in_two_rounds(self, p: Quorum, q: Quorum, r: Round, s: Round, v: Value) -> Formula:
-        """Every quorum has at least two acceptors."""
+        """A value is chosen in two rounds; every quorum has at least two acceptors."""
         apart = forall(
             Quorum, Node, lambda p, n: exists(Node, lambda m: self.member(m, p) & (m != n))
         )

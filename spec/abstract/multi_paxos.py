@@ -2,8 +2,9 @@
 
 A round is prepared and promised once for all indexes, while phase 2 runs for each index. So once a
 quorum has promised its round, a proposer continues with phase 2 alone. As in
-:mod:`~paxiom.spec.abstract.paxos`, promises carry no votes: they are read from ``vote``. Not
-modelled: the choice of a proposer and of its next index, and the execution of commands.
+:mod:`~paxiom.spec.abstract.paxos`, promises carry no votes: the proposer reads the votes from
+``vote``. Not modelled: the choice of a proposer and of its next index, and the execution of
+commands.
 
 Source: Lamport, "Paxos Made Simple", 2001, section 3; the invariants are those of Padon, Losa,
 Sagiv, Shoham, "Paxos Made EPR", OOPSLA 2017; quorums per phase are those of Howard, Malkhi,
@@ -89,7 +90,7 @@ class FlexibleMultiPaxos(PaxosBase):
     def proposal_is_safe(
         self, i: Index, r: Round, s: Round, v: Value, w: Value, q: Phase2
     ) -> Formula:
-        """If a value may still be chosen in a lower round, no higher round proposes another."""
+        """If a value may still be chosen in a round, no higher round proposes a different value."""
         blocked = exists(
             Node, lambda n: self.votes(n, q) & self.left(n, r) & ~self.vote(n, i, r, v)
         )

@@ -2,8 +2,8 @@
 
 Models the protocol of "Paxos Made Simple" (PMS). Ballots are rounds. Messages are relations that
 only grow, so they may be lost, duplicated and reordered. ``left`` represents promises: the node no
-longer takes part in a round. Promises carry no votes; the proposer reads them from ``vote``, where
-votes of earlier rounds can no longer change once the node has left those rounds.
+longer takes part in a round. Promises carry no votes; the proposer reads the votes directly from
+``vote``. This is sound because a node's votes in a round cannot change once it has left that round.
 :mod:`~paxiom.spec.abstract.lamport_paxos` shows that the votes carried by promises suffice. Not
 modelled: learners' messages, retransmission and the choice of proposers.
 
@@ -54,7 +54,7 @@ class Phase2(Sort):
 
 
 class PaxosBase(Spec):
-    """Quorums and phase 1, shared by the specs of one value and of a log."""
+    """Quorums and phase 1, shared by the single-decree Paxos and Multi-Paxos specs."""
 
     # Guards that follow the paper, but that no proof of agreement needs.
     unneeded: ClassVar = {"prepare": (0,), "promise": (0, 1, 2), "propose": (0,), "decide": (0,)}
@@ -169,7 +169,7 @@ class FlexiblePaxos(PaxosBase):
 
     @invariant
     def proposal_is_safe(self, r: Round, s: Round, v: Value, w: Value, q: Phase2) -> Formula:
-        """If a value may still be chosen in a lower round, no higher round proposes another."""
+        """If a value may still be chosen in a round, no higher round proposes a different value."""
         blocked = exists(Node, lambda n: self.votes(n, q) & self.left(n, r) & ~self.vote(n, r, v))
         return implies((r < s) & self.proposal(s, w) & (v != w), blocked)
 

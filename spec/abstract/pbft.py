@@ -2,19 +2,19 @@
 
 Models the messages of honest nodes in the three phases and in view changes. Byzantine nodes may
 send anything to anyone, so their messages are not recorded: a certificate requires messages only
-from the honest members of a quorum, and the others are assumed to have sent whatever helps.
-Proposals of primaries are not recorded either: a primary may be Byzantine, so each honest node
-accepts any proposal that it could receive, and two nodes may receive different ones.
+from the honest members of a quorum, and the Byzantine members are assumed to have sent matching
+messages. Proposals of primaries are not recorded either: a primary may be Byzantine, so each honest
+node accepts any proposal that it could receive, and two nodes may receive different proposals.
 
 A prepare in a view requires a quorum that has left all lower views (the view-change messages in
-NEW-VIEW). These messages determine the value: that of a certificate of prepares at least as recent
-as any that an honest member of the quorum reports. An honest node reports a slot as prepared in a
-view in which it has sent COMMIT; since it has left these views, this can no longer change. A
-Byzantine member may show any existing certificate, and each node may see a different quorum. With a
-single view, this is the normal case.
+NEW-VIEW). These messages determine the value: it must have a prepared certificate at least as
+recent as every certificate that an honest member of the quorum reports. An honest node reports a
+slot as prepared in each view in which it has sent COMMIT; since the node has left those views, its
+report can no longer change. A Byzantine member may show any existing certificate, and each node may
+see a different quorum. With a single view, the spec reduces to PBFT's normal-case operation.
 
-Not modelled: signatures and digests (certificates cannot be forged), checkpoints and the window of
-slots, clients and replies, null requests for gaps (any value may fill them), which node is primary,
+Not modelled: signatures and digests (certificates cannot be forged), checkpoints and watermarks,
+clients and replies, null requests for gaps (any value may fill them), which node is primary,
 timeouts, crashes (honest nodes forget nothing).
 
 Source: Castro, Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999 (PBFT), section 4.2 normal
@@ -54,15 +54,15 @@ class Value(Sort):
 
 
 class Quorum(Sort):
-    """2f+1 of 3f+1 replicas, or any sets with the axiom."""
+    """2f+1 of 3f+1 replicas, or any family of sets that satisfies the intersection axiom."""
 
 
 class Pbft(Spec):
     """Practical Byzantine fault tolerance."""
 
     # Guards that no proof of agreement needs. Most restrict an action to honest nodes, but a faulty
-    # node that follows the protocol does no harm. Nor does a prepare in a view that its node has
-    # left: the nodes that commit because of it must not have left the view.
+    # node that follows the protocol does no harm. A prepare sent in a view that the sender has
+    # left is harmless too: only nodes that have not left the view can commit because of it.
     unneeded: ClassVar = {
         "change_view": (0,),
         "send_prepare": (0, 1),
@@ -110,7 +110,8 @@ class Pbft(Spec):
     ) -> Action:
         """Accept a PRE-PREPARE, one per view and slot, if NEW-VIEW allows it (PBFT 4.2, 4.4).
 
-        ``q`` sent the view-change messages; ``p`` prepared ``v`` in view ``highest``, if any did.
+        Quorum ``q`` sent the view-change messages. If they report a prepared value, quorum ``p``
+        must have prepared ``v`` in view ``highest``.
         """
         return when(
             self.honest(n),
@@ -139,7 +140,7 @@ class Pbft(Spec):
     def is_bound_to(
         self, q: Quorum, w: View, s: Slot, v: Value, highest: View, p: Quorum
     ) -> Formula:
-        """``v`` was prepared in a view not lower than any that is reported."""
+        """``v`` was prepared in a view at least as high as every view that ``q`` reports."""
         not_lower = forall(
             Node,
             View,

@@ -14,9 +14,9 @@ from paxiom.spec.logic.system import invariant, reachable, safety
 class Raft(RaftProtocol):
     """Raft with its safety properties and invariants."""
 
-    # Guards that the safety proof does not need. A vote in a term that the voter has left only
-    # reveals less of its log. A leader already has every entry that it could receive in its own
-    # term. An entry may be applied from any log, provided that the leader has it.
+    # Guards that the safety proof does not need. A vote in a term that the voter has left is
+    # harmless: the voter's log is still checked. A leader already has every entry that it could
+    # receive in its own term. An entry may be applied from any log if the leader has that entry.
     unneeded: ClassVar = {"grant": (0,), "store": (1,), "apply": (0,)}
 
     # --- safety
@@ -90,7 +90,7 @@ class Raft(RaftProtocol):
 
     @invariant
     def candidate_keeps_its_log(self, c: Node, t: Term, i: Index, u: Term) -> Formula:
-        """A candidate keeps its log until its term has a leader."""
+        """A candidate's log does not change until its term has a leader."""
         return implies(self.waits(c, t) & self.stood(c, t, i, u), self.ends_at(c, i, u))
 
     # --- invariants: logs
@@ -208,7 +208,7 @@ class Raft(RaftProtocol):
     def commits_in_two_terms(
         self, n: Node, m: Node, t: Term, u: Term, i: Index, j: Index, v: Value, w: Value
     ) -> Formula:
-        """One leader commits an entry, the next has it in its log and commits one after it."""
+        """A leader commits an entry; a later leader has that entry and commits a later one."""
         first = self.leader(n, t) & self.commit_index(t, i) & self.applied(n, t, i, t, v)
         then = self.leader(m, u) & self.commit_index(u, j) & self.applied(m, u, j, u, w)
         kept = (i < j) & self.term_log(u, i, t, v)

@@ -3,22 +3,23 @@
 The protocol and the sources are in :mod:`paxiom.spec.abstract.raft_membership_protocol`. The proof
 holds for any number of servers, terms, entries and changes.
 
-Call a log *passed* before a term if an entry beyond its end was committed in an earlier term. The
-configuration of a passed log may be stale, so its quorums need not intersect the current ones.
+Call a log *passed* before term t if an entry beyond the log's end was committed in a term below t.
+The configuration of a passed log may be stale, so its quorums need not intersect the current ones.
 Two invariants make up for this:
 
 1. The configurations of two logs that were not passed are equal or consecutive, so their quorums
    intersect (``members of two logs are close``). A leader commits an entry of its own term before
    it reconfigures, and thereby passes every log that a rival could still reconfigure.
-2. Every quorum of a passed log's configuration contains a server that helped to pass it (``no
-   quorum is free to elect from a passed log``). That server is *bound*: its log is more up-to-date,
-   so it denies its vote.
+2. Every quorum of a passed log's configuration contains a server that acknowledged the entry which
+   passed the log (``no quorum is free to elect from a passed log``). That server is *bound*: its
+   log is more up-to-date, so it denies its vote.
 
-Hence only a candidate with every committed entry can win. The induction is over steps alone, not
-over the number of changes as in Honoré et al., "Adore: Atomic Distributed Objects with Certified
-Reconfiguration", PLDI 2022. Schultz, Dardik and Tripakis likewise prove that stale configurations
-are deactivated in MongoDB, which keeps configurations outside the log and whose elections they
-model as atomic ("Formal Verification of a Distributed Dynamic Reconfiguration Protocol", CPP 2022).
+Hence only a candidate with every committed entry can win. The proof is by induction over steps
+only. It needs no induction over the number of changes, unlike Honoré et al., "Adore: Atomic
+Distributed Objects with Certified Reconfiguration", PLDI 2022. Schultz, Dardik and Tripakis
+likewise prove that stale configurations are deactivated in MongoDB ("Formal Verification of a
+Distributed Dynamic Reconfiguration Protocol", CPP 2022). MongoDB keeps configurations outside the
+log, and their spec treats elections as atomic.
 """
 
 from typing import ClassVar
@@ -32,9 +33,9 @@ from paxiom.spec.logic.system import invariant, reachable, safety
 class RaftMembership(RaftMembershipLogs):
     """Raft with membership changes, its safety properties and invariants."""
 
-    # Guards that the safety proof does not need. A vote in a term that the voter has left only
-    # reveals less of its log. A server with a quorum of votes may lead, even if it cannot commit.
-    # A committed entry may be applied from any log.
+    # Guards that the safety proof does not need. A vote in a term that the voter has left is
+    # harmless: the voter's log is still checked. A server with a quorum of votes may lead, even if
+    # it cannot commit. A committed entry may be applied from any log.
     unneeded: ClassVar = {"grant": (0,), "elect": (0,), "apply": (2, 3)}
 
     # --- safety
@@ -226,7 +227,7 @@ class RaftMembership(RaftMembershipLogs):
 
     @invariant
     def passed_before_or_after_a_term(self, t: Term, e: Entry, u: Term) -> Formula:
-        """A passed log was passed before any later leaderless term, unless that is deposed."""
+        """A passed log was passed before each later leaderless term that is not deposed."""
         passed = self.passed(e, u) & (self.term(e) <= t) & ~self.started(t)
         return implies(passed, self.passed(e, t) | self.is_deposed(t))
 

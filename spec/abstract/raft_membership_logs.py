@@ -19,7 +19,10 @@ class RaftMembershipLogs(RaftMembershipProtocol):
     """The invariants that hold for any configurations."""
 
     def lost(self, e: Entry) -> Formula:
-        """The entry can no longer commit in its term: no server that deposed its leader has it."""
+        """The entry cannot be committed in its term.
+
+        Some quorum deposed the leader of that term, and none of its members acknowledged the entry.
+        """
         return exists(
             Quorum,
             lambda q: (
@@ -29,7 +32,7 @@ class RaftMembershipLogs(RaftMembershipProtocol):
         )
 
     def agree(self, x: Entry, y: Entry, d: Entry) -> Formula:
-        """Both logs have an entry, or neither has it."""
+        """The logs that end with ``x`` and ``y`` both contain ``d``, or neither does."""
         return iff(self.contains(x, d), self.contains(y, d))
 
     # --- terms and votes

@@ -1,14 +1,14 @@
 """Raft with membership changes: elections, replication and reconfiguration.
 
 Extends :mod:`~paxiom.spec.abstract.raft_protocol` with configuration entries, which take effect as
-soon as they are appended. A leader appends one only after committing both the previous
-configuration entry and an entry of its own term. The quorums of consecutive configurations must
-intersect: a change adds or removes one server, or enters or leaves joint consensus.
+soon as they are appended. A leader appends a configuration entry only after committing both the
+previous configuration entry and an entry of its own term. The quorums of consecutive configurations
+must intersect: a change adds or removes one server, or enters or leaves joint consensus.
 
 An entry is identified by its term and index; its command matters only if it is a configuration.
 Entries are totally ordered, because logs are compared by their last entries. An entry determines
-the log that ends with it. That is log matching, which :mod:`~paxiom.spec.abstract.raft` proves
-without using quorum intersection.
+the log that ends with it. This is the Log Matching property, which
+:mod:`~paxiom.spec.abstract.raft` proves without using quorum intersection.
 
 Messages are represented by their contents, so they may be lost, duplicated and reordered. Not
 modelled: which servers the leader replicates to; learners; when a removed server steps down;
@@ -61,7 +61,7 @@ class RaftMembershipProtocol(Spec):
     member: Rigid[Node, Quorum]
     quorum_of: Rigid[Quorum, Members]
     one_apart: Rigid[Members, Members]  # they differ by at most one server
-    joint_of: Rigid[Members, Members]  # the first is joint and includes the second
+    joint_of: Rigid[Members, Members]  # the first is a joint configuration that includes the second
     term: Function[Entry, Term]
     term_0: Term  # the initial term, without a leader
     origin: Entry  # before the first entry
@@ -72,21 +72,23 @@ class RaftMembershipProtocol(Spec):
     stood: Relation[Node, Term, Entry]  # requested votes, with this last entry
     vote: Relation[Node, Term, Node]
     leader: Relation[Node, Term]
-    end: Relation[Node, Entry]  # of the server's log
-    term_end: Relation[Term, Entry]  # of the log of the leader of the term
-    contains: Relation[Entry, Entry]  # the log that ends with the first has the second
-    last_change: Relation[Entry, Entry]  # the latest configuration entry in that log
+    end: Relation[Node, Entry]  # the last entry of the server's log
+    term_end: Relation[Term, Entry]  # the last entry in the log of the term's leader
+    contains: Relation[Entry, Entry]  # the log that ends with the first entry contains the second
+    last_change: Relation[Entry, Entry]  # a log's last entry, and its latest configuration entry
     members: Relation[Entry, Members]  # the configuration that the entry sets
-    acked: Relation[Node, Entry]  # the server acknowledged it in the entry's term
+    acked: Relation[Node, Entry]  # the server acknowledged the entry in the entry's term
     committed: Relation[Entry]  # directly, by the leader of its term
     applied: Relation[Node, Entry]
 
     # Ghost state, used only by the proof.
     settled: Relation[Entry]  # committed, directly or by a later entry
     passed: Relation[Entry, Term]  # before this term, something beyond the entry was committed
-    bound: Relation[Node, Entry, Term]  # this server helped to pass the log
-    elected: Relation[Term, Quorum]  # this or a later leader was elected with a pre-term log
-    deposed: Relation[Term, Quorum]  # by electing a later leader with a log of no later term
+    bound: Relation[Node, Entry, Term]  # the server acknowledged the entry that passed the log
+    # The quorum elected a leader of this or a later term, whose log ended in an earlier term.
+    elected: Relation[Term, Quorum]
+    # The quorum elected a leader of a later term, whose log ended in this or an earlier term.
+    deposed: Relation[Term, Quorum]
 
     @axiom(because="majorities intersect")
     def quorums_intersect(self, m: Members, p: Quorum, q: Quorum) -> Formula:
@@ -152,7 +154,7 @@ class RaftMembershipProtocol(Spec):
         return exists(Node, lambda n: self.leader(n, t))
 
     def moves_to(self, n: Node, t: Term) -> tuple[Update, Update]:
-        """Enter term ``t``, unless already in a later one: leave all lower ones (RAFT 5.1)."""
+        """Raise the server's term to at least ``t``, leaving all lower terms (RAFT 5.1)."""
         return (
             self.seen.add_where(lambda m, u: (m == n) & (u <= t)),
             self.left.add_where(lambda m, u: (m == n) & (u < t)),
@@ -208,7 +210,7 @@ class RaftMembershipProtocol(Spec):
     # --- replication
 
     def may_extend(self, n: Node, t: Term, end: Entry, e: Entry) -> tuple[Formula, ...]:
-        """The server leads, its log ends at ``end``, and ``e`` comes after that."""
+        """The server leads, its log ends at ``end``, and ``e`` is a later entry of term ``t``."""
         leads = self.leader(n, t), ~self.left(n, t)
         return (*leads, self.term_end(t, end), end < e, self.term(e) == t)
 

@@ -2,28 +2,29 @@
 
 Models terms, which a server may learn of at any time and which never decrease; candidates, whose
 vote requests describe their last log entry; votes, one per term; leaders, which append to their
-logs and never change them; followers, which accept any number of entries at once if their log
-matches the leader's before them, and delete their own only on conflict; acknowledgements; a commit
-index per term; and application. Crashes are stuttering steps, because term, vote and log survive
-them.
+logs and never overwrite entries; followers, which accept any number of entries at once if their log
+matches the leader's at the preceding index, and delete entries only on conflict; acknowledgements;
+a commit index per term; and the application of committed entries. Crashes are stuttering steps,
+because term, vote and log survive them.
 
 Messages are represented by their contents. A vote request is ``stood``. An append request is a
-segment of ``term_log``, which only grows within its term, so that a message stays true; the commit
-index in it is ``commit_index``. So messages may be lost, duplicated and reordered.
+segment of ``term_log``, which only grows within its term, so an old request remains valid; the
+request's commit index is ``commit_index``. Messages may therefore be lost, duplicated and
+reordered.
 
 Not modelled: rejections and ``nextIndex``, which only affect progress; that a leader's first entry
 is a no-op; that entries are applied in order and once; reads; membership changes; compaction. A
 server may remain candidate or leader after a crash.
 
 Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)",
-2014 (RAFT); each action names its sections. The safety properties are four of its Figure 3; the
-fifth, leader append-only, follows from the definition of ``append`` and ``store``. The proof
+2014 (RAFT); each action names its sections. The safety properties are four of the five in Figure 3;
+the fifth, leader append-only, follows from the definition of ``append`` and ``store``. The proof
 follows that of mypyvy (github.com/wilcoxjay/mypyvy, examples/fol/raft.pyv): the log of a term is
 ghost state; candidates keep their logs until the term has a leader; and an entry that may still be
-committed is kept by every server that acknowledged it, and is in the log of every candidate that
-one of them voted for and of every later term. Unlike in mypyvy, logs are relations instead of
-elements of a sort, several entries are accepted at once, each term has a commit index, and servers
-apply entries.
+committed is kept by every server that acknowledged it. Such an entry is also in the log of every
+candidate that one of those servers voted for, and in the log of every later term. Unlike in mypyvy,
+logs are relations instead of elements of a sort, several entries are accepted at once, each term
+has a commit index, and servers apply entries.
 """
 
 from paxiom.spec.abstract.consensus import Value
@@ -75,8 +76,8 @@ class RaftProtocol(Spec):
     term_log: Relation[Term, Index, Term, Value]  # the log of the leader of the term
     filled: Relation[Term, Index]  # the indexes at which that log has an entry
     acked: Relation[Node, Term, Index]  # the server has acknowledged the entry
-    commit_index: Relation[Term, Index]  # the leader's
-    applied: Relation[Node, Term, Index, Term, Value]  # the first term is the one that committed it
+    commit_index: Relation[Term, Index]  # the commit index of the term's leader
+    applied: Relation[Node, Term, Index, Term, Value]  # first Term: when the entry was committed
 
     @axiom(because="majorities intersect")
     def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
@@ -98,7 +99,7 @@ class RaftProtocol(Spec):
     # --- helpers
 
     def moves_to(self, n: Node, t: Term) -> tuple[Update, Update]:
-        """Enter term ``t``, unless already in a later one: leave all lower ones (RAFT 5.1)."""
+        """Raise the server's term to at least ``t``, leaving all lower terms (RAFT 5.1)."""
         return (
             self.seen.add_where(lambda m, u: (m == n) & (u <= t)),
             self.left.add_where(lambda m, u: (m == n) & (u < t)),

@@ -3,21 +3,21 @@
 A view (an epoch in Zab) has one primary and one log, to which only the primary appends. A replica
 joins a view by adopting the log with which the view started, and then acknowledges entries in
 order. An entry is committed once a quorum has acknowledged it in one view. A view starts once a
-quorum has left all lower views, with the best log of that quorum: that of the latest view in which
-a member was normal, and among these the longest.
+quorum has left all lower views, and takes the most up-to-date log in that quorum: the longest log
+from the latest view in which any member had normal status.
 
 Messages are represented by the state that they report. A replica that has seen view ``v`` no longer
-joins or acknowledges anything in a lower view, so what it reported about these when it changed
-views stays true.
+joins or acknowledges anything in a lower view, so what it reported about lower views during the
+view change stays true.
 
 Not modelled: crashes and VR's recovery without a disk (replicas forget nothing here); state
 transfer within a view; reconfiguration; how Zab finds the number and the leader of a new epoch
-(``primary`` gives each view its own); that a Zab leader waits until a quorum has its history before
-it broadcasts, which safety does not require. Commits are known to all at once; that backups learn
-of them later is irrelevant to safety.
+(``primary`` assigns a primary to each view); that a Zab leader waits until a quorum has its history
+before it broadcasts, which safety does not require. Commits are known to all at once; that backups
+learn of them later is irrelevant to safety.
 
 Sources: Liskov, Cowling, "Viewstamped Replication Revisited", MIT-CSAIL-TR-2012-021 (VRR), section
-4.1 normal operation, 4.2 view changes, by their numbered steps; Junqueira, Reed, Serafini, "Zab:
+4.1 normal operation, 4.2 view changes, cited by step number; Junqueira, Reed, Serafini, "Zab:
 High-performance broadcast for primary-backup systems", DSN 2011 (ZAB), its three phases: discovery,
 synchronization, broadcast. The invariants are our own; we know of no published proof of this core
 in EPR.
@@ -77,7 +77,7 @@ class ViewChange(Spec):
 
     # Guards that no proof of safety needs. A primary may append in a view that it has left: only
     # nodes that have not left the view acknowledge the entry. Entries may be committed in any
-    # order, and before they exist: safety is about everything up to an entry.
+    # order, and without checking their values: safety covers the log up to a committed index.
     unneeded: ClassVar = {"append": (1,), "commit": (1, 2)}
 
     member: Rigid[Node, Quorum]
@@ -86,11 +86,11 @@ class ViewChange(Spec):
 
     seen: Relation[Node, View]  # the replica's view is this one or a later one
     left: Relation[Node, View]  # the replica's view is a later one
-    started: Relation[View]  # its initial log is chosen
-    normal: Relation[Node, View]  # the replica has adopted that log
+    started: Relation[View]  # the view's initial log has been chosen
+    normal: Relation[Node, View]  # the replica has adopted the view's initial log
     entry: Relation[View, Index, Value]  # the log of the view
-    filled: Relation[View, Index]  # the indexes at which it has an entry
-    inherited: Relation[View, Index]  # the indexes of its initial log
+    filled: Relation[View, Index]  # the indexes at which the view's log has an entry
+    inherited: Relation[View, Index]  # the indexes of the view's initial log
     acked: Relation[Node, View, Index]
     committed: Relation[View, Index]
 
@@ -111,7 +111,7 @@ class ViewChange(Spec):
         )
 
     def moves_to(self, n: Node, v: View) -> tuple[Update, Update]:
-        """Enter view ``v``, unless already in a later one: leave all lower ones."""
+        """Raise the replica's view to at least ``v``, leaving all lower views."""
         return (
             self.seen.add_where(lambda m, u: (m == n) & (u <= v)),
             self.left.add_where(lambda m, u: (m == n) & (u < v)),
@@ -128,7 +128,7 @@ class ViewChange(Spec):
 
     @action
     def start_view(self, v: View, q: Quorum, m: Node, latest: View) -> Action:
-        """Start with the best log of ``q``, that of ``m`` (VRR 4.2, step 3; ZAB phases 1 and 2)."""
+        """Start with ``m``'s log, the latest in ``q`` (VRR 4.2, step 3; ZAB phases 1 and 2)."""
         return when(
             ~self.started(v),
             forall(Node, lambda n: implies(self.member(n, q), self.seen(n, v))),
@@ -200,8 +200,8 @@ class ViewChange(Spec):
     def commit(self, v: View, i: Index, x: Value, q: Quorum) -> Action:
         """Commit the next entry acknowledged by a quorum (VRR 4.1, step 5; ZAB phase 3, COMMIT).
 
-        The entries with which a view started are committed in it again. Committing several entries
-        at once takes several steps here.
+        The entries that a view inherits are committed again in that view. Committing several
+        entries at once takes several steps here.
         """
         return when(
             self.all_acked(q, v, i),
@@ -309,7 +309,7 @@ class ViewChange(Spec):
         *("append", "acknowledge", "acknowledge", "commit", "commit"),
     )
     def commits_in_two_views(self, u: View, v: View, i: Index, j: Index) -> Formula:
-        """An entry is committed, and a later one in a later view; no quorum is one replica."""
+        """Two views commit, the later at a higher index; every quorum has at least two replicas."""
         apart = forall(
             Quorum,
             Node,

@@ -1,4 +1,4 @@
-"""Refinement between specs: each step of one is a step of another, or a stuttering step.
+"""Refinement between specs: each concrete step maps to an abstract step or stutters.
 
 Safety properties of the abstract spec then hold of the concrete one. The converse, that the
 concrete spec can do everything the abstract one can, is not claimed.

@@ -1,7 +1,7 @@
-"""Formulas compiled to Python: quantifiers become loops, relations sets of tuples.
+"""Formulas compiled to Python: quantifiers become loops, and relations become sets of tuples.
 
-Loops are kept short: a variable that occurs in a relation ranges only over that relation, and each
-conjunct is evaluated as soon as its variables are bound.
+Loops are kept short: a variable that occurs in a relation ranges only over that relation's tuples,
+and each conjunct is evaluated as soon as its variables are bound.
 """
 
 from collections.abc import Callable, Mapping, Sequence

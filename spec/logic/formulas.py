@@ -202,7 +202,7 @@ class Relation(Symbol, Generic[*Ts]):
 class Function(Generic[*Ts, R]):
     """An immutable total function.
 
-    In a spec, declare it with an annotation whose last sort is that of the result:
+    In a spec, declare it with an annotation whose last sort is the result sort:
     ``primary: Function[View, Node]``.
 
     Args:
@@ -234,7 +234,7 @@ class Function(Generic[*Ts, R]):
 
 @dataclass(frozen=True, eq=False)
 class Update:
-    """The new value of a relation: all ``variables`` for which ``body`` held before the action."""
+    """A relation's new value: the ``variables`` tuples that satisfy ``body`` in the pre-state."""
 
     relation: str
     variables: Terms
@@ -506,7 +506,10 @@ def exists(*sorts_and_body: Any) -> Formula:
 
 
 def quantified(kind: type[ForAll] | type[Exists], *sorts_and_body: Any) -> Formula:
-    """Quantify over the parameters of ``body``, the last argument; without any, return the body."""
+    """Quantify over the parameters of the last argument, a function that returns a formula.
+
+    If the function has no parameters, its formula is returned unquantified.
+    """
     *sorts, body = sorts_and_body
     variables = _variables(body, tuple(sorts))
     formula = _formula(body(*variables))

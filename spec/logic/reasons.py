@@ -1,4 +1,4 @@
-"""Why a formula is true or false in a state: a small set of subformulas that imply it."""
+"""Why a formula is true or false in a state: a few subformulas that determine its truth value."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -19,7 +19,7 @@ class Reason:
     at: Assignment
 
     def describe(self, name: Callable[[type[Sort], int], str]) -> str:
-        """Return the formula with the names of the elements."""
+        """Return the formula as text, with element names substituted for its variables."""
         constants = {each: type(each)(name(type(each), at), ()) for each, at in self.at.items()}
         return text(rewritten(self.formula, terms=constants))
 

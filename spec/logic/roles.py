@@ -37,7 +37,7 @@ def marked(role: str) -> Callable[[Method], Method]:
 
 
 def methods(spec: type, role: str) -> list[str]:
-    """List the methods with a role. An override inherits the original's role and position."""
+    """List the methods with a role. An override keeps the overridden method's role and position."""
     return [name for name in _attributes(spec) if role in _roles(spec, name)]
 
 
@@ -80,6 +80,6 @@ def _attributes(spec: type) -> Iterable[str]:
 
 
 def _roles(spec: type, name: str) -> list[str]:
-    """List the roles that a method has in a spec and its bases, that of the original first."""
+    """List the roles that a method has in a spec and its base classes, base classes first."""
     roles = (getattr(vars(each).get(name), ROLE, None) for each in reversed(spec.__mro__))
     return list(dict.fromkeys(role for role in roles if role))

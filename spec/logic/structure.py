@@ -1,6 +1,6 @@
 """Finite structures, and the evaluation of formulas and actions in them.
 
-The elements of a sort are the numbers from 0, in the order of the sort if it has one. Formulas are
+The elements of a sort are numbered from 0, in ascending order if the sort is ordered. Formulas are
 compiled, once per scope, to Python functions of a state and of the values of parameters.
 """
 
@@ -38,9 +38,10 @@ class FalseAxiomError(LogicError):
 class Scope:
     """A finite instance of a spec: the size of each sort, and the interpretation of rigid symbols.
 
-    ``rigid`` lists the tuples of each rigid relation except orders; ``functions`` maps arguments to
-    results, and () to the value of a constant. ``names`` lists what the elements of each sort stand
-    for in a model. Raises LogicError if a symbol is missing or unknown.
+    ``rigid`` lists the tuples of each rigid relation except orders; ``functions`` maps each
+    function's arguments to its results; a constant has the single key ``()``. ``names`` lists what
+    the elements of each sort stand for in a model. Raises LogicError if a symbol is missing or
+    unknown.
     """
 
     system: System

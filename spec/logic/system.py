@@ -1,7 +1,7 @@
 """Specs: symbols, axioms, the initial state, actions, safety and inductive invariants.
 
-A spec is a class. Annotations declare its symbols, decorated methods everything else; the
-parameters of such a method are the free variables of its formula::
+A spec is a class. Annotations declare its symbols, and decorated methods define everything else.
+The parameters of a decorated method are the free variables of its formula::
 
     class Lock(Spec):
         holds: Relation[Node]
@@ -131,7 +131,7 @@ class System:
     doc: str
     sorts: tuple[type[Sort], ...]
     relations: Mapping[str, Relation[Any]]
-    rigid: Mapping[str, Rigid[Any]]  # with the order of each ordered sort
+    rigid: Mapping[str, Rigid[Any]]  # includes the order relation of each ordered sort
     functions: Mapping[str, Function[Any]]  # constants take no arguments
     axioms: Mapping[str, Formula]
     initial: Mapping[str, Update]  # the initial value of every relation
@@ -344,7 +344,7 @@ class Spec(metaclass=SpecType):
         ['take']
     """
 
-    unneeded: ClassVar[Mapping[str, Iterable[int]]] = {}  # of each action; see Action
+    unneeded: ClassVar[Mapping[str, Iterable[int]]] = {}  # guard positions, by action name
 
     def __init__(self) -> None:
         for name, declared in get_type_hints(type(self)).items():
@@ -356,12 +356,12 @@ class Spec(metaclass=SpecType):
                 setattr(self, name, symbol)
 
     def initial(self) -> tuple[Update, ...]:
-        """Return the initial values of relations; all others are empty."""
+        """Return the initial values of relations; those not listed start empty."""
         return ()
 
     @cached_property
     def system(self) -> System:
-        """The spec as data; LogicError if it is not well formed."""
+        """The spec as data; raises LogicError if the spec is not well formed."""
         require_no_loss(type(self))
         declared = vars(self).values()
         named = [each for each in declared if isinstance(each, Symbol)]

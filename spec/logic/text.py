@@ -68,7 +68,7 @@ def _format(formula: Formula) -> tuple[int, str]:
 
 
 def _named_apart(variables: Terms, body: Formula) -> tuple[Terms, Formula]:
-    """Add primes to variables whose names are free in ``body``."""
+    """Add primes to bound variables whose names clash with free variables of ``body``."""
     taken = {each.name for each in free_variables(body, variables)}
     primed: dict[Sort, Sort] = {}
     for each in variables:

@@ -4,7 +4,7 @@
 
 - Keys are checked independently: Alex Horn and Daniel Kroening, "Faster Linearizability Checking
   via P-Compositionality", FORTE 2015. The keys are searched round-robin, with a budget that grows
-  tenfold each round, so that a hard key does not hide a violation on an easy one.
+  tenfold each round, so that a hard key does not hide a violation on an easy key.
 - Calls are linearized just in time, when one of them returns, and configurations are memoized:
   Gavin Lowe, "Testing for Linearizability", Concurrency and Computation 29(4), 2017.
 """
@@ -100,7 +100,7 @@ def overlap(calls: Iterable[Recorded]) -> bool:
 
 
 class _Return(NamedTuple):
-    """The return of the first ``pending`` call; they are sorted by time of return.
+    """A return event. ``pending`` is sorted by return time, so its first call is the one returning.
 
     Each call is paired with a bit, so sets of calls are bit masks. ``lost`` is the mask of the
     calls that never return.
@@ -206,7 +206,11 @@ class _KeySearch:
         return not self.reads.isdisjoint(self.writes)
 
     def is_new(self, at: int, done: int, spent: int, state: Hashable) -> bool:
-        """Record a configuration, unless an equal one was reached with fewer ``lost`` calls."""
+        """Record a configuration and return True, unless a visited configuration subsumes it.
+
+        A configuration subsumes another if they are equal except that it has linearized only a
+        subset of the other's ``lost`` calls (``spent``).
+        """
         tried = self.visited[at, done, state]
         if any(each & spent == each for each in tried):
             return False

@@ -1,8 +1,9 @@
-"""Multi-Paxos's properties: one command in a slot, applied in order, and never lost.
+"""Multi-Paxos's properties: one command per slot, applied in order and never lost.
 
 After Lamport, "Paxos Made Simple" (2001), section 3, and van Renesse and Altinbuken, "Paxos Made
-Moderately Complex" (2015), which states them as invariants of acceptors, commanders and replicas.
-Applied commands are recorded in the history of :mod:`.replicated_log`, with ballot rounds as terms.
+Moderately Complex" (2015), which states these properties as invariants of acceptors, commanders and
+replicas. Applied commands are recorded in the history of :mod:`.replicated_log`, with ballot rounds
+as terms.
 """
 
 from collections.abc import Hashable

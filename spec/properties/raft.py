@@ -53,14 +53,14 @@ class PeerProgress:
 
 @dataclass(frozen=True, slots=True)
 class RaftReplica(replication.LogReplica):
-    """The observation of a node. ``progress`` is None unless it leads."""
+    """The observation of a node. ``progress`` is None unless the node is a leader."""
 
     log: tuple[Entry, ...]
     progress: frozenset[PeerProgress] | None = None
 
     @property
     def leads(self) -> bool:
-        """Whether it leads its term."""
+        """Whether the node is the leader of its term."""
         return self.progress is not None
 
 

@@ -34,7 +34,7 @@ class CommittedEntry:
 
 @dataclass(frozen=True, slots=True)
 class Misapplied:
-    """``node`` applied the entry at ``index`` when the one at ``expected`` was next."""
+    """``node`` applied the entry at ``index`` when the entry at ``expected`` was next."""
 
     node: Hashable
     index: int
@@ -139,7 +139,7 @@ Log = tuple[Hashable, ...]
 
 @dataclass(frozen=True, slots=True)
 class LogReplica(ABC):
-    """The observation of a node that keeps a log; ``era`` is its name for terms."""
+    """The observation of a node that keeps a log; ``era`` is the protocol's word for a term."""
 
     era: ClassVar[str] = "term"
 
@@ -151,11 +151,11 @@ class LogReplica(ABC):
     @property
     @abstractmethod
     def leads(self) -> bool:
-        """Whether it leads its term."""
+        """Whether the node is the leader of its term."""
 
 
 def has(replica: LogReplica, committed: CommittedEntry) -> bool:
-    """Whether a log holds the entry where it is committed."""
+    """Whether the replica's log holds the committed entry at that entry's index."""
     return replica.log[committed.index - 1 : committed.index] == (committed.entry,)
 
 

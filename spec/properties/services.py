@@ -15,7 +15,7 @@ Names = tuple[Hashable, ...]  # the nodes that a property was evaluated on
 
 @dataclass(frozen=True, slots=True)
 class Queue:
-    """A service that appends each operation to a queue and returns its position."""
+    """A service that appends each operation to a queue and returns the operation's position."""
 
     initial: Hashable = ()
 
@@ -61,7 +61,7 @@ def at_most_once(replica: ServiceReplica) -> bool:
 
 
 def latest(replica: ServiceReplica) -> set[Sent]:
-    """Return the request of each client with the highest number."""
+    """Return each client's highest-numbered request."""
     by_client = {
         each.client: each for each in sorted(replica.requests, key=lambda each: each.number)
     }

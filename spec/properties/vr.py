@@ -34,7 +34,7 @@ from paxiom.spec.property import Explanation, Subject, always, reachable
 
 @dataclass(frozen=True, slots=True)
 class VrReplica(replication.LogReplica):
-    """The observation of a node; its log is that of the view ``normal``."""
+    """The observation of a node; ``normal`` is the last view in which its status was normal."""
 
     era: ClassVar[str] = "view"
 
@@ -43,7 +43,7 @@ class VrReplica(replication.LogReplica):
 
     @property
     def leads(self) -> bool:
-        """Whether it is the primary of a view that has started."""
+        """Whether the node is the primary of a view that has started."""
         return self.primary
 
 

@@ -4,7 +4,7 @@ After Junqueira, Reed and Serafini, "Zab: High-performance broadcast for primary
 DSN 2011, which requires integrity, total order, agreement, local primary order, global primary
 order and primary integrity. Deliveries are recorded as commits in the history of
 :mod:`.replicated_log`, with epochs as terms. Total order and agreement then mean that no two nodes
-ever deliver different transactions at an index, and none skips one.
+ever deliver different transactions at an index, and no node skips an index.
 """
 
 from collections import Counter
@@ -70,7 +70,7 @@ class ZabReplica(replication.LogReplica):
 
     @property
     def leads(self) -> bool:
-        """Whether it is primary."""
+        """Whether the node is the primary."""
         return self.primary
 
     @property
@@ -154,7 +154,7 @@ def _has_broadcast(replica: ZabReplica) -> bool:
 
 
 def _missed(replica: ZabReplica, past: Past) -> list[CommittedEntry]:
-    """Return the deliveries of earlier epochs that this primary missed before it broadcast."""
+    """Return the earlier epochs' delivered transactions that this primary has not delivered."""
     delivered = replica.log[: min(_inherited(replica), replica.applied)]
     return [
         each
