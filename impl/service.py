@@ -75,7 +75,7 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
         )
     except KeyboardInterrupt:
         raise
-    except SystemExit as error:  # from the host's signal handler, unless a retry raises it too
+    except SystemExit as error:  # from the service or a signal handler: a retry shows which
         try:
             with suppress(Exception):
                 service.apply(state, operation)
@@ -334,7 +334,7 @@ class Sessions:
         """Never create a session implicitly: an earlier session may have expired (OD §6.3)."""
         return table.sessions.get(client)
 
-    def is_repeated(self, session: Session, request: Request) -> bool:
+    def is_duplicate(self, session: Session, request: Request) -> bool:
         """Apply a request only if it is later than the client's last (OD §6.3)."""
         return request.number <= session.last.number
 
@@ -359,7 +359,7 @@ class Sessions:
         session = self.session_of(state, client)
         if session is None:
             return state, Response(client, number, SessionExpired())
-        if self.is_repeated(session, operation):
+        if self.is_duplicate(session, operation):
             return state, self.cached_response(session, operation)
         machine, value = attempt(self.service, state.machine, operation.operation)
         response = Response(client, number, value)

@@ -126,7 +126,7 @@ def rows_of(cti: Counterexample) -> Iterator[tuple[str, str]]:
     scope, action = cti.scope, cti.obligation.action
     yield from scope_rows(scope)
     before = [atom for each in state_atoms(scope, cti.state).values() for atom in each]
-    yield "state before" if action else "first state", ", ".join(before) or "nothing holds"
+    yield "state before" if action else "initial state", ", ".join(before) or "nothing holds"
     if action:
         yield "step", f"{action}({assignment(cti.obligation.parameters, cti.row)})"
         for change in [*changes(scope, cti.state, cti.after)] or ["nothing"]:

@@ -58,7 +58,7 @@ def checks(
     axioms = tuple(system.axioms.values())
     inductive = (*axioms, *system.inductive.values())
     queries: list[tuple[str, tuple[Formula, ...], Terms]] = [
-        ("axioms and first state", (*axioms, *system.initial_formulas), ()),
+        ("axioms and initial state", (*axioms, *system.initial_formulas), ()),
         ("axioms and invariants", inductive, ()),
     ]
     for name, formula in system.safety.items():

@@ -163,7 +163,7 @@ def compacted(log: Any) -> CompactedLog:
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class SnapshotRaft(Raft):
-    """Raft with snapshots, enabled after every ``snapshot_every`` applied entries.
+    """Raft with snapshots; one is due every ``snapshot_every`` applied entries.
 
     Compaction keeps the last ``trailing_entries`` of the entries that the snapshot covers. ``cut``
     splits the state into chunks, and ``join`` reassembles it.

@@ -59,4 +59,4 @@ class Peers:
     def on_rolled_back(self, source: NodeId, accusation: RolledBack) -> None:
         """Raise RolledBackError if the accusation carries this node's current boot ID."""
         if accusation.boot == self.boot:
-            raise RolledBackError(f"{source} has seen it sync data that it no longer has")
+            raise RolledBackError(f"this node is missing records that {source} saw it sync")

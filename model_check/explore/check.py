@@ -80,9 +80,9 @@ def check(
             raise UserError(f"{name} must be a number or None, not {options[name]!r}")
     if reference or model.rounds:
         if checkpoint or resume:
-            raise UserError(f"{model.name} needs the reference explorer, which has no checkpoints")
+            raise UserError(f"{model.name} uses the reference explorer, which has no checkpoints")
         if ray is not None:
-            raise UserError(f"{model.name} needs the reference explorer, which does not run on Ray")
+            raise UserError(f"{model.name} uses the reference explorer, which does not run on Ray")
         if on_progress:
             on_progress(SearchProgress("reference"))
         return reference_explorer.explore(model, **options)

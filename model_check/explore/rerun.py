@@ -156,7 +156,7 @@ def violation_at_end(
     return Violation.of(named[0], trace) if named else None
 
 
-def shortened(model: Model, violation: Violation) -> Violation:
+def shrink_violation(model: Model, violation: Violation) -> Violation:
     """Shrink a counterexample until no single step can be removed.
 
     This is delta debugging (Zeller and Hildebrandt, IEEE TSE 28(2), 2002): remove chunks of

@@ -77,8 +77,8 @@ def covered(spec: str) -> Property:
     def uncovered(facts: Facts) -> Explanation:
         effects = sorted(str(fact.terms[0]) for fact in facts if fact.relation == UNKNOWN)
         return Explanation(
-            f"{' and '.join(effects)} announces something that no relation of {spec} covers: it "
-            f"comes too early, or the monitor does not record it ({EXPECTED})."
+            f"No relation of {spec} covers the output {' and '.join(effects)}: it is emitted "
+            f"too early, or the monitor does not record it ({EXPECTED})."
         )
 
     return Property(

@@ -16,7 +16,7 @@ from paxiom.model_check.semantics.dependencies import (
     runs_user_code,
 )
 from paxiom.model_check.semantics.purity import CallLog, Invocation, Listener, differ, logging_to
-from paxiom.model_check.semantics.user_code import module_of, never_returns
+from paxiom.model_check.semantics.user_code import always_returns_none, module_of
 from paxiom.spec.property import Subject
 
 MAX_WRITERS, MAX_READERS = 32, 2000  # limits on the calls that are tested pairwise
@@ -59,7 +59,7 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
     before, log = Dependencies(_roots(model)), CallLog(listener)
     if before.sources:
         raise ModelError(before.sources[0])
-    if never_returns(model.observe):
+    if always_returns_none(model.observe):
         require_no_observations_needed(model)
     try:
         with logging_to(log):

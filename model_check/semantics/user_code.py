@@ -81,7 +81,7 @@ def definition(code: CodeType) -> Definition | None:
     return None
 
 
-def never_returns(function: object) -> bool:
+def always_returns_none(function: object) -> bool:
     """Whether the source of a function shows that it runs to its end and returns None."""
     node = definition(function.__code__) if isinstance(function, FunctionType) else None
     if not isinstance(node, ast.FunctionDef) or isinstance(node.body[-1], ast.Raise):

@@ -28,7 +28,7 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
-from paxiom.model_check.explore.rerun import shortened
+from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
 from paxiom.model_check.model.unbounded import unbounded
@@ -114,7 +114,7 @@ class Plan:
                 return failure
         name = re.sub(r"[^\w.-]+", "-", self.model.name).strip("-.") or "model"
         path = self.directory / f"{name}.json" if self.directory else None
-        failure = Violated(self.model, shortened(self.model, violation), path)
+        failure = Violated(self.model, shrink_violation(self.model, violation), path)
         if path:
             path.parent.mkdir(parents=True, exist_ok=True)
             trace_file.save(failure.document(), path)

@@ -9,7 +9,7 @@ Two invariants make up for this:
 
 1. The configurations of two logs that were not passed are equal or consecutive, so their quorums
    intersect (``members of two logs are close``). A leader commits an entry of its own term before
-   it reconfigures, and thereby passes every log that a rival could still reconfigure.
+   it reconfigures, so by then every log whose last entry has a lower term is passed.
 2. Every quorum of a passed log's configuration contains a server that acknowledged the entry which
    passed the log (``no quorum is free to elect from a passed log``). That server is *bound*: its
    log is more up-to-date, so it denies its vote.
@@ -81,7 +81,7 @@ class RaftMembership(RaftMembershipLogs):
         return implies(bound, self.passed(e, t) | self.bound(n, d, u))
 
     @invariant
-    def bound_in_its_present_term(self, n: Node, e: Entry, u: Term, t: Term) -> Formula:
+    def bound_in_its_current_term(self, n: Node, e: Entry, u: Term, t: Term) -> Formula:
         present = ~self.left(n, t) & ~self.started(t)
         return implies(self.bound(n, e, u) & present, self.bound(n, e, t))
 
@@ -132,7 +132,7 @@ class RaftMembership(RaftMembershipLogs):
 
     # --- invariants: configurations
 
-    def by(self, end: Entry, a: Entry, m: Members) -> Formula:
+    def latest_configuration(self, end: Entry, a: Entry, m: Members) -> Formula:
         """In the log ending with ``end``, the latest configuration is ``m``, set by entry ``a``."""
         return self.last_change(end, a) & self.members(a, m)
 
@@ -182,7 +182,7 @@ class RaftMembership(RaftMembershipLogs):
     ) -> Formula:
         passed = self.passed(end, t) & (self.term(end) < t)
         return implies(
-            passed & self.by(end, a, m) & self.quorum_of(q, m),
+            passed & self.latest_configuration(end, a, m) & self.quorum_of(q, m),
             exists(Node, lambda n: self.member(n, q) & self.bound(n, end, t)),
         )
 
@@ -200,7 +200,7 @@ class RaftMembership(RaftMembershipLogs):
             ),
         )
         passed = self.term_end(t, end) & self.passed(end, u)
-        return implies(passed & self.by(end, a, m) & may_change, bound)
+        return implies(passed & self.latest_configuration(end, a, m) & may_change, bound)
 
     # --- invariants: quorums that elected later leaders
 
@@ -227,7 +227,7 @@ class RaftMembership(RaftMembershipLogs):
 
     @invariant
     def passed_before_or_after_a_term(self, t: Term, e: Entry, u: Term) -> Formula:
-        """A passed log was passed before each later leaderless term that is not deposed."""
+        """If a later term has no leader, a passed log was passed before it, or it is deposed."""
         passed = self.passed(e, u) & (self.term(e) <= t) & ~self.started(t)
         return implies(passed, self.passed(e, t) | self.is_deposed(t))
 
@@ -252,7 +252,7 @@ class RaftMembership(RaftMembershipLogs):
     def deposers_intersect_leader_quorums(
         self, t: Term, q: Quorum, end: Entry, a: Entry, m: Members, p: Quorum
     ) -> Formula:
-        members = self.term_end(t, end) & self.by(end, a, m)
+        members = self.term_end(t, end) & self.latest_configuration(end, a, m)
         return implies(self.deposed(t, q) & members & self.quorum_of(p, m), self.intersect(p, q))
 
     @invariant
@@ -260,7 +260,7 @@ class RaftMembership(RaftMembershipLogs):
         self, t: Term, q: Quorum, end: Entry, a: Entry, m: Members, p: Quorum
     ) -> Formula:
         """Electing quorums intersect the quorums of other candidates, unless a log was passed."""
-        candidate = (self.term(end) < t) & self.by(end, a, m)
+        candidate = (self.term(end) < t) & self.latest_configuration(end, a, m)
         return implies(
             self.elected(t, q) & candidate & self.quorum_of(p, m),
             self.intersect(p, q) | self.passed(end, t),
@@ -269,13 +269,13 @@ class RaftMembership(RaftMembershipLogs):
     def may_change(self, t: Term, end: Entry, a: Entry, m: Members, e: Entry) -> Formula:
         """The leader may change the configuration ``m`` once its entry ``e`` is committed."""
         own = self.exists_in_a_log(e) & (self.term(e) == t) & (a <= e)
-        return self.term_end(t, end) & self.by(end, a, m) & own
+        return self.term_end(t, end) & self.latest_configuration(end, a, m) & own
 
     def never_committed(self, e: Entry) -> Formula:
         return self.lost(e) & ~self.committed(e)
 
     @invariant
-    def deposers_are_of_the_members_that_may_change(
+    def deposers_are_a_quorum_of_the_outgoing_configuration(
         self, t: Term, q: Quorum, end: Entry, a: Entry, m: Members, e: Entry
     ) -> Formula:
         return implies(
@@ -284,10 +284,10 @@ class RaftMembership(RaftMembershipLogs):
         )
 
     @invariant
-    def electors_are_of_the_members_that_may_change(
+    def electors_are_a_quorum_of_the_outgoing_configuration(
         self, t: Term, q: Quorum, lower: Term, end: Entry, a: Entry, m: Members, e: Entry
     ) -> Formula:
-        """The electors are a quorum of the configuration to change, unless the log was passed."""
+        """The electors are a quorum of ``m``, or the log was passed, or ``e`` never commits."""
         changing = (lower < t) & self.may_change(lower, end, a, m, e)
         return implies(
             self.elected(t, q) & changing,

@@ -125,7 +125,7 @@ def test_a_wrong_initial_state_is_shown_as_such() -> None:
 
     assert wrong[0].obligation.name == "initially: exclusion"
     assert found is not None
-    assert ("first state", "holds(member0), holds(member1)") in list(rows_of(found))
+    assert ("initial state", "holds(member0), holds(member1)") in list(rows_of(found))
     assert "step" not in dict(rows_of(found))
 
 

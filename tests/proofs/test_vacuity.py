@@ -67,7 +67,7 @@ def test_contradictory_axioms_are_detected() -> None:
 
 def test_an_action_that_the_invariants_never_allow_is_detected() -> None:
     assert answers(StuckLock()) == {
-        "axioms and first state": SatResult.SAT,
+        "axioms and initial state": SatResult.SAT,
         "axioms and invariants": SatResult.SAT,
         "a state that violates 'exclusion'": SatResult.SAT,
         "take changes something": SatResult.UNSAT,

@@ -173,7 +173,7 @@ REJECTED = {
     "line 2: expected the argument": "0 :invoke :cas [nil 1]\n0 :ok :cas false",
     "line 2: process 0 has a pending write": "0 :invoke :write 1\n" + log("write 2"),
     "line 3: process 1 has not invoked": log("write 1") + "1 :ok :read 2",
-    "line 2: not like": "0 :invoke :read nil\n0 :done :read 2",
+    "line 2: expected an event": "0 :invoke :read nil\n0 :done :read 2",
     "line 1: expected one value": log("write a b"),
     "line 1: acquire takes no value": log("acquire :a", "acquire :b"),
     "line 3: check mutexes": log("write 1", "acquire nil"),

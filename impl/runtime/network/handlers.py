@@ -126,7 +126,7 @@ class Gateway:
         if hello.cluster != cluster:
             return f"{self.node} belongs to another cluster: {cluster}"
         if node not in self.nodes or node == self.node:
-            return f"{self.node} has no peer called {node}; paxiom cluster member adds one"
+            return f"{self.node} has no peer called {node}; use paxiom cluster member add"
         if hello.code != self.cluster.code:
             return f"{self.node} runs another version of {self.cluster.name}: upgrade all nodes"
         if not self.directory.is_same_incarnation(node, hello.incarnation):

@@ -100,7 +100,7 @@ def _parse(name: str, text: str) -> History:
         records = list(_from_log(text))
         other_lines = sum(bool(line.strip()) for line in text.split("\n")) - len(records)
         if other_lines and not records:
-            raise HistoryError(f"{name} is not a history: no line is like 3 :invoke :write 7")
+            raise HistoryError(f"{name} is not a history: no event such as 3 :invoke :write 7")
     events, unknown = [], set[str]()
     for line, record in records:
         fields = _named_fields(line, record)
@@ -185,7 +185,7 @@ def _from_log(text: str) -> Iterator[tuple[int, Any]]:
             )
         if not match:
             if not in_analysis and LIKE_LOG_EVENT.search(line):
-                raise ValueError(f"line {number}: not like 3 :invoke :write 7; fix or remove it")
+                raise ValueError(f"line {number}: expected an event such as 3 :invoke :write 7")
             continue
         process, kind, function, rest = match.groups()
         fields = {"process": next(read_edn(process, number), (0, None))[1], "type": kind}

@@ -2,8 +2,8 @@
 
 In each superstep, all shards expand states in parallel, and then, also in parallel, each shard
 inserts the successors that belong to it. A single thread then computes the table entries that were
-missing. A level ends when nothing is left to expand. The number of shards is fixed and supersteps
-end at fixed points, so the result depends neither on the number of workers nor on the number of
+missing. A level ends when nothing is left to expand. The shards and the superstep boundaries
+are deterministic, so the result depends neither on the number of workers nor on the number of
 partitions (:mod:`.communicator`).
 """
 

@@ -19,7 +19,7 @@ from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.engine.tables.native import TablesFullError
 from paxiom.model_check.explore.progress import SearchProgress
-from paxiom.model_check.explore.rerun import shortened
+from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.explore.walks.walkers import (
@@ -229,7 +229,7 @@ class Simulator:
             before = trace.steps[-2].target if len(trace) > 1 else trace.initial
             assert before is not None
             prop = violated_by_step(model, before, trace.steps[-1])[0]
-        return shortened(model, Violation.of(prop, trace))
+        return shrink_violation(model, Violation.of(prop, trace))
 
     def _incomplete_reason(self) -> str | None:
         if self.completed < self.limits.walks:

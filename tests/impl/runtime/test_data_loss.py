@@ -220,7 +220,7 @@ def test_a_node_restored_from_a_stale_backup_stops_and_shows_in_the_status(
                 shutil.copytree(second.data, tmp_path / "backup")
                 await store.call(Put("x", "new"))
             shutil.copytree(tmp_path / "backup", second.data, dirs_exist_ok=True)
-            with pytest.raises(RolledBackError, match="n1 has seen it sync data"):
+            with pytest.raises(RolledBackError, match="missing records that n1 saw it sync"):
                 await asyncio.wait_for(Node(cluster, second).run(), 60)
             assert peer.status().rolled_back == (N2,)
         with pytest.raises(RefusedError, match="n2 has lost data"):

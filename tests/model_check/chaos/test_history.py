@@ -199,7 +199,7 @@ def test_an_empty_file_has_no_calls(file: Path) -> None:
 @pytest.mark.parametrize(
     ("lines", "message"),
     [
-        (["What is this?"], "no line is like 3 :invoke :write 7"),
+        (["What is this?"], "no event such as 3 :invoke :write 7"),
         (log("3 :ok :read 1", "3 :invoke :read nil"), "line 1: process 3 has not invoked read"),
         (log("3 :invoke :dequeue nil"), "line 1: unsupported function 'dequeue'"),
         (log("3 :invoke :cas 7"), "line 1: cas takes two values, the old one and the new one"),

@@ -43,7 +43,7 @@ def test_several_files_are_checked_independently(paxiom: Run) -> None:
         "LINEARIZABLE  good.log: 3 operations read, 0 skipped\n"
         "INCOMPLETE  empty: 0 operations read, 0 skipped; no operation succeeded\n"
     )
-    assert ran.err == "error: other is not a history: no line is like 3 :invoke :write 7\n"
+    assert ran.err == "error: other is not a history: no event such as 3 :invoke :write 7\n"
     assert paxiom("cluster", "check-history", good).code == 0
     assert paxiom("cluster", "check-history", good, empty).code == 3
 

@@ -125,7 +125,7 @@ def test_inconsistent_axioms_prove_nothing(paxiom: Run, lock: str) -> None:
     assert spec["proved"] == spec["obligations"]
     assert spec["verdict"] == "vacuous"
     assert {each["possible"] for each in spec["checks"]} == {False}
-    assert "impossible: axioms and first state" in one_line(
+    assert "impossible: axioms and initial state" in one_line(
         paxiom("prove", f"{lock}:Contradictory").out
     )
 

@@ -176,7 +176,7 @@ def test_every_announcement_must_be_a_fact(protocol: type[Paxos], effect: str) -
     link = refinement_link(model, explore(model))
 
     assert link.verdict == "FAILED"
-    assert f"{effect} announces something that no relation of FlexiblePaxos" in link.failure
+    assert f"No relation of FlexiblePaxos covers the output {effect}" in link.failure
 
 
 def test_a_relation_that_never_holds_breaks_the_chain() -> None:

@@ -10,7 +10,7 @@ from paxiom.model_check.analyses.saved_model import as_recorded, family_of, mode
 from paxiom.model_check.cli.commands.trace.show import TraceFile, read_trace
 from paxiom.model_check.cli.options import ModelArgs, Quiet, TraceOptions
 from paxiom.model_check.cli.output import save_trace, search, show, view_of
-from paxiom.model_check.explore.rerun import TraceMismatchError, shortened
+from paxiom.model_check.explore.rerun import TraceMismatchError, shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
@@ -62,7 +62,7 @@ def shrink(
                 "this trace no longer violates anything: there is nothing to shrink"
             )
         shrinker = Shrinker(
-            family, check_smaller, shortened(unbounded_model, violation), only or tuple(AXES)
+            family, check_smaller, shrink_violation(unbounded_model, violation), only or tuple(AXES)
         )
         shrinker.run()
     trace = trace_document(shrinker.model(), shrinker.violation, shortest=shrinker.is_shortest)

@@ -37,7 +37,7 @@ bugs = Bugs(raft_sessions)
 class AppliesAgain(Sessions):
     """A retried request is executed again."""
 
-    def is_repeated(self, session: Session, request: Request) -> bool:
+    def is_duplicate(self, session: Session, request: Request) -> bool:
         return False
 
 
@@ -87,7 +87,7 @@ class ExpiresByOwnClock(Replicated):
 class WaitsForSkippedRequest(Sessions):
     """A client that skips a sequence number never gets another response."""
 
-    def is_repeated(self, session: Session, request: Request) -> bool:
+    def is_duplicate(self, session: Session, request: Request) -> bool:
         return request.number != session.last.number + 1
 
 
