@@ -38,9 +38,7 @@ def an_acceptor_votes(nodes: tuple[DuelProgress, ...]) -> bool:
     return any(node.has_voted for node in nodes)
 
 
-def paxos_dueling(
-    *, protocol: type[Paxos] = Paxos, nodes: int = 2, max_round_gap: int = 1
-) -> Model:
+def paxos_dueling(*, protocol: type[Paxos] = Paxos, nodes: int = 2, max_gap: int = 1) -> Model:
     """Dueling proposers in Paxos: a livelock.
 
     Two proposers can preempt each other forever, each preparing a higher ballot before the other's
@@ -50,7 +48,7 @@ def paxos_dueling(
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
         nodes: Number of nodes.
-        max_round_gap: Maximum difference between the rounds of two nodes. Rounds are otherwise
+        max_gap: Maximum difference between the rounds of two nodes. Rounds are otherwise
             unbounded.
 
     Returns:
@@ -73,5 +71,5 @@ def paxos_dueling(
         observe=duel_progress,
         bounds=(Bound("no vote yet", lambda server: not has_voted(server)),),
         symmetry=(),
-        rounds=UnboundedRounds(current=last_round, max_gap=max_round_gap),
+        rounds=UnboundedRounds(current=last_round, max_gap=max_gap),
     )

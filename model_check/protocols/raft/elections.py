@@ -8,7 +8,7 @@ from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties.replicated_log import somebody_leads
 
 
-def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_round_gap: int = 1) -> Model:
+def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_gap: int = 1) -> Model:
     """Repeated split votes in Raft: a livelock.
 
     If election timeouts keep expiring together, no leader is ever elected. The expected result is a
@@ -17,7 +17,7 @@ def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_round_gap
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
         nodes: Number of nodes.
-        max_round_gap: Maximum difference between the terms of two servers. Terms are otherwise
+        max_gap: Maximum difference between the terms of two servers. Terms are otherwise
             unbounded.
 
     Returns:
@@ -39,5 +39,5 @@ def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_round_gap
         monitor=NoMonitor(),
         bounds=(Bound("no leader yet", lambda server: not isinstance(server.role, Leader)),),
         symmetry=(),
-        rounds=UnboundedRounds(current=lambda server: server.term, max_gap=max_round_gap),
+        rounds=UnboundedRounds(current=lambda server: server.term, max_gap=max_gap),
     )

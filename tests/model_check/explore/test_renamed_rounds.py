@@ -27,8 +27,8 @@ from support.random.rounds import counting_models
 
 MODELS: dict[str, Callable[[], Model]] = {
     "coins": lambda: until_decided(BenOr, max_gap=2),
-    "elections": lambda: raft_elections(nodes=3, max_round_gap=2),
-    "rivals": lambda: paxos_dueling(max_round_gap=2),
+    "elections": lambda: raft_elections(nodes=3, max_gap=2),
+    "rivals": lambda: paxos_dueling(max_gap=2),
     "views": lambda: hotstuff_liveness(protocol=TwoPhases),
 }
 
@@ -112,7 +112,7 @@ class ForgetsWhatIsInFlight(Trusting):
 
 @pytest.mark.parametrize("mistake", [ClosesEveryGap, LooksAtTheHighest, ForgetsWhatIsInFlight])
 def test_a_mistake_in_the_renumbering_is_detected(mistake: type[States]) -> None:
-    model = raft_elections(nodes=2, max_round_gap=3)
+    model = raft_elections(nodes=2, max_gap=3)
 
     assert any(first_difference(model, seed, kind=mistake) is not None for seed in range(20))
 
@@ -125,4 +125,4 @@ def test_the_search_itself_detects_a_mistake(
     monkeypatch.setattr(States, "_lowest", vars(mistake)["_lowest"])
 
     with pytest.raises(ModelError, match="cannot be renamed"):
-        reference.explore(raft_elections(nodes=2, max_round_gap=3))
+        reference.explore(raft_elections(nodes=2, max_gap=3))
