@@ -1,4 +1,4 @@
-"""A browser for all tests of this folder, started once."""
+"""A browser for the tests of this folder."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,9 +12,9 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def chromium() -> Iterator["Browser"]:
-    """Start the browser."""
+    """Start the browser for one module: its event loop would break later asyncio tests."""
     with started() as browser:
         yield browser
 
