@@ -56,7 +56,7 @@ def covered(
             result = explore(replace(model), *limits, **keywords)  # a copy has empty caches
             if result.stopped:  # an incomplete search claims nothing, so skip the purity check
                 log.calls.clear()
-        if result and not coverage.observed:
+        if result and coverage.observed_none == {True}:
             require_no_observations_needed(model)
         warnings = list(too_many_byzantine(model))
         if result.verdict is Verdict.INCOMPLETE and (
@@ -94,12 +94,13 @@ class _Coverage:
         defined = (name for name in HANDLERS if hasattr(model.protocol, name))
         self.handlers = {identity(getattr(model.protocol, name)): name for name in defined}
         self.calls: list[tuple[str, Invocation]] = []  # handler calls, if a rule is overridden
-        self.observed = False  # whether observe= ever returned something
+        self.observed_none = set[bool]()  # for the calls of observe=, whether each returned None
 
     def record(self, call: Invocation, result: object) -> None:
         """Record a call made by the search and, for a handler, whether it had an effect."""
         self.called.add(key := identity(call.function))
-        self.observed |= call.function is self.model.observe and result is not None
+        if call.function is self.model.observe:
+            self.observed_none.add(result is None)
         if (name := self.handlers.get(key)) and self.rules:
             self.calls.append((name, call))
         if name not in NO_EFFECT:

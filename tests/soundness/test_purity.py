@@ -14,7 +14,7 @@ from types import MethodType
 
 import pytest
 
-from paxiom import Model, Verdict
+from paxiom import Model, Subject, Verdict, step
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import ModelError
@@ -290,3 +290,15 @@ def test_an_observe_that_returns_nothing_is_rejected(explore: Explore) -> None:
     ):
         with pytest.raises(ModelError, match="returns None for every state"):
             explore(model)
+
+
+@default_explorers
+def test_an_observe_that_is_never_called_is_accepted(explore: Explore) -> None:
+    @step(Subject.NODE)
+    def unchanged(before: str, after: str) -> bool:
+        """No step changes the state."""
+        return before == after
+
+    without_steps = Scripted(lambda *_: "changed", choices=())
+
+    assert explore(model_of(without_steps, unchanged)).verdict is Verdict.HOLDS
