@@ -1,7 +1,6 @@
 """Run nodes in this process, on local addresses."""
 
 import asyncio
-import socket
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -17,17 +16,14 @@ from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import KeyValueStore
+from paxiom.model_check.chaos.live.cluster import free_ports
 
 (N1,) = node_ids(1)
 
 
 def free_addresses(count: int) -> list[str]:
     """Return unused local addresses."""
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    found = [f"127.0.0.1:{each.getsockname()[1]}" for each in sockets]
-    for each in sockets:
-        each.close()
-    return found
+    return [f"127.0.0.1:{port}" for port in free_ports(count)]
 
 
 def with_short_timeouts(
