@@ -32,7 +32,7 @@ GOAL, START, PRUNED_TO_GOAL, PRUNED_TO_NON_GOAL, PRUNED_TO_START = map(
 )
 EXEMPT = 2 * int(scc.REQUEUED)  # a behaviour may stay here; the kernel ignores this bit
 OUTSIDE, DONE = int(scc.OUTSIDE), int(scc.DONE)
-TO_GOAL, BEYOND, FAIR = map(int, (scc.TO_GOAL, scc.BEYOND, scc.FAIR))
+TO_GOAL, TO_PRUNED, FAIR = map(int, (scc.TO_GOAL, scc.TO_PRUNED, scc.FAIR))
 STRENGTH = {None: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
 
 Flags = NDArray[np.bool_]  # indexed by state, like the next two
@@ -206,7 +206,7 @@ class StateGraph:
         self._has_fair_behaviours |= bool(dfs.io[scc.IO_FAIR])
         marks = dfs.mark[:-1]
         exempt = np.count_nonzero(marks[labels & EXEMPT != 0])
-        return SccResult(marks, int(dfs.io[scc.IO_PENDING] - exempt))
+        return SccResult(marks, int(dfs.io[scc.IO_FINISHED] - exempt))
 
     def enabled(self, kinds: Container[Action]) -> Flags:
         """Return which states enable a non-stuttering step of one of ``kinds``."""
@@ -377,7 +377,7 @@ def eventually_always(graph: StateGraph, labels: StateLabels) -> GraphResult:
 def stays_reachable(graph: StateGraph, labels: StateLabels) -> GraphResult:
     """Check that a GOAL is reachable from every START."""
     sccs = graph.find_sccs(labels)
-    certainly, possibly = sccs.having(TO_GOAL), sccs.having(TO_GOAL | BEYOND)
+    certainly, possibly = sccs.having(TO_GOAL), sccs.having(TO_GOAL | TO_PRUNED)
     for verdict, can_reach in ((Verdict.VIOLATED, possibly), (Verdict.INCONCLUSIVE, certainly)):
         if (stuck := (labels & (GOAL | START) == START) & ~can_reach).any():
             state = _first(graph, stuck)

@@ -1,4 +1,9 @@
-"""Images and profiles of components under symmetry, computed between supersteps."""
+"""Images and profiles of components under symmetry, computed between supersteps.
+
+A *label* is a value that the symmetry permutes, such as a node's name. The *image* of an object is
+the result of permuting its labels. A *role* is an orbit of pairs (object, label). A component's
+*profile* has, for each label, a hash of the roles that the label plays in the component.
+"""
 
 from numpy import int64, uint64
 
@@ -41,10 +46,10 @@ from paxiom.model_check.explore.engine.kernel.tables import add_message
 @inner
 def moved_slot(group, element, slot):
     """Return the slot to which a group element maps ``slot``."""
-    there = 0
-    while group.origins[element, there] != slot:
-        there += 1
-    return there
+    target = 0
+    while group.origins[element, target] != slot:
+        target += 1
+    return target
 
 
 @entry(Components, int, int, Group, U32, U32, U32)
@@ -84,10 +89,10 @@ def make_element_images(c, slots, delivery, group, local_images, message_images,
             )
         for element in range(1, elements):
             index = int64(c.element_images[g * elements + element])
-            there = index * slots + moved_slot(group, element, g % slots)
+            image_g = index * slots + moved_slot(group, element, g % slots)
             for other in range(elements):
-                known = c.element_images[g * elements + group.products[element, other]]
-                c.element_images[there * elements + other] = known
+                image_index = c.element_images[g * elements + group.products[element, other]]
+                c.element_images[image_g * elements + other] = image_index
     return FITS
 
 
@@ -109,16 +114,16 @@ def make_profiles(c, labels, delivery, local_roles, local_masks, message_roles, 
         mask = local_masks[local]
         for label in range(labels):
             c.profiles[g * labels + label] = mix(uint64(local_roles[local * labels + label]) + ONE)
-        place = ZERO
+        queue_position = ZERO
         for at in range(start, end):
             message = int64(c.pool[at])
             mask |= message_masks[message]
-            place += ONE
+            queue_position += ONE
             if delivery != FIFO or at == start or c.source[message] != c.source[c.pool[at - 1]]:
-                place = ZERO
+                queue_position = ZERO
             for label in range(labels):
                 role = uint64(message_roles[message * labels + label]) + ONE
-                c.profiles[g * labels + label] += mix(role * OTHER + place)
+                c.profiles[g * labels + label] += mix(role * OTHER + queue_position)
         c.masks[g] = mask
         c.sizes[SIZE_IMAGED] += 1
 
@@ -186,30 +191,30 @@ def renamed(exchanges, number, renaming, labels):
 
     exchanges: uint32[objects * labels * labels], the images under each transposition.
     """
-    now = IDENTITY
+    applied = IDENTITY
     for label in range(labels):
-        here = int64((now >> uint64(4 * label)) & LABEL)
-        there = int64((renaming >> uint64(4 * label)) & LABEL)
-        if here != there:
-            number = exchanges[(int64(number) * labels + here) * labels + there]
+        current = int64((applied >> uint64(4 * label)) & LABEL)
+        target = int64((renaming >> uint64(4 * label)) & LABEL)
+        if current != target:
+            number = exchanges[(int64(number) * labels + current) * labels + target]
             for other in range(label, labels):
-                image = int64((now >> uint64(4 * other)) & LABEL)
-                if image in (here, there):
-                    now ^= uint64(here ^ there) << uint64(4 * other)
+                image = int64((applied >> uint64(4 * other)) & LABEL)
+                if image in (current, target):
+                    applied ^= uint64(current ^ target) << uint64(4 * other)
     return number
 
 
 @inner
-def put_image(images, g, wanted, index):
-    """Store ``index`` as the image of component ``g`` under the masked renaming ``wanted``.
+def put_image(images, g, renaming, index):
+    """Store ``index`` as the image of component ``g`` under the masked renaming ``renaming``.
 
     images: uint64[2 * capacity], as ``Components.images``; mutated. It must have a free pair.
     """
-    last = uint64(images.shape[0] // 2 - 1)
-    at = image_home(images, g, wanted)
+    mask = uint64(images.shape[0] // 2 - 1)
+    at = image_home(images, g, renaming)
     while images[at + at + ONE] != ZERO:
-        at = (at + ONE) & last
-    images[at + at] = wanted
+        at = (at + ONE) & mask
+    images[at + at] = renaming
     images[at + at + ONE] = make_key(g + ONE, index)
 
 
@@ -236,21 +241,21 @@ def number_roles(images, moves, roles, stack, count):
     stack: int64[objects * labels, 2], scratch; overwritten.
     """
     generators, labels = moves.shape
-    for first in range(roles.shape[0]):
-        for named in range(labels):
-            if roles[first, named] != NONE:
+    for root in range(roles.shape[0]):
+        for root_label in range(labels):
+            if roles[root, root_label] != NONE:
                 continue
-            roles[first, named] = count
-            stack[0, 0], stack[0, 1] = first, named
-            left = 1
-            while left:
-                left -= 1
-                here, label = stack[left, 0], stack[left, 1]
+            roles[root, root_label] = count
+            stack[0, 0], stack[0, 1] = root, root_label
+            height = 1
+            while height:
+                height -= 1
+                current, label = stack[height, 0], stack[height, 1]
                 for generator in range(generators):
-                    there, moved = int64(images[generator, here]), moves[generator, label]
-                    if roles[there, moved] == NONE:
-                        roles[there, moved] = count
-                        stack[left, 0], stack[left, 1] = there, moved
-                        left += 1
+                    image, image_label = int64(images[generator, current]), moves[generator, label]
+                    if roles[image, image_label] == NONE:
+                        roles[image, image_label] = count
+                        stack[height, 0], stack[height, 1] = image, image_label
+                        height += 1
             count += 1
     return count

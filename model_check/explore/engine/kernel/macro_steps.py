@@ -36,7 +36,7 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 from paxiom.model_check.explore.engine.kernel.tables import has_cost
 
 MAX_INVISIBLE = 6  # this many consecutive invisible steps end a macro-step
-MAX_CLOSURE = 64  # components; a step that leaves the closure ends a macro-step
+MAX_CLOSURE = 64  # the most components in the invisible-step closure of a component
 
 
 @inner
@@ -63,13 +63,13 @@ def subsumes(c, exact, one, other):
 
 
 @inner
-def is_subsumed(c, exact, found, count, other):
-    """Whether one of ``found[:count]`` subsumes component ``other``.
+def is_subsumed(c, exact, closure, count, other):
+    """Whether one of ``closure[:count]`` subsumes component ``other``.
 
-    found: int64[n], components g.
+    closure: int64[n], components g.
     """
     for k in range(count):  # noqa: SIM110 - Numba has no generators in any()
-        if subsumes(c, exact, found[k], other):
+        if subsumes(c, exact, closure[k], other):
             return True
     return False
 
@@ -81,10 +81,10 @@ def is_invisible(info):
 
 
 @inner
-def invisible_closure(c, slots, exact, g, max_distance, found, distance, reachable, missing):
+def invisible_closure(c, slots, exact, g, max_distance, closure, distance, reachable, missing):
     """List the components within ``max_distance`` invisible steps of ``g``, breadth first.
 
-    found: int64[n], receives the components; n is at least MAX_CLOSURE.
+    closure: int64[n], receives the components; n is at least MAX_CLOSURE.
     distance: int64[n], receives the number of steps to each.
     missing: int64[1 + m], a count followed by components whose steps are not built; appended to.
 
@@ -92,50 +92,50 @@ def invisible_closure(c, slots, exact, g, max_distance, found, distance, reachab
     whether ``g`` is known to be reachable. If it is false, unbuilt components are not reported and
     the closure may be incomplete.
     """
-    found[0], distance[0] = g, 0
+    closure[0], distance[0] = g, 0
     count, at, built = 1, 0, True
     while at < count and distance[at] < max_distance:
-        here = found[at]
-        if c.step_at[here] == NONE:
+        current = closure[at]
+        if c.step_at[current] == NONE:
             built &= not reachable
             if reachable and missing[0] + 1 < missing.shape[0]:
                 missing[0] += 1
-                missing[missing[0]] = here
+                missing[missing[0]] = current
             at += 1
             continue
-        record = int64(c.step_at[here]) + 1
+        record = int64(c.step_at[current]) + 1
         end = int64(c.transitions[record - 1])
         while record < end and count < MAX_CLOSURE:
             info = c.transitions[record + 1]
-            after = int64(c.transitions[record]) * slots + g % slots
+            successor = int64(c.transitions[record]) * slots + g % slots
             record += int64(record_size(info))
-            if is_invisible(info) and not is_subsumed(c, exact, found, count, after):
-                found[count], distance[count] = after, distance[at] + 1
+            if is_invisible(info) and not is_subsumed(c, exact, closure, count, successor):
+                closure[count], distance[count] = successor, distance[at] + 1
                 count += 1
         at += 1
     return count if built else 0
 
 
 @inner
-def list_macro_steps(c, slots, exact, found, distance, count, last, lengths):
+def list_macro_steps(c, slots, exact, closure, distance, count, last, lengths):
     """List the macro-steps through a closure; return their number, or -1 if ``last`` is full.
 
     A macro-step ends with a visible step, or with an invisible step that leaves the closure.
 
-    found, distance: int64[n], the closure, of length ``count``.
+    closure, distance: int64[n], the closure, of length ``count``.
     last: int64[n], receives the record of each macro-step's last step.
     lengths: int64[n], receives the length of each macro-step.
     """
     total = 0
     for k in range(count):
-        record = int64(c.step_at[found[k]]) + 1
+        record = int64(c.step_at[closure[k]]) + 1
         end = int64(c.transitions[record - 1])
         while record < end:
             info = c.transitions[record + 1]
-            after = int64(c.transitions[record]) * slots + found[k] % slots
-            redundant = not exact and flags_of(info) & LOST  # same as never arriving
+            successor = int64(c.transitions[record]) * slots + closure[k] % slots
+            redundant = not exact and flags_of(info) & LOST  # a loss equals non-delivery
             if not redundant and is_invisible(info):
-                redundant = is_subsumed(c, exact, found, count, after)
+                redundant = is_subsumed(c, exact, closure, count, successor)
             if not redundant:
                 if total == last.shape[0]:
                     return -1
@@ -148,8 +148,8 @@ def list_macro_steps(c, slots, exact, found, distance, count, last, lengths):
 @inner
 def same_effects(c, one, other):
     """Whether two records have the same flags and operations; their actions may differ."""
-    differ = c.transitions[one + 1] ^ c.transitions[other + 1]
-    if flags_of(differ) | operation_count(differ):
+    difference = c.transitions[one + 1] ^ c.transitions[other + 1]
+    if flags_of(difference) | operation_count(difference):
         return False
     for k in range(int64(operation_count(c.transitions[one + 1]))):
         if c.transitions[one + 2 + k] != c.transitions[other + 2 + k]:
@@ -158,7 +158,7 @@ def same_effects(c, one, other):
 
 
 @inner
-def drop_subsumed(c, slots, exact, slot, last, lengths, total, found, distance, missing):
+def drop_subsumed(c, slots, exact, slot, last, lengths, total, closure, distance, missing):
     """Drop each macro-step that another one subsumes; return False if steps are missing.
 
     A subsumes B if their last steps have the same action and effects, and A followed by invisible
@@ -166,7 +166,7 @@ def drop_subsumed(c, slots, exact, slot, last, lengths, total, found, distance, 
 
     last: int64[n], the last record of each of the ``total`` macro-steps.
     lengths: int64[n], their lengths; set to 0 for those that are dropped.
-    found, distance: int64[n], scratch; overwritten.
+    closure, distance: int64[n], scratch; overwritten.
     missing: int64[1 + m], appended to as in :func:`invisible_closure`.
     """
     complete = True
@@ -183,13 +183,13 @@ def drop_subsumed(c, slots, exact, slot, last, lengths, total, found, distance, 
                 slack = lengths[other] - lengths[one]
         if slack < 0:
             continue
-        here = int64(c.transitions[last[one]]) * slots + slot
+        target = int64(c.transitions[last[one]]) * slots + slot
         has_successor = not flags_of(c.transitions[last[one] + 1]) & (PRUNED | RAISED)
-        count, distance[0], found[0] = int64(has_successor), 0, here
+        count, distance[0], closure[0] = int64(has_successor), 0, target
         if has_successor and slack > 0:
             reachable = not has_cost(slots, c.transitions, last[one])
             count = invisible_closure(
-                c, slots, exact, here, slack, found, distance, reachable, missing
+                c, slots, exact, target, slack, closure, distance, reachable, missing
             )
             complete &= count > 0
         for other in range(total):
@@ -199,10 +199,10 @@ def drop_subsumed(c, slots, exact, slot, last, lengths, total, found, distance, 
                 or not are_comparable(c, last, one, other)
             ):
                 continue
-            there, near = int64(c.transitions[last[other]]) * slots + slot, 0
-            while near < count and distance[near] <= lengths[other] - lengths[one]:
-                near += 1  # found is sorted by distance
-            if here == there or is_subsumed(c, exact, found, near, there):
+            other_target, within_slack = int64(c.transitions[last[other]]) * slots + slot, 0
+            while within_slack < count and distance[within_slack] <= lengths[other] - lengths[one]:
+                within_slack += 1  # the closure is sorted by distance
+            if target == other_target or is_subsumed(c, exact, closure, within_slack, other_target):
                 lengths[other] = 0
     return complete
 
@@ -213,8 +213,8 @@ def are_comparable(c, last, one, other):
 
     last: int64[n], the last record of each macro-step.
     """
-    differ = action_of(c.transitions[last[one] + 1] ^ c.transitions[last[other] + 1])
-    return not differ and same_effects(c, last[one], last[other])
+    difference = action_of(c.transitions[last[one] + 1] ^ c.transitions[last[other] + 1])
+    return not difference and same_effects(c, last[one], last[other])
 
 
 @inner
@@ -271,32 +271,34 @@ def write_macro_steps(c, slot, last, lengths, total):
 
 
 @entry(Components, int, int, U32, int, I64, I64, I64, I64, I64)
-def build_macro_steps(c, slots, exact, wanted, begin, missing, found, distance, last, lengths):
+def build_macro_steps(c, slots, exact, requested, begin, missing, closure, distance, last, lengths):
     """Build the macro-steps of some components, skipping those that depend on unbuilt steps.
 
-    wanted: uint32[components], the components g; those before ``begin`` are skipped.
+    requested: uint32[components], the components g; those before ``begin`` are skipped.
     missing: int64[1 + m], a count followed by components whose steps are not built; appended to.
-    found, distance, last, lengths: int64[n], scratch; overwritten.
+    closure, distance, last, lengths: int64[n], scratch; overwritten.
 
     Mutates ``c.transitions``, ``c.transition_at`` and ``c.sizes``. Returns the position at which to
     resume, and FITS or the code of the array to enlarge.
     """
-    for position in range(begin, wanted.shape[0]):
-        g = int64(wanted[position])
+    for position in range(begin, requested.shape[0]):
+        g = int64(requested[position])
         if c.transition_at[g] != NONE:
             continue
-        count = invisible_closure(c, slots, exact, g, MAX_INVISIBLE, found, distance, True, missing)  # noqa: FBT003
+        count = invisible_closure(
+            c, slots, exact, g, MAX_INVISIBLE, closure, distance, True, missing  # noqa: FBT003
+        )  # fmt: skip
         if count == 0:
             continue
         while distance[count - 1] == MAX_INVISIBLE:
             count -= 1  # a macro-step ends at this component
-        total = list_macro_steps(c, slots, exact, found, distance, count, last, lengths)
+        total = list_macro_steps(c, slots, exact, closure, distance, count, last, lengths)
         if total < 0:
             return position, FULL_LISTS
         slot = g % slots
-        if drop_subsumed(c, slots, exact, slot, last, lengths, total, found, distance, missing):
+        if drop_subsumed(c, slots, exact, slot, last, lengths, total, closure, distance, missing):
             record = write_macro_steps(c, slot, last, lengths, total)
             if record < 0:
                 return position, FULL_TRANSITIONS
             c.transition_at[g] = record
-    return wanted.shape[0], FITS
+    return requested.shape[0], FITS

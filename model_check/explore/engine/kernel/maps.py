@@ -105,10 +105,10 @@ def find(table, key):
     stored = key + ONE
     at = home(table, key)
     while True:
-        there = table[at + at]
-        if there == stored:
+        probed = table[at + at]
+        if probed == stored:
             return table[at + at + ONE]
-        if there == ZERO:
+        if probed == ZERO:
             return ~ZERO
         at = (at + ONE) & mask
 
@@ -208,9 +208,9 @@ def intern_component(c, slots, slot, local, inbox):
     check their capacity with :func:`full_table`.
     """
     key = make_key(local, inbox)
-    known = find(c.component_map, key)
-    if known != ~ZERO:
-        return uint32(known)
+    existing = find(c.component_map, key)
+    if existing != ~ZERO:
+        return uint32(existing)
     index = c.sizes[PER_SLOT + slot]
     g = index * slots + slot
     c.local[g] = local
@@ -271,11 +271,11 @@ def find_result(c, g, operation):
     """
     block = c.block[g]
     first, mask = block_start(block), block_size(block) - ONE
-    wanted = operation + ONE
+    stored = operation + ONE
     at = operation & mask
     while block != ZERO:
         entry = c.results[first + at]
-        if key_high(entry) == wanted:
+        if key_high(entry) == stored:
             return key_low(entry)
         if entry == ZERO:
             return ~ZERO

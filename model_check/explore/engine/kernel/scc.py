@@ -6,7 +6,8 @@ state's edges only while the state may still lie on a cycle. When an SCC is comp
 edges are on top of the stacks, so its fairness can be decided there.
 
 States are numbered consecutively, shard by shard. The *kind* of a step is an action at one node;
-fairness constraints apply to kinds.
+fairness constraints apply to kinds. A liveness property requires every fair behaviour that visits a
+START state to reach a GOAL state.
 """
 
 from typing import NamedTuple
@@ -57,7 +58,7 @@ REQUEUED = uint8(32)  # it is in ``Tarjan.requeued``
 # A state's mark is 0 while it is unvisited, and 1 + its stack position while it is on the stack.
 # Once the state is popped, its mark consists of the following bits.
 DONE = uint32(1 << 31)
-TO_GOAL, BEYOND = uint32(1), uint32(2)  # it can reach a GOAL; it can reach a pruned non-GOAL
+TO_GOAL, TO_PRUNED = uint32(1), uint32(2)  # it can reach a GOAL; it can reach a pruned non-GOAL
 FAIR = uint32(4)  # a fair behaviour can stay in its SCC
 SCC_SHIFT = uint32(3)  # the higher bits number its SCC, if that is fair and has several states
 OUTSIDE = uint32(0xFFFFFFFF)  # as a mark: excluded; as a successor: outside the search
@@ -87,26 +88,26 @@ class Successors(NamedTuple):
 class Tarjan(NamedTuple):
     """The state of Tarjan's algorithm, for N - 1 states and T - 1 transitions.
 
-    The stacks are sized for the worst case; most of their pages are never touched. A *place* is a
-    position on the state stack. ``io`` holds, in the order of IO_*: the number of roots left to
-    try; the stack's height; 1 + the current place; the length of ``requeued``; the number of
+    The stacks are sized for the worst case; most of their pages are never touched. A *position* is
+    an index in the state stack. ``io`` holds, in the order of IO_*: the number of roots left to
+    try; the stack's height; 1 + the current position; the length of ``requeued``; the number of
     finished states; the number of fair SCCs; and the number of fair SCCs with several states.
     """
 
     io: I64  # [8]
     mark: U32  # [N] state -> mark
     requeued: U32  # [N] states to visit again, after strong fairness has split their SCC
-    state: U32  # [N] place -> state
-    parent: U32  # [N] place -> 1 + the parent's place
-    low: U32  # [N] place -> 1 + its lowlink
-    reach: U32  # [N] place -> TO_GOAL | BEYOND, as far as known
-    begin: U64  # [N] place -> its first edge
-    cursor: U64  # [N] place -> its next edge to follow
+    state: U32  # [N] position -> state
+    parent: U32  # [N] position -> 1 + the parent's position
+    low: U32  # [N] position -> 1 + its lowlink
+    reach: U32  # [N] position -> TO_GOAL | TO_PRUNED, as far as known
+    begin: U64  # [N] position -> its first edge
+    cursor: U64  # [N] position -> its next edge to follow
     to: U32  # [T] the edge stack: successors
     kind: U16  # [T] the edge stack: kinds
 
 
-IO_ROOT, IO_TOP, IO_CURRENT, IO_REQUEUED, IO_PENDING, IO_FAIR, IO_SCCS = range(7)
+IO_ROOT, IO_TOP, IO_CURRENT, IO_REQUEUED, IO_FINISHED, IO_FAIR, IO_SCCS = range(7)
 
 
 class Kinds(NamedTuple):
@@ -114,7 +115,7 @@ class Kinds(NamedTuple):
 
     fair: U8  # [kinds] 0, WEAK or STRONG; read only
     enabled: U32  # [kinds] the number of the SCC's states in which it is enabled
-    last: U32  # [kinds] 1 + the place of the last such state
+    last: U32  # [kinds] 1 + the position of the last such state
     taken: U8  # [kinds] whether it is taken within the SCC
     seen: U32  # [kinds] a list of the fair kinds that are enabled in the SCC
 
@@ -137,10 +138,10 @@ def index_states(words, width, layout, slots, count, table, ids, hashes):
             prefetch(table, hashed & mask)
         for state in range(begin, end):
             hashed = hashes[state - begin]
-            place = hashed & mask
-            while table[place] != 0:
-                place = (place + ONE) & mask
-            table[place] = (hashed & ~mask) | uint64(state + 1)
+            bucket = hashed & mask
+            while table[bucket] != 0:
+                bucket = (bucket + ONE) & mask
+            table[bucket] = (hashed & ~mask) | uint64(state + 1)
 
 
 # --- steps -------------------------------------------------------------------------------------
@@ -151,57 +152,57 @@ def list_successors(c, slots, layout, width, visited, state, steps):
     """Write the non-stuttering steps of a state to ``steps``; return their number."""
     words, ids, packed = visited.words, steps.ids, steps.packed
     base = unpack(words, state, width, layout, slots, ids)
-    origin, wide = uint64(state) * uint64(width), uint64(width)
+    origin, word_count = uint64(state) * uint64(width), uint64(width)
     count = ZERO
     for each in range(slots - 2):
         slot = uint64(each)
-        own = uint64(ids[slot])
-        at = c.transition_at[own * uint64(slots) + slot]
+        own_index = uint64(ids[slot])
+        at = c.transition_at[own_index * uint64(slots) + slot]
         record, records_end = uint64(at) + ONE, uint64(c.transitions[at])
         while record < records_end:
-            info, after = uint64(c.transitions[record + ONE]), uint64(c.transitions[record])
+            info, next_index = uint64(c.transitions[record + ONE]), uint64(c.transitions[record])
             flags = flags_of(info) & uint64(PRUNED)
             record += uint64(2)
             stop = record + operation_count(info)
             if flags:
-                after = own
-            hashed = base + (after - own) * layout.weight[slot]
-            place = count * wide
+                next_index = own_index
+            hashed = base + (next_index - own_index) * layout.weight[slot]
+            offset = count * word_count
             for k in range(width):
-                packed[place + uint64(k)] = words[origin + uint64(k)]
-            packed[place + layout.word[slot]] ^= (own ^ after) << layout.shift[slot]
+                packed[offset + uint64(k)] = words[origin + uint64(k)]
+            packed[offset + layout.word[slot]] ^= (own_index ^ next_index) << layout.shift[slot]
             disabled = False
             while record < stop:
                 target = operation_slot(c.transitions[record])
-                now = uint64(ids[target])
-                there = now * uint64(slots) + target
+                old_index = uint64(ids[target])
+                g = old_index * uint64(slots) + target
                 operation = operation_number(c.transitions[record])
                 record += ONE
-                value = find_result(c, there, operation)
-                if value >= uint64(NONE):  # over budget, or never computed for that reason
+                value = find_result(c, g, operation)
+                if value >= uint64(NONE):  # a budget disables this step
                     disabled = True
                     continue
                 index = result_index(value)
                 flags |= result_flags(value) & uint64(PRUNED)
-                hashed += (index - now) * layout.weight[target]
-                packed[place + layout.word[target]] ^= (now ^ index) << layout.shift[target]
+                hashed += (index - old_index) * layout.weight[target]
+                packed[offset + layout.word[target]] ^= (old_index ^ index) << layout.shift[target]
             if disabled:
                 continue
             difference = flags
             for k in range(width):
-                difference |= packed[place + uint64(k)] ^ words[origin + uint64(k)]
+                difference |= packed[offset + uint64(k)] ^ words[origin + uint64(k)]
             if difference == ZERO:
                 continue
             steps.kind[count] = steps.kinds[action_of(info)]
             steps.to[count] = OUTSIDE if flags else uint32(0)
             steps.hashes[count] = mix(hashed) >> WORD
             count += ONE
-    find_states(visited, wide, steps, count)
+    find_states(visited, word_count, steps, count)
     return count
 
 
 @inlined
-def find_states(visited, wide, steps, count):
+def find_states(visited, width, steps, count):
     """Write the number of each packed successor to ``steps.to``.
 
     Every successor has been visited, so a unique matching tag identifies it without a comparison.
@@ -213,32 +214,32 @@ def find_states(visited, wide, steps, count):
     for k in range(count):
         if steps.to[k] == OUTSIDE:
             continue
-        place, found, several = hashes[k] & mask, ZERO, False
-        while table[place] != 0 and not several:
-            if (uint64(table[place]) ^ hashes[k]) <= mask:
-                several = found != ZERO
-                found = uint64(table[place]) & mask
-            place = (place + ONE) & mask
-        if several:
-            found = find_packed(visited, wide, steps, k)
-        steps.to[k] = uint32(found - ONE)
+        bucket, candidate, ambiguous = hashes[k] & mask, ZERO, False
+        while table[bucket] != 0 and not ambiguous:
+            if (uint64(table[bucket]) ^ hashes[k]) <= mask:
+                ambiguous = candidate != ZERO
+                candidate = uint64(table[bucket]) & mask
+            bucket = (bucket + ONE) & mask
+        if ambiguous:
+            candidate = find_packed(visited, width, steps, k)
+        steps.to[k] = uint32(candidate - ONE)
 
 
 @inner
-def find_packed(visited, wide, steps, k):
+def find_packed(visited, width, steps, k):
     """Return 1 + the number of successor ``k``, by comparing packed states."""
     table, hashed = visited.table, steps.hashes[k]
     mask = uint64(table.shape[0] - 1)
-    place = hashed & mask
+    bucket = hashed & mask
     while True:
-        found = uint64(table[place]) & mask
-        if found and (uint64(table[place]) ^ hashed) <= mask:
+        candidate = uint64(table[bucket]) & mask
+        if candidate and (uint64(table[bucket]) ^ hashed) <= mask:
             same = True
-            for q in range(wide):
-                same &= visited.words[(found - ONE) * wide + q] == steps.packed[k * wide + q]
+            for q in range(width):
+                same &= visited.words[(candidate - ONE) * width + q] == steps.packed[k * width + q]
             if same:
-                return found
-        place = (place + ONE) & mask
+                return candidate
+        bucket = (bucket + ONE) & mask
 
 
 @entry(Components, int, Layout, int, Visited, int, Successors, only_for=TEMPORAL)
@@ -284,12 +285,12 @@ class PrunedSteps(NamedTuple):
 
 
 @entry(Components, int, U64, PrunedSteps, only_for=TEMPORAL)
-def list_pruned(c, limited, after, pruned):
+def list_pruned(c, limited, next_locals, pruned):
     """Fill ``pruned`` with the transitions that a bound may prune.
 
     If the network's capacity is ``limited``, that is all of them.
 
-    after: uint64[2 * capacity], a hash table: key (local state, action) -> next local state.
+    next_locals: uint64[2 * capacity], a hash table: key (local state, action) -> next local state.
     """
     filled = 1
     for k in range(c.sizes[SIZE_COMPONENTS]):
@@ -302,7 +303,7 @@ def list_pruned(c, limited, after, pruned):
             info = c.transitions[record + 1]
             if limited or flags_of(info) & PRUNED:
                 key = make_key(c.local[g], action_of(info))
-                pruned.records[filled], pruned.records[filled + 1] = record, find(after, key)
+                pruned.records[filled], pruned.records[filled + 1] = record, find(next_locals, key)
                 filled += 2
             record += int64(record_size(info))
         if filled > head:
@@ -341,9 +342,9 @@ def label_states(
     """
     for state in range(begin, end):
         node, origin = ZERO, uint64(state) * uint64(width)
-        for place in predicate.places:
-            field = words[origin + layout.word[place]] >> layout.shift[place]
-            g = (field & layout.mask[place]) * uint64(slots) + place
+        for observed_slot in predicate.places:
+            field = words[origin + layout.word[observed_slot]] >> layout.shift[observed_slot]
+            g = (field & layout.mask[observed_slot]) * uint64(slots) + observed_slot
             node = find(predicate.pairs, make_key(node, predicate.observation_of[g]))
             if node == ~ZERO:
                 break
@@ -351,81 +352,86 @@ def label_states(
             unpack(words, state, width, layout, slots, ids)
         if node == ~ZERO:
             for k in range(predicate.places.shape[0]):
-                place = predicate.places[k]
-                g = uint64(ids[place]) * uint64(slots) + place
+                observed_slot = predicate.places[k]
+                g = uint64(ids[observed_slot]) * uint64(slots) + observed_slot
                 predicate.miss[k] = predicate.observation_of[g]
             return state
         flags = predicate.values[node]
         if pruned.first.shape[0]:
             for slot in range(slots - 2):
-                more = label_pruned(
+                pruned_labels = label_pruned(
                     c, slots, uint64(slot), predicate, pruned, observation_of, flags, ids
                 )
-                if more == ~ZERO:
+                if pruned_labels == ~ZERO:
                     return state
-                flags |= uint8(more)
+                flags |= uint8(pruned_labels)
         labels[state] = flags
     return end
 
 
 @inner
-def label_pruned(c, slots, slot, predicate, pruned, observation_of, here, ids):
+def label_pruned(c, slots, slot, predicate, pruned, observation_of, own_labels, ids):
     """Return the PRUNED_TO_* labels for the steps of one slot, or all ones on a cache miss.
 
     observation_of: uint32[local states], the observation of each local state.
     ids: uint32[slots], component indices.
 
-    ``here`` holds the state's own labels, which most successors share. Mutates ``predicate.miss``.
+    ``own_labels`` are the state's labels, which most successors share. Mutates ``predicate.miss``.
     """
-    wide, history = uint64(slots), uint64(slots - 2)
-    g = uint64(ids[slot]) * wide + slot
+    stride, history = uint64(slots), uint64(slots - 2)
+    g = uint64(ids[slot]) * stride + slot
     at, flags = uint64(pruned.first[g]), uint8(0)
     while at and pruned.records[at]:
-        record, after = uint64(pruned.records[at]), observation_of[pruned.records[at + ONE]]
+        record, next_observation = (
+            uint64(pruned.records[at]),
+            observation_of[pruned.records[at + ONE]],
+        )
         at += uint64(2)
         info = c.transitions[record + ONE]
         is_pruned, disabled = flags_of(info) & PRUNED != 0, False
-        past = uint64(ids[history]) * wide + history
-        future = past
+        old_history = uint64(ids[history]) * stride + history
+        new_history = old_history
         record += uint64(2)
         stop = record + operation_count(info)
         while record < stop:
             target = operation_slot(c.transitions[record])
-            there = uint64(ids[target]) * wide + target
-            value = find_result(c, there, operation_number(c.transitions[record]))
+            target_g = uint64(ids[target]) * stride + target
+            value = find_result(c, target_g, operation_number(c.transitions[record]))
             record += ONE
             if value >= uint64(NONE):
                 disabled = True
                 continue
             is_pruned |= result_flags(value) & uint64(PRUNED) != ZERO
             if target == history:
-                future = result_index(value) * wide + history
+                new_history = result_index(value) * stride + history
         if disabled or not is_pruned:
             continue
-        found = here & (GOAL | START)
+        successor_labels = own_labels & (GOAL | START)
         if (
-            after != predicate.observation_of[g]
-            or predicate.observation_of[future] != predicate.observation_of[past]
+            next_observation != predicate.observation_of[g]
+            or predicate.observation_of[new_history] != predicate.observation_of[old_history]
         ):
             node = ZERO
             for k in range(predicate.places.shape[0]):
-                place = predicate.places[k]
-                observation = predicate.observation_of[uint64(ids[place]) * wide + place]
-                if place == slot:
-                    observation = after
-                elif place == history:
-                    observation = predicate.observation_of[future]
+                observed_slot = predicate.places[k]
+                observation = predicate.observation_of[
+                    uint64(ids[observed_slot]) * stride + observed_slot
+                ]
+                if observed_slot == slot:
+                    observation = next_observation
+                elif observed_slot == history:
+                    observation = predicate.observation_of[new_history]
                 predicate.miss[k] = observation
                 if node != ~ZERO:
                     node = find(predicate.pairs, make_key(node, observation))
             if node == ~ZERO:
                 return node
-            found = predicate.values[node]
-        if found & GOAL:
+            successor_labels = predicate.values[node]
+        if successor_labels & GOAL:
             flags |= PRUNED_TO_GOAL
         else:
             flags |= PRUNED_TO_NON_GOAL
-            if found & START:
+            if successor_labels & START:
                 flags |= PRUNED_TO_START
     return uint64(flags)
 
@@ -503,23 +509,23 @@ def next_state(dfs):
 
     Mutates the state's entries in ``dfs.cursor``, ``dfs.low`` and ``dfs.reach``.
     """
-    place = uint64(dfs.io[IO_CURRENT] - 1)
-    cursor, end = dfs.cursor[place], dfs.begin[place + ONE]
-    low, reach = dfs.low[place], dfs.reach[place]
-    following = int64(-1)
-    while cursor < end and following < 0:
+    position = uint64(dfs.io[IO_CURRENT] - 1)
+    cursor, end = dfs.cursor[position], dfs.begin[position + ONE]
+    low, reach = dfs.low[position], dfs.reach[position]
+    successor = int64(-1)
+    while cursor < end and successor < 0:
         to = dfs.to[cursor]
         cursor += ONE
         if to != OUTSIDE:
             mark = dfs.mark[to]
             if mark == 0:
-                following = int64(to)
+                successor = int64(to)
             elif mark & DONE:
-                reach |= mark & (TO_GOAL | BEYOND)
+                reach |= mark & (TO_GOAL | TO_PRUNED)
             else:
                 low = min(low, mark)
-    dfs.cursor[place], dfs.low[place], dfs.reach[place] = cursor, low, reach
-    return following
+    dfs.cursor[position], dfs.low[position], dfs.reach[position] = cursor, low, reach
+    return successor
 
 
 @inlined
@@ -528,27 +534,27 @@ def push(kinds, labels, dfs, state, steps, count):
 
     labels: uint8[states], read only.
     """
-    place = uint64(dfs.io[IO_TOP])
-    filled = dfs.begin[place]
-    dfs.cursor[place] = filled
+    position = uint64(dfs.io[IO_TOP])
+    filled = dfs.begin[position]
+    dfs.cursor[position] = filled
     reach = uint32(0)
     if labels[state] & PRUNED_TO_GOAL:
         reach |= TO_GOAL
     if labels[state] & PRUNED_TO_NON_GOAL:
-        reach |= BEYOND
+        reach |= TO_PRUNED
     for k in range(count):
         to, kind = steps.to[k], steps.kind[k]
         if to != OUTSIDE and dfs.mark[to] & DONE:
-            reach |= dfs.mark[to] & (TO_GOAL | BEYOND)
+            reach |= dfs.mark[to] & (TO_GOAL | TO_PRUNED)
             to = OUTSIDE
         if to != OUTSIDE or kinds.fair[kind]:
             dfs.to[filled], dfs.kind[filled] = to, kind
             filled += ONE
-    dfs.begin[place + ONE] = filled
-    dfs.state[place], dfs.reach[place] = state, reach
-    dfs.parent[place] = dfs.io[IO_CURRENT]
-    dfs.low[place] = dfs.mark[state] = uint32(place + ONE)
-    dfs.io[IO_TOP] = dfs.io[IO_CURRENT] = int64(place) + 1
+    dfs.begin[position + ONE] = filled
+    dfs.state[position], dfs.reach[position] = state, reach
+    dfs.parent[position] = dfs.io[IO_CURRENT]
+    dfs.low[position] = dfs.mark[state] = uint32(position + ONE)
+    dfs.io[IO_TOP] = dfs.io[IO_CURRENT] = int64(position) + 1
 
 
 @inlined
@@ -557,10 +563,10 @@ def backtrack(kinds, labels, dfs):
 
     labels: uint8[states], mutated as in :func:`pop_scc`, which also mutates ``kinds``.
     """
-    place = dfs.io[IO_CURRENT] - 1
-    parent, low, reach = int64(dfs.parent[place]), dfs.low[place], dfs.reach[place]
-    if int64(low) == place + 1:
-        pop_scc(kinds, labels, dfs, place, reach | DONE)
+    position = dfs.io[IO_CURRENT] - 1
+    parent, low, reach = int64(dfs.parent[position]), dfs.low[position], dfs.reach[position]
+    if int64(low) == position + 1:
+        pop_scc(kinds, labels, dfs, position, reach | DONE)
     dfs.io[IO_CURRENT] = parent
     if parent:
         dfs.low[parent - 1] = min(dfs.low[parent - 1], low)
@@ -580,22 +586,22 @@ def pop_scc(kinds, labels, dfs, bottom, mark):
     Uses the counters in ``kinds``, and resets them.
     """
     io, top = dfs.io, dfs.io[IO_TOP]
-    seen, size = int64(0), uint32(top - bottom)
-    for place in range(bottom, top):
-        for step in range(dfs.begin[place], dfs.begin[place + 1]):
+    kind_count, size = int64(0), uint32(top - bottom)
+    for position in range(bottom, top):
+        for step in range(dfs.begin[position], dfs.begin[position + 1]):
             kind, to = dfs.kind[step], dfs.to[step]
             if not kinds.fair[kind]:
                 continue
             if not kinds.enabled[kind]:
-                kinds.seen[seen] = kind
-                seen += 1
-            if kinds.last[kind] != uint32(place + 1):
-                kinds.last[kind] = uint32(place + 1)
+                kinds.seen[kind_count] = kind
+                kind_count += 1
+            if kinds.last[kind] != uint32(position + 1):
+                kinds.last[kind] = uint32(position + 1)
                 kinds.enabled[kind] += uint32(1)
             if to != OUTSIDE and not dfs.mark[to] & DONE:  # DONE states are in other SCCs
                 kinds.taken[kind] = 1
     unfair, starved = False, False
-    for k in range(seen):
+    for k in range(kind_count):
         kind = kinds.seen[k]
         if not kinds.taken[kind]:
             unfair |= kinds.enabled[kind] == size
@@ -606,27 +612,27 @@ def pop_scc(kinds, labels, dfs, bottom, mark):
         if size > 1:
             io[IO_SCCS] += 1
             mark |= uint32(io[IO_SCCS]) << SCC_SHIFT
-    io[IO_PENDING] += top - bottom
-    for place in range(bottom, top):
-        state = dfs.state[place]
+    io[IO_FINISHED] += top - bottom
+    for position in range(bottom, top):
+        state = dfs.state[position]
         dfs.mark[state] = mark
-        if starved and not unfair and not is_starved(kinds, dfs, place):
+        if starved and not unfair and not is_starved(kinds, dfs, position):
             dfs.mark[state] = 0
-            io[IO_PENDING] -= 1
+            io[IO_FINISHED] -= 1
             if not labels[state] & REQUEUED:
                 labels[state] |= REQUEUED
                 dfs.requeued[io[IO_REQUEUED]] = state
                 io[IO_REQUEUED] += 1
-    for k in range(seen):
+    for k in range(kind_count):
         kind = kinds.seen[k]
         kinds.enabled[kind] = kinds.last[kind] = kinds.taken[kind] = 0
     io[IO_TOP] = bottom
 
 
 @inner
-def is_starved(kinds, dfs, place):
+def is_starved(kinds, dfs, position):
     """Whether a strongly fair kind is enabled in a state but never taken in its SCC."""
-    for step in range(dfs.begin[place], dfs.begin[place + 1]):
+    for step in range(dfs.begin[position], dfs.begin[position + 1]):
         kind = dfs.kind[step]
         if kinds.fair[kind] == STRONG and not kinds.taken[kind]:
             return True
