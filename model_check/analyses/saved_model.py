@@ -78,7 +78,7 @@ def as_recorded(model: Model, trace: TraceDocument) -> Model:
 
 
 def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
-    """Return the variants of the model that :func:`model_of` builds, with other option values."""
+    """Return the model of :func:`model_of` as a family whose option values can be varied."""
     bug = _recorded_bug(origin, args)
     if bug is None:
         target, args = _target_and_options(origin, args)

@@ -7,9 +7,9 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.service import Replicated
 
-TRAILING_ENTRIES = 5  # trailing entries; a follower further behind needs a snapshot
+TRAILING_ENTRIES = 5  # entries kept after compaction; a follower further behind needs a snapshot
 
-Logged = TypeVar("Logged", Cluster, Replicated)
+HasLog = TypeVar("HasLog", Cluster, Replicated)
 
 
 class ShortJournal(Journal):
@@ -18,7 +18,7 @@ class ShortJournal(Journal):
     small = 1 << 10
 
 
-def with_short_log(cluster: Logged) -> Logged:
+def with_short_log(cluster: HasLog) -> HasLog:
     """Return the cluster with few trailing entries, if its protocol has snapshots."""
     log: Any = cluster.log
     return (

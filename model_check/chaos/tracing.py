@@ -110,7 +110,7 @@ class Clients(Monitor):
 
 
 def trace_of(cluster: Cluster, recorder: Recorder, node_steps: Sequence[NodeStep]) -> TraceDocument:
-    """Return the last steps before the first response that is not linearizable."""
+    """Return a trace of the last steps up to the first response that is not linearizable."""
     violation = recorder.check().violation
     assert violation, "the history is linearizable"
     calls = [call for call in recorder.calls.values() if call.key == violation.impossible.key]
@@ -134,8 +134,8 @@ def trace_of(cluster: Cluster, recorder: Recorder, node_steps: Sequence[NodeStep
         prefix = (call_as_of(call, end) for call in calls if call.called < end)
         return check_linearizability(prefix, recorder.service).violation is not None
 
-    ends = sorted(int(call.returned) + 1 for call in calls if call.returned < inf)
-    end = ends[bisect_left(ends, 1, key=is_violated)]
+    prefix_lengths = sorted(int(call.returned) + 1 for call in calls if call.returned < inf)
+    end = prefix_lengths[bisect_left(prefix_lengths, 1, key=is_violated)]
     trace = steps_until(end, node_steps, model.nodes, calls)
     return trace_document(model, Violation.of(linearizability, trace), shortest=False)
 
@@ -143,29 +143,31 @@ def trace_of(cluster: Cluster, recorder: Recorder, node_steps: Sequence[NodeStep
 def steps_until(
     end: int, node_steps: Sequence[NodeStep], nodes: Sequence[NodeId], calls: Sequence[Recorded]
 ) -> Trace:
-    """Return the relevant steps until there are ``end`` events in the history of the clients."""
-    first = {node_step.node: node_step for node_step in reversed(node_steps)}
-    locals_ = {node: first[node].local for node in nodes}
-    until = [each for each in node_steps if each.events < end and each is not first[each.node]]
-    kept = relevant(until, locals_)[-MAX_STEPS:]
-    for node_step in until[: until.index(kept[0])]:
+    """Return the relevant steps that precede event number ``end`` of the clients' history."""
+    first_steps = {node_step.node: node_step for node_step in reversed(node_steps)}
+    locals_ = {node: first_steps[node].local for node in nodes}
+    prefix = [
+        each for each in node_steps if each.events < end and each is not first_steps[each.node]
+    ]
+    kept = relevant(prefix, locals_)[-MAX_STEPS:]
+    for node_step in prefix[: prefix.index(kept[0])]:
         locals_[node_step.node] = node_step.local
     expected = Counter(filter(None, map(received_message, kept)))
-    flight = sent_before(kept)
-    before = kept[0].events if len(kept) == MAX_STEPS else 0
+    network = sent_before(kept)
+    initial_events = kept[0].events if len(kept) == MAX_STEPS else 0
 
-    def world(events: int) -> GlobalState:
+    def state_at(events: int) -> GlobalState:
         history = tuple(call_as_of(call, events) for call in calls if call.called < events)
-        in_flight = frozenset((+flight).items())
+        in_flight = frozenset((+network).items())
         return GlobalState(tuple(locals_.values()), in_flight, history, Budgets(frozenset()))
 
-    initial, steps = world(before), []
+    initial, steps = state_at(initial_events), []
     for node_step in kept:
         if arrival := received_message(node_step):
-            flight[arrival] -= 1
+            network[arrival] -= 1
             expected[arrival] -= 1
         for envelope in sent_messages(node_step):  # lost messages are omitted
-            flight[envelope] += flight[envelope] < expected[envelope]
+            network[envelope] += network[envelope] < expected[envelope]
         locals_[node_step.node] = node_step.local
         outcome = Outcome(
             action(node_step.event),
@@ -173,19 +175,19 @@ def steps_until(
             sent_messages(node_step),
             done=node_step.effects,
         )
-        after = world(end if node_step is kept[-1] else node_step.events)
+        after = state_at(end if node_step is kept[-1] else node_step.events)
         steps.append(Transition(node_step.node, node_step.event, outcome, after))
     return Trace(initial, tuple(steps))
 
 
 def sent_before(node_steps: Sequence[NodeStep]) -> Counter[Envelope]:
     """Return the messages that these steps receive but do not send."""
-    missing, flight = Counter[Envelope](), Counter[Envelope]()
+    missing, in_flight = Counter[Envelope](), Counter[Envelope]()
     for node_step in node_steps:
         if arrival := received_message(node_step):
-            missing[arrival] += not flight[arrival]
-            flight[arrival] -= flight[arrival] > 0
-        flight.update(sent_messages(node_step))
+            missing[arrival] += not in_flight[arrival]
+            in_flight[arrival] -= in_flight[arrival] > 0
+        in_flight.update(sent_messages(node_step))
     return missing
 
 

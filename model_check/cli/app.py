@@ -28,7 +28,7 @@ COMMANDS = {  # by heading
     },
     "Debug": {
         "trace": "Show, replay or shrink a trace, or generate an example.",
-        "why": "Explain a protocol rule by a counterexample without it.",
+        "why": "Show the counterexample that a protocol rule prevents.",
         "bugs": "List the mutants, or show the counterexample for one.",
     },
     "Run": {"cluster": "Run, operate and test a replicated service (POSIX only)."},
@@ -122,7 +122,7 @@ def run(args: Sequence[str]) -> int:
         notify("interrupted")
         return INTERRUPTED
     except RecursionError:
-        notify("error: a value of this model is nested too deeply to be written")
+        notify("error: a value of this model is nested too deeply to be serialized")
         return USAGE
     return code if isinstance(code, int) else SUCCESS
 

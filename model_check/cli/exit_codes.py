@@ -1,6 +1,7 @@
 """The exit codes of ``paxiom``."""
 
-SUCCESS, VIOLATED, USAGE, INCOMPLETE, FAULT, INTERRUPTED, BROKEN_PIPE = 0, 1, 2, 3, 70, 130, 141
+SUCCESS, VIOLATED, USAGE, INCOMPLETE = 0, 1, 2, 3
+INTERNAL_ERROR, INTERRUPTED, BROKEN_PIPE = 70, 130, 141
 
 VERDICTS = {
     **dict.fromkeys(("holds", "passed", "proved", "linearizable"), SUCCESS),

@@ -43,7 +43,7 @@ def main() -> None:
     except Exception:  # noqa: BLE001 - exit code 1 would mean a violated property
         traceback.print_exc()
         sys.stderr.write("paxiom: this is a bug in paxiom, please report it\n")
-        code = exit_codes.FAULT
+        code = exit_codes.INTERNAL_ERROR
     sys.exit(code)
 
 

@@ -38,16 +38,16 @@ class BreadthFirstSearch:
         self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
     ) -> None:
         """Explore level by level, until a level has a violation or a limit is reached."""
-        measured = 0
+        last_measured = 0
 
         def limit_reached() -> str:
-            nonlocal measured
+            nonlocal last_measured
             if max_states and len(self.parents) >= max_states:
                 return f"reached {max_states:,} states"
             if max_seconds and time.monotonic() - self.start_time > max_seconds:
                 return f"reached {max_seconds:g} seconds"
-            if max_memory and len(self.parents) >= measured + MEASURE_EVERY:
-                measured = len(self.parents)
+            if max_memory and len(self.parents) >= last_measured + MEASURE_EVERY:
+                last_measured = len(self.parents)
                 if psutil.Process().memory_info().rss > max_memory:
                     return f"reached {max_memory / 1e9:.2f} GB of memory"
             return ""

@@ -44,7 +44,7 @@ HANDLERS = (
 RECENT_STATES = 1000  # most recent states, examined for unbounded growth
 
 
-def covered(
+def with_coverage(
     explore: Callable[Concatenate[Model, Limits], Result],
 ) -> Callable[Concatenate[Model, Limits], Result]:
     """Decorate an explorer to reject impure models and to add coverage warnings to its result."""
@@ -77,8 +77,8 @@ def too_many_byzantine(model: Model) -> Iterator[str]:
         model.adversary.tolerates if model.faults.byzantine else None,
     )
     if tolerated is not None and byzantine > tolerated:
-        nodes = len(model.nodes)
-        yield f"{byzantine} Byzantine of {nodes} nodes: {nodes} tolerate {tolerated or 'none'}"
+        nodes, limit = len(model.nodes), tolerated or "none"
+        yield f"{byzantine} of {nodes} nodes may be Byzantine, but the protocol tolerates {limit}"
 
 
 class _Coverage:
@@ -94,7 +94,7 @@ class _Coverage:
         defined = (name for name in HANDLERS if hasattr(model.protocol, name))
         self.handlers = {identity(getattr(model.protocol, name)): name for name in defined}
         self.calls: list[tuple[str, Invocation]] = []  # handler calls, if a rule is overridden
-        self.observed_none = set[bool]()  # for the calls of observe=, whether each returned None
+        self.observed_none = set[bool]()  # the values of "observe(...) is None" seen so far
 
     def record(self, call: Invocation, result: object) -> None:
         """Record a call made by the search and, for a handler, whether it had an effect."""
@@ -122,16 +122,16 @@ class _Coverage:
         )
 
     def _compare_rules(self) -> None:
-        """Repeat calls on a copy of the protocol until every override has made a difference."""
+        """Replay the handler calls until each override has differed from the rule it overrides."""
         protocol = map_layers(self.model.protocol, self._with_comparisons) if self.rules else None
         for name, call in self.calls:
             if all(self.rules.values()):
                 return
             call._replace(function=getattr(protocol, name))()
 
-    def _with_comparisons(self, part: Any) -> Any:
-        rules = {rule.name: self._with_comparison(rule) for rule in overrides(type(part))}
-        return _with_methods(part, rules) if rules else part
+    def _with_comparisons(self, layer: Any) -> Any:
+        rules = {rule.name: self._with_comparison(rule) for rule in overrides(type(layer))}
+        return _with_methods(layer, rules) if rules else layer
 
     def _with_comparison(self, rule: Override) -> Any:
         """Wrap a rule to record whether it ever differs from the rule that it overrides.
@@ -183,9 +183,9 @@ class _Coverage:
         bounds = f" ({', '.join(result.pruned)})" if result.pruned else ""
         self._compare_rules()
         for rule, differed in self.rules.items():
-            name, other = f"{rule.owner.__name__}.{rule.name}", rule.original.__name__
+            name, original = f"{rule.owner.__name__}.{rule.name}", rule.original.__name__
             if differed is False:
-                yield f"{name} always returned the same as {other}'s: raise the bounds{bounds}"
+                yield f"{name} always returned the same as {original}'s: raise the bounds{bounds}"
             elif differed is None and rule.name not in unused_handlers:
                 yield f"{name} was never called: raise the bounds{bounds}"
 

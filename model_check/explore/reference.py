@@ -4,14 +4,14 @@ It is slow but simple, and serves as the test oracle for the engine.
 """
 
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
-from paxiom.model_check.explore.coverage import covered
+from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.gst import search_after_gst
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState, initial_state, state_at_gst
 
 
-@covered
+@with_coverage
 def explore(
     model: Model,
     *,

@@ -31,18 +31,18 @@ class Tagged:
 
 
 def read_edn(text: str, line: int = 1, *, unwrap: bool = False) -> Iterator[tuple[int, Any]]:
-    """Yield the line and value of each top-level element. Vectors and lists become tuples.
+    """Yield each top-level element with its line number. Vectors and lists become tuples.
 
     :param line: The number of the first line of ``text``.
-    :param unwrap: Yield the elements of a top-level vector or list instead of the whole.
-    :raises ValueError: If ``text`` is malformed or truncated; the message begins with the line.
+    :param unwrap: Yield the elements of a top-level vector or list one by one.
+    :raises ValueError: If ``text`` is malformed or truncated; the message gives the line number.
     """
     tokens = _tokens(text, line)
-    for at, token in tokens:
+    for token_line, token in tokens:
         if unwrap and token in {"[", "("}:
-            yield from _elements(at, token, tokens)
+            yield from _elements(token_line, token, tokens)
         else:
-            yield at, _value(at, token, tokens)
+            yield token_line, _value(token_line, token, tokens)
 
 
 Tokens = Iterator[tuple[int, str]]
@@ -56,10 +56,10 @@ def _tokens(text: str, line: int) -> Tokens:
 
 
 def _elements(line: int, bracket: str, tokens: Tokens) -> Iterator[tuple[int, Any]]:
-    for at, token in tokens:
+    for token_line, token in tokens:
         if token == CLOSED_BY[bracket]:
             return
-        yield at, _value(at, token, tokens)
+        yield token_line, _value(token_line, token, tokens)
     raise ValueError(f"line {line}: {bracket} is not closed")
 
 

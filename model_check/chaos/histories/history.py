@@ -3,7 +3,7 @@
 An event has a ``process``, a function ``f``, a ``value``, and one of four types:
 
 - ``invoke``: an operation begins; the value is its argument.
-- ``ok``: it took effect; the value is the result of a read, or else the argument again.
+- ``ok``: it took effect; the value is the result of a read, or the argument of any other operation.
 - ``fail``: it had no effect. A failure implies nothing about the state.
 - ``info``: it may take effect at any later time, or never.
 """
@@ -24,7 +24,7 @@ from msgspec import UNSET
 from paxiom.model_check.chaos.histories.edn import Atom, Tagged, read_edn, write_edn
 from paxiom.model_check.model.model import UserError
 
-# The error of a ``fail`` that paxiom recorded: the operation was executed and returned False.
+# paxiom sets this as the ``error`` of a ``fail`` event if the operation ran and returned False.
 RETURNED_FALSE = "paxiom/returned-false"
 SECOND = 1_000_000_000  # nanoseconds
 METADATA = {"node", "exception"}  # fields that Jepsen adds to events
@@ -32,7 +32,9 @@ METADATA = {"node", "exception"}  # fields that Jepsen adds to events
 JSON_START = re.compile(r'[\s\[]*\{\s*"')
 EDN_START = re.compile(r"(?:[\s,(\[]|;.*+)*+(?:(?:#[\w./-]+\s*)?\{|[\])]|#_)")
 LOG_EVENT = re.compile(r"(?:^|\s)(\S+)\s+:(invoke|ok|fail|info)\s+:(\S+)\s*(.*)")
-LIKE_LOG_EVENT = re.compile(r'[:"](invoke|ok|fail|info)\b|(^|[-:]\s)\d+\s+(:|(invoke|ok|fail)\b)')
+RESEMBLES_LOG_EVENT = re.compile(
+    r'[:"](invoke|ok|fail|info)\b|(^|[-:]\s)\d+\s+(:|(invoke|ok|fail)\b)'
+)
 LOG_ANALYSIS = re.compile(r"jepsen\.core\W+Analyzing")
 LOG_TIME = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[,.]\d+")
 JSON_SEPARATOR = re.compile(r"[\s,]*")
@@ -57,7 +59,7 @@ class Event(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """The events in a file, their line numbers, and the other lines and fields that are ignored."""
+    """The events in a file with their line numbers, and a summary of what was ignored."""
 
     name: str
     events: tuple[Event, ...]
@@ -105,7 +107,8 @@ def _parse(name: str, text: str) -> History:
     for line, record in records:
         fields = _named_fields(line, record)
         unknown |= fields.keys() - {*Event.__struct_fields__, *METADATA}
-        # Jepsen's checkers ignore other fields. In JSON, they may hold a key or a result.
+        # Unknown EDN fields are ignored, as in Jepsen. An unknown JSON field is an error, because
+        # it may be another tool's name for a key or a result.
         if unknown and is_json:
             raise ValueError(
                 f"line {line}: unknown field {min(unknown)!r}; remove it, or rename it to one of "
@@ -126,7 +129,7 @@ def _named_fields(line: int, record: Any) -> dict[str, Any]:
     fields = {str(_name(key)): value for key, value in record.items()}
     if isinstance(time := fields.get("time"), Atom) and re.fullmatch(r"[\d.e+-]*\d", time.text):
         fields["time"] = float(time.text)
-    if isinstance(fields.get("f"), tuple):  # of a composed nemesis
+    if isinstance(fields.get("f"), tuple):  # a composed nemesis uses vectors as function names
         fields["f"] = write_edn(fields["f"])
     return fields | {key: _name(fields[key]) for key in fields.keys() & {"process", "type", "f"}}
 
@@ -184,7 +187,7 @@ def _from_log(text: str) -> Iterator[tuple[int, Any]]:
                 "test; check history.edn instead"
             )
         if not match:
-            if not in_analysis and LIKE_LOG_EVENT.search(line):
+            if not in_analysis and RESEMBLES_LOG_EVENT.search(line):
                 raise ValueError(f"line {number}: expected an event such as 3 :invoke :write 7")
             continue
         process, kind, function, rest = match.groups()
@@ -211,7 +214,7 @@ def _log_columns(line: int, kind: str, text: str) -> dict[str, Any]:
 
 
 def to_json(event: Event) -> str:
-    """Return ``event`` as a line of JSON; ValueError if JSON cannot express its value or key."""
+    """Return ``event`` as a line of JSON; raise ValueError if its value or key has no JSON form."""
     fields = _fields(event)
     for name, value in fields.items():
         try:

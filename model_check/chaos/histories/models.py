@@ -1,4 +1,4 @@
-"""Check a recorded history against a register, string, list or mutex for each key.
+"""Check a recorded history for linearizability; each key is a register, string, list or mutex.
 
 Where a history has several plausible interpretations, each is checked. If their verdicts differ,
 the history is rejected as ambiguous.
@@ -29,7 +29,7 @@ EMPTY = ("", ())
 
 @dataclass(frozen=True, slots=True)
 class Function:
-    """One of FUNCTIONS, with its argument."""
+    """An operation: the name ``f`` of one of FUNCTIONS, and its argument."""
 
     f: str
     value: Any = None
@@ -96,18 +96,18 @@ def calls_of(history: History) -> list[Recorded]:
     calls: dict[int, Recorded] = {}
     pending: dict[int | str, int] = {}
     for at, event in events.items():
-        called = pending.pop(event.process, None)
-        invocation = None if called is None else events[called]
+        invoked_at = pending.pop(event.process, None)
+        invocation = None if invoked_at is None else events[invoked_at]
         if problem := _mismatch(invocation, event) or _bad_value(event):
             raise history.error(at, problem)
-        if called is None:
+        if invoked_at is None:
             pending[event.process] = at
             function = Function(event.f, event.value if event.f in WRITES else None)
             calls[at] = Recorded(event.process, function, at, key=event.key)
         elif event.type == "ok" or (event.f, event.error) == ("cas", RETURNED_FALSE):
-            calls[called] = replace(calls[called], returned=at, result=_result(event))
+            calls[invoked_at] = replace(calls[invoked_at], returned=at, result=_result(event))
         elif event.type == "fail":
-            del calls[called]
+            del calls[invoked_at]
     for before, call in pairwise(calls.values()):
         if (before.key is None) != (call.key is None):
             raise history.error(call.called, "give a key to every operation, or to none")
@@ -118,7 +118,10 @@ def calls_of(history: History) -> list[Recorded]:
 
 
 def _reject_read_arguments(history: History, events: dict[int, Event]) -> None:
-    """Reject a read whose argument may be a key. As in Knossos, a register value is allowed."""
+    """Reject a read with an argument, which may have been meant as a key.
+
+    As in Knossos, the argument is ignored if it is a value that the history writes or reads.
+    """
     values = {each.value for each in events.values() if each.f in WRITES or each.type == "ok"}
     values |= {None, UNSET}
     for at, event in events.items():
@@ -133,7 +136,7 @@ def _client_events(history: History) -> dict[int, Event]:
     for at, event in events.items():
         if event.f not in FUNCTIONS:
             supported = ", ".join(sorted(FUNCTIONS))
-            raise history.error(at, f"unsupported function {event.f!r}; supported are {supported}")
+            raise history.error(at, f"unsupported function {event.f!r}; use one of {supported}")
     invocations = [each for each in events.values() if each.type == "invoke"]
     if any(each.key is not None for each in invocations):
         return events
@@ -165,7 +168,7 @@ def _is_pair(value: Any) -> bool:
 
 
 def _mismatch(pending: Event | None, event: Event) -> str | None:
-    """Return why ``event`` cannot follow the ``pending`` invocation of its process."""
+    """Return why ``event`` cannot follow the ``pending`` invocation of its process, or None."""
     process = f"process {event.process}"
     if event.type == "invoke":
         remedy = "complete it with ok, fail or info"
@@ -187,7 +190,7 @@ def _bad_value(event: Event) -> str | None:
     if (event.type, event.f) == ("invoke", "cas") and not _is_pair(event.value):
         return "cas takes two values, the old one and the new one"
     if event.f not in READS | WRITES and event.value not in (UNSET, None):
-        return f"{event.f} takes no value and returns none"
+        return f"{event.f} takes no value and has no result"
     return None
 
 
@@ -221,21 +224,21 @@ def _orders(history: History, calls: list[Recorded]) -> Interpretations:
     Jepsen's own files have small inversions, because clients read the clock before they log.
     """
     yield calls, None
-    ends = sorted(int(at) for call in calls for at in (call.called, call.returned) if at < inf)
+    positions = sorted(int(at) for call in calls for at in (call.called, call.returned) if at < inf)
     for field in ("time", "index"):
-        stamps = {at: getattr(history.events[at], field) for at in ends}
-        stamped = [at for at in ends if stamps[at] is not None]
-        inversion = next((b for a, b in pairwise(stamped) if stamps[b] < stamps[a]), None)
+        timestamps = {at: getattr(history.events[at], field) for at in positions}
+        stamped = [at for at in positions if timestamps[at] is not None]
+        inversion = next((b for a, b in pairwise(stamped) if timestamps[b] < timestamps[a]), None)
         if inversion is None:
             continue
         ambiguity = history.error(
             inversion,
-            f"{field} contradicts the order of lines; sort the events by it, or remove it",
+            f"{field} contradicts the order of lines; sort the events by it, or remove the field",
         )
         rank: dict[float, int] = {
-            at: n for n, at in enumerate(sorted(stamped, key=stamps.__getitem__))
+            at: n for n, at in enumerate(sorted(stamped, key=timestamps.__getitem__))
         }
-        if stamped != ends or any(rank.get(c.returned, inf) < rank[c.called] for c in calls):
+        if stamped != positions or any(rank.get(c.returned, inf) < rank[c.called] for c in calls):
             raise ambiguity
         reordered = [
             replace(c, called=rank[c.called], returned=rank.get(c.returned, inf)) for c in calls
@@ -244,14 +247,17 @@ def _orders(history: History, calls: list[Recorded]) -> Interpretations:
 
 
 def _empty_values(history: History, calls: list[Recorded]) -> Interpretations:
-    """In stores with get or append, such as Porcupine's, a missing key may read as empty."""
+    """Yield the calls with empty values read as nil, and also unchanged if that is plausible.
+
+    In stores with get or append, such as Porcupine's, a missing key may read as empty.
+    """
     empty = next((call for call in calls if _observed(call) in EMPTY), None)
     if empty is None or not any(call.operation.f in {"get", "append"} for call in calls):
         yield calls, None
         return
     yield list(map(_with_nil_for_empty, calls)), None
     if any(_written(call) in EMPTY or _observed(call) is None for call in calls):
-        reason = "an empty value may or may not mean a missing key; use only nil for that"
+        reason = "an empty value may or may not mean a missing key; use nil for missing keys"
         yield calls, history.error(empty.called, reason)
 
 
@@ -301,8 +307,8 @@ def _with_traced_appends(calls: Sequence[Recorded]) -> list[Recorded]:
     by_key = defaultdict[Any, list[Recorded]](list)
     for call in calls:
         by_key[call.key].append(call)
-    appended = {call.key for call in calls if call.operation.f == "append"}
-    results = {key: _append_results(by_key[key]) for key in appended}
+    appended_keys = {call.key for call in calls if call.operation.f == "append"}
+    results = {key: _append_results(by_key[key]) for key in appended_keys}
     return [
         replace(call, result=results[call.key].get(call.operation.value))
         if call.operation.f == "append"
@@ -312,9 +318,11 @@ def _with_traced_appends(calls: Sequence[Recorded]) -> list[Recorded]:
 
 
 def _append_results(calls: Sequence[Recorded]) -> dict[Any, Returned]:
-    """Map each piece written exactly once to a read value, truncated just after that piece.
+    """Infer the value of one key just after each append, from the reads of that key.
 
-    A read splits into pieces in only one way if no piece is a prefix of another.
+    A *piece* is the argument of a write or append. If a piece is written exactly once, the value
+    after its append is the prefix of a read that ends with that piece. Nothing is inferred if one
+    piece is a prefix of another, because a read could then be split into pieces in several ways.
     """
     pieces = Counter(filter(None, map(_written, calls)))
     sizes = set(map(len, pieces))

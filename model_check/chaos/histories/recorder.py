@@ -1,4 +1,4 @@
-"""Records the history of a service's clients, and checks it against the sequential service."""
+"""Records the history of a service's clients, and checks it for linearizability."""
 
 from dataclasses import dataclass, fields, is_dataclass, replace
 from math import inf
@@ -43,8 +43,9 @@ class CatchingService:
 class Recorder:
     """Records the calls to a ``service``, both as Jepsen events and as operations.
 
-    If the service has a method ``key``, operations with different keys are independent. With a
-    ``codec``, an operation must fail if its result cannot be stored, as in a cluster.
+    If the service has a method ``key``, operations with different keys are independent. If a
+    ``codec`` is given, an operation whose result it cannot encode is expected to fail, as it would
+    in a cluster.
     """
 
     def __init__(self, service: Service, codec: Codec | None = None) -> None:
@@ -106,8 +107,12 @@ class Recorder:
 
     def when(self, call: Recorded) -> str:
         """Format the times of a call's invocation and response."""
-        ends = call.called, call.returned
-        times = [(self.events[int(end)].time or 0) / SECOND for end in ends if end < inf]
+        positions = call.called, call.returned
+        times = [
+            (self.events[int(position)].time or 0) / SECOND
+            for position in positions
+            if position < inf
+        ]
         return "-".join(f"{time:.3f}" for time in times) + " s"
 
 

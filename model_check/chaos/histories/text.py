@@ -14,7 +14,7 @@ from paxiom.spec.properties.histories import LinearizabilityResult, NonLineariza
 
 LINEARIZABLE, VIOLATED, INCOMPLETE = "LINEARIZABLE", "VIOLATED", "INCOMPLETE"
 STYLES = {LINEARIZABLE: "bold green", VIOLATED: BAD, INCOMPLETE: "bold yellow"}
-LONG = 60  # characters
+MAX_LENGTH = 60  # characters; longer values are abbreviated
 
 When = Callable[[Recorded], str]  # formats a call's position in the recording
 
@@ -30,7 +30,7 @@ def verdict_on(calls: Sequence[Recorded], result: LinearizabilityResult) -> str:
 def history_lines(
     history: History, calls: Sequence[Recorded], result: LinearizabilityResult, width: int
 ) -> Iterator[Text]:
-    """Print the verdict on the ``calls`` of a history, what was skipped, and any violation."""
+    """Render the verdict on the ``calls`` of a history, what was skipped, and any violation."""
 
     def when(call: Recorded) -> str:
         if call.returned == inf:
@@ -46,17 +46,17 @@ def history_lines(
     summary += f", {invocations - len(calls):,} skipped" + (
         " (failed)" if invocations > len(calls) else ""
     )
-    others = {
+    ignored_counts = {
         "nemesis event": sum(map(is_nemesis, history.events)),
         "other line": history.other_lines,
     }
-    ignored = [count(number, noun) for noun, number in others.items() if number]
+    ignored = [count(number, noun) for noun, number in ignored_counts.items() if number]
     ignored += [f"field :{plain(name)}" for name in history.other_fields]
     if ignored:
         summary += f"; ignored {', '.join(ignored)}"
     if result.undecided:
-        where = f" on {', '.join(map(write_edn, result.undecided))}" if len(keys) > 1 else ""
-        summary += f"; too many orders to try{plain(where)}"
+        on_keys = f" on {', '.join(map(write_edn, result.undecided))}" if len(keys) > 1 else ""
+        summary += f"; too many possible linearizations to check{plain(on_keys)}"
     elif verdict == INCOMPLETE:
         summary += "; no operation succeeded"
     yield from hang(
@@ -74,11 +74,15 @@ def _python(value: object) -> str:
 def non_linearizable_lines(
     violation: NonLinearizable, when: When, width: int, write: Callable[[object], str] = _python
 ) -> Iterator[Text]:
-    """Print calls that are not linearizable; ``write`` formats their values."""
+    """Render calls that are not linearizable; ``write`` formats their values."""
 
     def abbreviate(value: object) -> str:
         text = plain(write(value))
-        return text if len(text) <= LONG else f"{text[: LONG // 3]} ... {text[-LONG // 2 :]}"
+        return (
+            text
+            if len(text) <= MAX_LENGTH
+            else f"{text[: MAX_LENGTH // 3]} ... {text[-MAX_LENGTH // 2 :]}"
+        )
 
     key = "" if violation.impossible.key is None else f" on {abbreviate(violation.impossible.key)}"
     yield Text(f"These calls{key} are not linearizable", HEAD)
@@ -93,5 +97,7 @@ def non_linearizable_lines(
         else:
             pending.append(f"{short(to_json(call.operation))} ({when(call)})")
     if pending:
-        entries.append(("any time", f"or never, as they did not return: {', '.join(pending)}"))
+        entries.append(
+            ("any time", f"pending calls, which need not take effect: {', '.join(pending)}")
+        )
     yield from rows(entries, width)

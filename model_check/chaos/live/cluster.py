@@ -32,8 +32,8 @@ TIMEOUT = 3.0  # seconds until a client gives up
 PAUSE = 0.0, 0.1  # seconds between two calls of a client
 QUIET = 1.0, 3.0  # seconds from the end of a fault to the next one
 DURATION = 0.5, 4.0  # seconds that a fault lasts
-PERIOD = 0.2  # seconds between two status polls
-START = 30.0  # seconds to wait for the first leader
+POLL_SECONDS = 0.2  # seconds between two status polls
+START_TIMEOUT = 30.0  # seconds to wait for the first leader
 PRELUDE = "from paxiom.model_check.chaos.live.faulty_node import install; install(); "
 
 
@@ -65,7 +65,7 @@ class ChaosResult:
 class Chaos:
     """Starts ``cluster`` with the command-line ``args``, and injects faults.
 
-    ``report`` is called with a line for each fault.
+    ``report`` is called with a one-line description of each injected fault.
     """
 
     def __init__(
@@ -119,7 +119,7 @@ class Chaos:
     async def wait_for_leader(self) -> None:
         """Wait until all nodes are up and there is a leader."""
         async with (
-            asyncio.timeout(START),
+            asyncio.timeout(START_TIMEOUT),
             connect(self.service, *self.addresses.values()) as service,
         ):
             while True:
@@ -129,7 +129,7 @@ class Chaos:
                         each and each.leader for each in statuses.values()
                     ):
                         return
-                await asyncio.sleep(PERIOD)
+                await asyncio.sleep(POLL_SECONDS)
 
     @property
     def now(self) -> float:
@@ -138,20 +138,20 @@ class Chaos:
 
     # Clients.
 
-    async def call(self, number: int, operations: Iterator[Any], seconds: float) -> None:
-        """Call in a loop; after a timeout, continue as a new process, as Jepsen does."""
+    async def call(self, process: int, operations: Iterator[Any], seconds: float) -> None:
+        """Run one client. As in Jepsen, it gets a new process number after an unknown outcome."""
         recorder, outcome = self.outcome.recorder, self.outcome
         client = connect(self.service, *self.addresses.values(), timeout=TIMEOUT)
         async with client as service:
             while self.now < seconds + TIMEOUT:
                 operation = next(operations)
-                call = recorder.call(number, operation, self.now)
+                call = recorder.call(process, operation, self.now)
                 try:
                     result = await service.call(operation)
                 except OperationError as error:
                     result = error.failure
                 except (UnknownOutcome, OSError):
-                    number += CLIENTS
+                    process += CLIENTS
                     continue
                 recorder.complete(call, result, self.now)
                 outcome.completed_calls += 1
@@ -172,7 +172,7 @@ class Chaos:
                 for node, process in self.processes.running.items():
                     if (process.poll() or 0) > 0:
                         self.outcome.exited_node = node
-                await asyncio.sleep(PERIOD)
+                await asyncio.sleep(POLL_SECONDS)
 
     # Faults.
 
@@ -197,12 +197,12 @@ class Chaos:
     def faults(self) -> dict[str, tuple[Callable[[NodeId], object], Callable[[NodeId], object]]]:
         """Return the functions that start and end each kind of fault."""
         pause, resume = (partial(self.send, each) for each in (signal.SIGSTOP, signal.SIGCONT))
-        cut = {
+        partitions = {
             "partition": lambda source, to, node: node in (source, to),
             "outbound partition": lambda source, _, node: node == source,
             "inbound partition": lambda _, to, node: node == to,
         }
-        machine = {
+        machine_faults = {
             "slow disk": MachineFault(stall=1),
             "full disk": MachineFault(full=True),
             "torn write": MachineFault(torn=True),
@@ -214,17 +214,17 @@ class Chaos:
             "slow links": (self.slow_down, lambda _: self.proxies.heal()),
             **{
                 name: (partial(self.cut, selects), lambda _: self.proxies.heal())
-                for name, selects in cut.items()
+                for name, selects in partitions.items()
             },
             **{
                 name: (partial(self.break_machine, fault), self.repair)
-                for name, fault in machine.items()
+                for name, fault in machine_faults.items()
             },
         }
 
-    def send(self, number: signal.Signals, node: NodeId) -> None:
+    def send(self, signal_number: signal.Signals, node: NodeId) -> None:
         """Send a signal to a node."""
-        self.processes.running[node].send_signal(number)
+        self.processes.running[node].send_signal(signal_number)
 
     def restart(self, node: NodeId) -> None:
         """Start a node again if it was killed."""
@@ -232,7 +232,7 @@ class Chaos:
             self.processes.start(node, self.peers[node])
 
     def cut(self, selects: Callable[[NodeId, NodeId, NodeId], bool], node: NodeId) -> None:
-        """Cut some of the connections of a node."""
+        """Cut each connection for which ``selects(source, destination, node)`` is true."""
         for (source, to), proxy in self.proxies.between.items():
             if selects(source, to, node):
                 proxy.cut()

@@ -20,7 +20,7 @@ from paxiom.model_check.chaos.short_logs import ShortJournal
 
 
 class MachineFault(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A machine's fault, which lasts while its file exists."""
+    """A disk or clock fault, which lasts as long as the file ``fault`` exists."""
 
     stall: float = 0  # extra seconds per write
     full: bool = False
@@ -73,7 +73,7 @@ class FaultyClock(LoopClock):
 
 
 def install() -> None:
-    """Give this process's node the faulty disk and clock, early compaction and a recorder."""
+    """Patch the runtime to use the faulty disk and clock, early compaction and event recording."""
     FaultyClock.directory = Path(sys.argv[sys.argv.index("--data") + 1])
     replacements = {"FileDisk": FaultyDisk, "LoopClock": FaultyClock}
     vars(node).update(replacements, Server=FlightRecorder)

@@ -26,7 +26,7 @@ from paxiom.model_check.chaos.tracing import CRASH, NodeStep, checker_event, wat
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.semantics.environment import Fail, LocalState
 
-FILE = "flight"  # beside the node's data
+FILE = "flight"  # the name of the recording in the node's data directory
 SIZE = struct.Struct("<I")
 
 
@@ -40,7 +40,7 @@ class FlightRecorder(Server):
         watch(self.driver, lambda event, _: self.note(event))
 
     def note(self, event: driver.Event | None) -> None:
-        """Record an event, or a restart with the recovered record."""
+        """Record an event; None records a restart, with the state recovered from disk."""
         record: tuple[Hashable, ...]
         match event:
             case driver.Receive(source, message):

@@ -12,7 +12,7 @@ CHUNK = 1 << 16  # bytes
 
 
 class Proxy:
-    """Forwards one node's traffic to ``target``, after a ``delay``, unless it ``is_cut``."""
+    """Forwards one node's traffic to ``target`` after ``delay`` seconds, unless the link is cut."""
 
     def __init__(self, target: str) -> None:
         self.target = parse(target)
@@ -52,7 +52,7 @@ class Proxy:
         writer.close()
 
     def cut(self) -> None:
-        """End all connections, and accept no more."""
+        """Close all connections, and close new ones at once until the link is healed."""
         self.is_cut = True
         self.close_all()
 
@@ -90,7 +90,7 @@ class Proxies:
         """Stop listening, and wait for all connections to close."""
         for proxy in self.between.values():
             proxy.server.close()
-        await asyncio.sleep(0)  # so that connections just accepted are known
+        await asyncio.sleep(0)  # let connections that were just accepted register their tasks
         for proxy in self.between.values():
             proxy.cut()
         tasks = [task for proxy in self.between.values() for task in proxy.tasks]

@@ -22,7 +22,7 @@ def reraise(error: Exception) -> NoReturn:
 
 
 class SimulatedClient:
-    """A ``core`` for one ``group``, and its transport. A node's address is its name."""
+    """A client of one consensus group, on a simulated network where addresses are node names."""
 
     def __init__(self, simulation: "Simulation", name: str, group: int) -> None:
         self.simulation, self.name, self.group = simulation, name, group
@@ -38,10 +38,10 @@ class SimulatedClient:
 
     def connect(self, address: str) -> None:
         """Open a connection."""
-        new = self.connections[address] = SimulatedConnection(
+        connection = self.connections[address] = SimulatedConnection(
             self, self.simulation.machines[NodeId(address)]
         )
-        self.simulation.transmit(self.name, address, None, new.accept, is_reliable=True)
+        self.simulation.transmit(self.name, address, None, connection.accept, is_reliable=True)
 
     def send(self, address: str, message: Hashable) -> None:
         """Send a request."""
@@ -84,9 +84,9 @@ class SimulatedConnection:
 
     def respond(self, message: Hashable) -> None:
         """Send a message to the client."""
-        ends, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
+        endpoints, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
         is_reliable = isinstance(message, Welcome)
-        self.client.simulation.transmit(*ends, message, arrive, is_reliable=is_reliable)
+        self.client.simulation.transmit(*endpoints, message, arrive, is_reliable=is_reliable)
 
     def receive(self, message: Hashable) -> None:
         """Pass a message to the client's core."""

@@ -42,9 +42,9 @@ class Election:
 
 
 class Machine:
-    """A machine with a disk. Its node, while it runs, has a server for each group.
+    """A machine with a disk. While its node is up, it runs one server per consensus group.
 
-    While the disk is corrupt or restored from an old copy, ``intact`` is its true content.
+    While the disk is corrupt or restored from an old copy, ``intact`` is its original content.
     """
 
     servers: list[Server]
@@ -56,12 +56,12 @@ class Machine:
         self.connections: list[SimulatedConnection] = []
         self.intact: bytes | None = None
         self.expected: tuple[type[Exception], ...] = ()  # errors with which the node may stop
-        self.restored: int | None = None  # the sequence number of the old copy
-        self.peer_sequences: dict[tuple[NodeId, int], int] = {}  # by node and group
+        self.restored: int | None = None  # after a rollback, the old disk's sequence number
+        self.peer_sequences: dict[tuple[NodeId, int], int] = {}  # latest synced, by peer and group
         self.start()
 
     def start(self) -> None:
-        """Start the node, unless it runs."""
+        """Start the node, unless it is already running."""
         if not self.process:
             world = self.simulation.world
             rate = world.random.uniform(1 - DRIFT, 1 + DRIFT)
@@ -78,7 +78,7 @@ class Machine:
         self.servers = [self.serve(group, each) for group, each in enumerate(journals)]
 
     def serve(self, group: int, journal: Journal | GroupJournal) -> Server:
-        """Run the node in a group."""
+        """Create the node's server for one consensus group."""
         assert self.process
         cluster = self.simulation.cluster
         server = self.simulation.server(
@@ -124,7 +124,11 @@ class Machine:
         self.simulation.transmit(self.name, to, message, arrive)
 
     def deliver(self, to: NodeId, message: Any, group: int, restored: int | None) -> None:
-        """Pass a message to a peer. After a rollback, only peers that can detect it receive any."""
+        """Pass a message to a peer.
+
+        If this node's disk was rolled back, the message is dropped unless the peer can detect the
+        rollback; see :meth:`restore_disk`.
+        """
         peer = self.simulation.machines[to]
 
         def receive(server: Server) -> None:
@@ -153,8 +157,8 @@ class Machine:
     def flip_bit(self, bit: int | None = None) -> None:
         """Restart with one bit of the write-ahead log flipped: the node must refuse to start.
 
-        A negative ``bit`` counts from the end of the last complete record. By default it is
-        anywhere, and half of the time in the last 32 bytes.
+        A negative ``bit`` counts from the end of the last complete record. By default the bit is
+        chosen at random: half of the time from the last 32 bytes, otherwise from the whole log.
         """
         self.cut_power()
         self.repair_disk()
@@ -165,7 +169,7 @@ class Machine:
             content[byte] ^= 1 << shift
             self.restart_with(bytes(content), DamagedJournalError)
             if self.process:
-                error = AssertionError("it has started with a corrupt write-ahead log")
+                error = AssertionError("the node started with a corrupt write-ahead log")
                 self.simulation.failures.append((self.name, error))
 
     def restore_disk(self, content: bytes | None = None) -> None:
@@ -187,7 +191,7 @@ class Machine:
             self.restart_with(content, RolledBackError)
 
     def restart_with(self, content: bytes, expected: type[Exception]) -> None:
-        """Start the node on the wrong ``content``; it is ``expected`` to stop."""
+        """Start the node with ``content`` on its disk; it should fail with ``expected``."""
         self.intact, self.expected = self.disk.content, (expected,)
         self.disk.content = self.disk.pending_content = content
         self.start()
@@ -264,7 +268,7 @@ class Machine:
 
     @property
     def keeps_log(self) -> bool:
-        """For VR, whose log is in memory: whether the node has it, and no crash is pending."""
+        """Whether a VR node, whose log is only in memory, has its log and is not about to crash."""
         if not self.process or self.disk.is_full or self.disk.is_broken or self.disk.replaced:
             return False
         replicas = (server.driver.state.server for server in self.servers)
@@ -334,7 +338,10 @@ class Simulation:
             self.world.run(STEP)
 
     def inject(self, fault: str, machine: Machine) -> bool:
-        """Inject one of ``FAULTS``, unless VR would lose its log on a second node at once."""
+        """Inject one of ``FAULTS``, and return whether it was injected.
+
+        VR keeps its log in memory, so a crash is skipped while another VR node lacks its log.
+        """
         if fault in CRASHES and isinstance(self.cluster.log, ViewstampedReplication):
             others = (each for each in self.machines.values() if each is not machine)
             if not all(each.keeps_log for each in others):
@@ -348,7 +355,7 @@ class Simulation:
             self.world.run(STEP)
 
     def log_uniform(self, low: float, high: float) -> float:
-        """Draw a number between these two, log-uniformly."""
+        """Draw a number between ``low`` and ``high``, log-uniformly."""
         return exp(self.world.random.uniform(log(low), log(high)))
 
     # The network.
@@ -356,7 +363,7 @@ class Simulation:
     def transmit(
         self, source: str, to: str, message: Any, arrive: Action, *, is_reliable: bool = False
     ) -> None:
-        """Deliver a message late, out of order, or not at all; in order on a slow link."""
+        """Deliver a message, which may be delayed, reordered or lost. Slow links only delay it."""
         world, cluster = self.world, self.cluster
         loss_rate, delay = (
             (DISTURBED_LOSS_RATE, 10 * self.delay) if self.is_disturbed else (LOSS_RATE, self.delay)
@@ -407,11 +414,11 @@ class Simulation:
 
     @property
     def leader(self) -> Machine:
-        """The machine whose node leads the only group."""
+        """The leader of the first consensus group."""
         return self.leader_of(0)
 
     def leader_of(self, group: int) -> Machine:
-        """Return the machine whose node leads the latest term, or any before there is a leader."""
+        """Return the latest term's leader, or the first machine if no leader has been elected."""
         elections = [election for election in self.elections if election.group == group]
         latest = max(reversed(elections), key=lambda election: election.term, default=None)
         return self.machines[latest.node if latest else min(self.machines)]

@@ -42,7 +42,8 @@ class ScheduledCall:
 class FaultEvent:
     """A fault that lasts for ``seconds``, at the node with index ``node`` (None: the leader).
 
-    It is delayed until a client gets a result, when a lost write is most likely to show.
+    The fault is injected just after the next response to a client, because an acknowledged write
+    is most likely to be lost at that moment.
     """
 
     at: float
@@ -66,12 +67,13 @@ def schedule(service: Service, seed: int) -> Schedule:
         for number, each in enumerate(islice(operations, CALLS))
     ]
     is_store = isinstance(service, KeyValueStore)  # final reads detect lost writes
-    final = map(Get, KEYS) if is_store else islice(operations, CLIENTS)
+    final_operations = map(Get, KEYS) if is_store else islice(operations, CLIENTS)
     calls += [
-        ScheduledCall(SECONDS + RECOVERY, at % CLIENTS, each) for at, each in enumerate(final)
+        ScheduledCall(SECONDS + RECOVERY, at % CLIENTS, each)
+        for at, each in enumerate(final_operations)
     ]
-    others = [name for name in FAULTS if name != "outage"]
-    faults = ["outage", *random.sample(others, FAULT_COUNT - 1)]
+    other_faults = [name for name in FAULTS if name != "outage"]
+    faults = ["outage", *random.sample(other_faults, FAULT_COUNT - 1)]
     fault_events = [
         FaultEvent(
             at=random.uniform(SECONDS / 10, SECONDS * 9 / 10),
@@ -98,9 +100,9 @@ class SimulationResult:
 
     @property
     def is_stuck(self) -> bool:
-        """Whether any final read is unanswered, or all final calls are.
+        """Whether a final read got no response, or no final call got one.
 
-        One unanswered write is fine: its outcome is unknown if it is retried in an expired session.
+        A write alone may get no response: its outcome is unknown if its session expires first.
         """
         unanswered = [each for each in self.final if each.result is None]
         return 0 < len(unanswered) == len(self.final) or any(
@@ -172,7 +174,7 @@ def run(
 
 
 def shrink_schedule(entries: Schedule, still_fails: Callable[[Schedule], bool]) -> Schedule:
-    """Shrink a schedule by delta debugging, as long as the remainder ``still_fails``."""
+    """Shrink a schedule by delta debugging, keeping ``still_fails`` true."""
     size = len(entries)
     while size := size // 2:
         start = 0

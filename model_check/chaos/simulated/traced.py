@@ -12,7 +12,7 @@ from paxiom.model_check.model.model import Status
 from paxiom.model_check.semantics.environment import Event, Fail, LocalState, Recover
 from paxiom.model_check.traces.format import TraceDocument
 
-OTHER_SEEDS = 6
+OTHER_SEEDS = 6  # additional seeds to try for each smaller schedule
 
 
 class TracedMachine(Machine):

@@ -13,7 +13,7 @@ from paxiom.impl.runtime.ports import Done
 Action = Callable[[], object]
 
 EPOCH = 1_800_000_000.0  # seconds since 1970, when a simulation begins
-TICK = 1e-6
+TICK = 1e-6  # seconds added to a deadline, to compensate for rounding
 STALL = 3.0  # extra seconds per write on a slow disk
 
 
@@ -68,8 +68,10 @@ class Process:
 
     def call_at(self, when: float, action: Action) -> None:
         """Run ``action`` at ``when``, if the process is still alive."""
-        exactly = (when - self.ahead) / self.rate
-        self.world.call_at(exactly + TICK, partial(self.do, action))  # never early despite rounding
+        world_time = (when - self.ahead) / self.rate
+        self.world.call_at(
+            world_time + TICK, partial(self.do, action)
+        )  # never early despite rounding
 
     def do(self, action: Action) -> None:
         """Run ``action`` now, or when the process resumes."""
@@ -78,7 +80,7 @@ class Process:
         elif self.is_alive:
             try:
                 action()
-            except Exception as error:  # noqa: BLE001 - a real node ends, too
+            except Exception as error:  # noqa: BLE001 - a real node would exit too
                 self.is_alive = False
                 self.on_error(error)
 
@@ -110,7 +112,7 @@ class SlowLink:
 
 
 class SimulatedDisk:
-    """The :class:`~paxiom.impl.runtime.ports.Disk` of a machine; ``process`` uses it.
+    """The :class:`~paxiom.impl.runtime.ports.Disk` of a machine, used by ``process``.
 
     ``content`` is durable; a power cut may also leave a prefix of the pending write. ``versions``
     has the content after each write. ``replaced`` is called once a new file, which begins with a
@@ -123,7 +125,7 @@ class SimulatedDisk:
         self.world, self.seconds = world, seconds  # the mean duration of a write
         self.content, self.pending_content = b"", b""  # before and after the pending write
         self.is_slow = self.is_full = self.is_broken = False
-        self.has_reserve = True
+        self.has_reserve = True  # space set aside, which is released when the disk fills up
         self.versions: list[bytes] = []
         self.replaced: Action | None = None
 
@@ -132,7 +134,7 @@ class SimulatedDisk:
         return self.content
 
     def has_space(self) -> bool:
-        """Return whether there is free space; if so, restore the reserve."""
+        """Return whether there is free space; if so, reserve space for a later write."""
         self.has_reserve = not self.is_full
         return self.has_reserve
 

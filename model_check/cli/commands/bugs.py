@@ -28,8 +28,8 @@ def bugs(
 ) -> int:
     """List the mutants (protocols with one rule removed), or show a mutant's counterexample.
 
-    Exit codes: 0 the counterexample is as recorded, 1 it is not, 2 unknown mutant, 3 the search is
-    incomplete, 130 interrupted.
+    Exit codes: 0 the result is the one expected for this mutant, 1 the result differs, 2 unknown
+    mutant, 3 the search is incomplete, 130 interrupted.
 
     :param number: A mutant's number, such as P03.
     """

@@ -54,8 +54,9 @@ def check(
     Exit codes: 0 HOLDS; 1 VIOLATED, UNREACHED, a changed baseline, or a warning with --strict;
     2 invalid command or model; 3 INCOMPLETE or INCONCLUSIVE; 130 interrupted.
 
-    :param point_of_no_return: Find the step after which the violation cannot be ruled out.
-    :param baseline: Exit with 1 if a count differs from the one recorded in this file.
+    :param point_of_no_return: Find the first step of the counterexample after which a violation
+        stays reachable, whatever steps follow.
+    :param baseline: Exit with 1 if a count, such as the number of states, differs from this file.
     :param update_baseline: Record the counts in the baseline.
     """
     model_name, args = require_model(model)

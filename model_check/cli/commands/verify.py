@@ -61,7 +61,7 @@ def verify(
     command or model; 3 a link is incomplete (a search reached a limit, a solver gave up, or an
     axiom is not an instance of the theorem that it names); 130 interrupted.
 
-    :param cross_check: Check each proof with cvc5 as well; default: if it is installed.
+    :param cross_check: Check each proof with cvc5 as well; default: on if cvc5 is installed.
     """
     name, args = require_model(model)
     proof_options = Options(cross_check=_use_cvc5(requested=cross_check), workers=options.workers)

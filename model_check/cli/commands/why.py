@@ -30,7 +30,7 @@ def why(
     no_search: NoSearch = False,
     quiet: Quiet = False,
 ) -> int:
-    """Explain RULE of a protocol: show the shortest counterexample without it.
+    """Explain RULE of a protocol: remove the rule, and show the shortest counterexample.
 
     If RULE names a protocol, list its rules. If it names a model of your own whose protocol
     overrides inherited rules, show those rules and the counterexample.

@@ -45,15 +45,15 @@ class Exchange:
 
     def __init__(self, partitions: int) -> None:
         self.partitions = partitions
-        self.given: dict[int, dict[int, Sequence[Any]]] = defaultdict(dict)
+        self.outgoing: dict[int, dict[int, Sequence[Any]]] = defaultdict(dict)
         self.complete: dict[int, asyncio.Event] = defaultdict(asyncio.Event)
 
-    async def swap(self, sequence: int, rank: int, given: Sequence[Any]) -> list[Any]:
+    async def swap(self, sequence: int, rank: int, outgoing: Sequence[Any]) -> list[Any]:
         """Wait until every partition has sent its items; return the items addressed to ``rank``."""
-        items, complete = self.given[sequence], self.complete[sequence]
-        items[rank] = given
-        if len(items) == self.partitions:  # so all have received the previous exchange
-            self.given.pop(sequence - 1, None)
+        items, complete = self.outgoing[sequence], self.complete[sequence]
+        items[rank] = outgoing
+        if len(items) == self.partitions:  # every partition has finished the previous exchange
+            self.outgoing.pop(sequence - 1, None)
             self.complete.pop(sequence - 1, None)
             complete.set()
         await complete.wait()
@@ -67,11 +67,11 @@ class RayCommunicator(Communicator):
         super().__init__(rank, count)
         self._exchange, self._sequence = exchange, 0
 
-    def swap(self, given: Sequence[Any]) -> Sequence[Any]:
+    def swap(self, outgoing: Sequence[Any]) -> Sequence[Any]:
         """Send small items directly, and large ones by reference to the object store."""
         self._sequence += 1
-        pickled = {id(item): pickle.dumps(item, pickle.HIGHEST_PROTOCOL) for item in given}
-        items = [pickled[id(item)] for item in given]
+        pickled = {id(item): pickle.dumps(item, pickle.HIGHEST_PROTOCOL) for item in outgoing}
+        items = [pickled[id(item)] for item in outgoing]
         payloads = [ray.put(each) if len(each) > MAX_INLINE_BYTES else each for each in items]
         received = ray.get(self._exchange.swap.remote(self._sequence, self.rank, payloads))
         return [
@@ -92,7 +92,7 @@ class Partition:
     def explore(self, model: bytes, options: dict[str, Any]) -> Result:
         """Run the search. All partitions return the same result, except for warnings."""
         if len(set(self.communicator.all_gather(ENGINE))) > 1:
-            raise UserError("the machines have different versions of paxiom")
+            raise UserError("the machines have different versions of paxiom: install the same one")
 
         def on_progress(progress: SearchProgress) -> None:
             self.latest = progress
@@ -128,9 +128,9 @@ class _Partitions:
         actors = []
         for rank in range(count):
             node = machines[rank % len(machines)]["NodeID"]
-            where = NodeAffinitySchedulingStrategy(node, soft=False)
+            strategy = NodeAffinitySchedulingStrategy(node, soft=False)
             partition = ray.remote(Partition).options(
-                num_cpus=0, max_concurrency=2, scheduling_strategy=where
+                num_cpus=0, max_concurrency=2, scheduling_strategy=strategy
             )
             actors.append(partition.remote(rank, count, exchange))
         return cls(actors, exchange)
@@ -184,8 +184,8 @@ def explore(
     """
     if model.temporal_properties or model.after_gst:
         temporal = model.temporal_properties
-        what = repr(temporal[0].name) if temporal else "the check after GST"
-        raise UserError(f"{what} needs all states on one machine: leave out --ray")
+        subject = repr(temporal[0].name) if temporal else "the check after GST"
+        raise UserError(f"{subject} needs all states on one machine: leave out --ray")
     start_time, seconds, saved = (
         time.monotonic(),
         options.pop("max_seconds", None),

@@ -39,9 +39,10 @@ NEW_MANIFEST = "manifest.new"
 
 
 def fingerprint(model: Model, *, symmetric: bool) -> str:
-    """Identify the model and its bounds, independent of the hash seed.
+    """Hash the model's parameters and the names of its bounds, independent of the hash seed.
 
-    Handlers, bounds, monitor and properties are not included: resuming evaluates them again.
+    The code of handlers, bounds, the monitor and properties is not included, because resuming
+    evaluates it again.
     """
     protocol = to_json(model.protocol)
     parts = (
@@ -204,11 +205,11 @@ class Checkpoint:
         manifest = self._manifest(search)
         symmetric = search.tables.symmetry is not None
         if (machines := manifest["partitions"]) != search.communicator.count:
-            self._reject(f"of a search on {machines} machines: resume it on the same number")
+            self._reject(f"from a search on {machines} machines: resume it on as many")
         if manifest["model"] != fingerprint(search.model, symmetric=symmetric):
             self._reject("for another model, other bounds or another symmetry")
         if manifest["reduced"] and not search.tables.reduction.enabled:
-            self._reject("of a reduced search: resume it without --no-reduction and --deadlock")
+            self._reject("from a reduced search: resume it without --no-reduction and --deadlock")
         if not manifest["reduced"]:
             search.tables.disable_reduction(manifest["unreduced_reason"])
         for name, each in manifest["files"].items():

@@ -14,7 +14,7 @@ import numpy as np
 import psutil
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.coverage import covered
+from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
@@ -36,7 +36,7 @@ from paxiom.model_check.semantics.trace import Trace
 MAX_MEMORY_FRACTION = 0.9  # of physical memory: stop before the operating system kills us
 
 
-@covered
+@with_coverage
 def explore(
     model: Model,
     *,
@@ -72,7 +72,7 @@ def explore(
     """
     if model.rounds:
         raise ModelError(
-            f"model {model.name!r}: only the reference explorer supports rounds=: use paxiom.check"
+            f"model {model.name!r}: only the reference explorer supports rounds=; use paxiom.check"
         )
     directories = _directories(resume, checkpoint, checkpoint_seconds)
     with infrequent_gc(), directories as (reader, writer):
@@ -116,10 +116,10 @@ def explore(
                     liveness, violation = check_liveness(search, watchdog)
                 if search.stopped and writer and not search.lost_successors:
                     search.stopped = _save(search, writer) or search.stopped
-                count, nearest = (0, None) if violation else search.deadlocks()
+                count, nearest_deadlock = (0, None) if violation else search.deadlocks()
             trace = None
-            if deadlock and nearest is not None:
-                trace = trace_of(search, ViolationSite(0, nearest))
+            if deadlock and nearest_deadlock is not None:
+                trace = trace_of(search, ViolationSite(0, nearest_deadlock))
             result = _result(search, watchdog, compile_seconds, liveness, violation)
             result = replace(result, deadlocks=count, deadlock=trace)
             if not model.after_gst or result.violation or result.stopped:
@@ -129,15 +129,15 @@ def explore(
 
 def _check_after_gst(search: Search, result: Result, limits: SearchLimits) -> Result:
     """Check the properties after GST, which may occur in any reachable state."""
-    reached: dict[GlobalState, int] = {}
+    state_numbers: dict[GlobalState, int] = {}
 
     def starts() -> Iterator[GlobalState]:  # lazily, so that the limits apply
         for start, state in states_at_gst(search):
-            reached.setdefault(start, state)
+            state_numbers.setdefault(start, state)
             yield start
 
     def path_to(state: GlobalState) -> Trace:
-        return trace_of(search, ViolationSite(0, reached[state]))
+        return trace_of(search, ViolationSite(0, state_numbers[state]))
 
     return search_after_gst(
         result, search.model, starts(), path_to, limits.states, limits.seconds, limits.memory

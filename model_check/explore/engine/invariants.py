@@ -1,4 +1,8 @@
-"""Invariants and reachability properties, evaluated once per distinct observation."""
+"""Invariants and reachability properties, evaluated once per distinct observation.
+
+An *observation* is the part of a slot's value that properties can read. A property's *rank* is its
+index in the model's properties.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

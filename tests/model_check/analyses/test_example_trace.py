@@ -47,7 +47,7 @@ def test_unreached_properties_are_reported(
 ) -> None:
     ran = paxiom("trace", "example", "raft-partition", *words)
 
-    never = "not found: unreachable from there within the bounds"
+    never = "not found: unreachable from the end of the trace within the bounds"
     assert (ran.code, ran.err) == (code, told.replace("NEVER", never))
     assert "a write is stuck" in ran.out
 

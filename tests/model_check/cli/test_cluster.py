@@ -95,7 +95,7 @@ nothing = 7
             "options such as --listen apply to a single node: add --nam",
         ),
         ("kv --name n1", "--peers has no address for n1; add n1=HOST:PORT"),
-        ("kv --name n1 --peers n1", "--peers has 'n1'; write NAME=HOST:PORT"),
+        ("kv --name n1 --peers n1", "invalid entry 'n1' in --peers; expected NAME=HOST:PORT"),
         (
             "kv --name n1 --peers n1=here",
             "'here' is not an address: write HOST:PORT, such as 127.0.0.",

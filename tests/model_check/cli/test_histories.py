@@ -26,7 +26,7 @@ def test_a_violation_is_explained(paxiom: Run) -> None:
 These calls are not linearizable
   before        the value is 1
   lines 5-6     process 1: read returns nil, which is impossible
-  any time      or never, as they did not return: write 3 (line 3)
+  any time      pending calls, which need not take effect: write 3 (line 3)
 """
     )
 

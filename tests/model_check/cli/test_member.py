@@ -11,9 +11,12 @@ from support.running import free_addresses
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        ("member add n4", "write add NAME=HOST:PORT, remove NAME, or replace OLD NAME=HOST:PORT"),
-        ("member remove n4=127.0.0.1:1", "write add NAME=HOST:PORT, remove NAME"),
-        ("member replace n1", "write add NAME=HOST:PORT, remove NAME"),
+        (
+            "member add n4",
+            "expected add NAME=HOST:PORT, remove NAME, or replace OLD NAME=HOST:PORT",
+        ),
+        ("member remove n4=127.0.0.1:1", "expected add NAME=HOST:PORT, remove NAME"),
+        ("member replace n1", "expected add NAME=HOST:PORT, remove NAME"),
         ("member add n4=here", "'here' is not an address: write HOST:PORT"),
         ("member swap n1 n4=127.0.0.1:1", 'invalid value "swap"'),
         ("recover kv --data there", "specify the surviving node with --name"),

@@ -222,7 +222,7 @@ def test_more_byzantine_nodes_than_tolerated_are_reported() -> None:
     result = explore(broadcasting(4, 3, faults=Faults(byzantine=2)))
 
     assert verdict(result)[0] == "agreement"
-    assert result.warnings == ("2 Byzantine of 4 nodes: 4 tolerate 1",)
+    assert result.warnings == ("2 of 4 nodes may be Byzantine, but the protocol tolerates 1",)
 
 
 def test_a_trace_has_only_byzantine_messages_that_are_delivered() -> None:

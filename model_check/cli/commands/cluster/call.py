@@ -92,9 +92,9 @@ async def _call(operation: str, connection: Connection, *, stale: bool) -> Any:
     async with connection.client(codec_of_clients()) as client:
         welcome = await client.welcome()
     classes = {each.kind: _class_of(each) for each in welcome.schemas}
-    known = {classes[kind].__name__: classes[kind] for kind in welcome.operations}
+    operation_classes = {classes[kind].__name__: classes[kind] for kind in welcome.operations}
     async with connection.client(codec_of_clients(*classes.values())) as client:
-        return await client.call(parse_operation(operation, known), stale=stale)
+        return await client.call(parse_operation(operation, operation_classes), stale=stale)
 
 
 class _Enum(Enum):
@@ -121,16 +121,16 @@ def _class_of(schema: Schema) -> type:
     return cls
 
 
-def parse_operation(text: str, known: Mapping[str, Any]) -> Any:
-    """Parse a Python literal that may contain instances of the ``known`` classes."""
+def parse_operation(text: str, classes: Mapping[str, Any]) -> Any:
+    """Parse a Python literal that may contain instances of ``classes``."""
 
     def value(node: ast.expr) -> Any:
         match node:
-            case ast.Call(ast.Name(name)) if name in known:
-                named = {each.arg or "": value(each.value) for each in node.keywords}
-                return known[name](*map(value, node.args), **named)
-            case ast.Attribute(ast.Name(name), member) if name in known:
-                return known[name][member]
+            case ast.Call(ast.Name(name)) if name in classes:
+                keywords = {each.arg or "": value(each.value) for each in node.keywords}
+                return classes[name](*map(value, node.args), **keywords)
+            case ast.Attribute(ast.Name(name), member) if name in classes:
+                return classes[name][member]
             case ast.Tuple(items):
                 return tuple(map(value, items))
             case ast.Set(items):
@@ -145,10 +145,10 @@ def parse_operation(text: str, known: Mapping[str, Any]) -> Any:
     try:
         return value(ast.parse(text, mode="eval").body)
     except (SyntaxError, KeyError, TypeError, ValueError, RecursionError):
-        calls = [
+        signatures = [
             f"{name}({', '.join(each.name for each in fields(cls))})"
-            for name, cls in known.items()
+            for name, cls in classes.items()
             if is_dataclass(cls)
         ]
-        hint = f"; expected one of {', '.join(calls)}" if calls else ""
+        hint = f"; expected one of {', '.join(signatures)}" if signatures else ""
         raise UserError(f"{text!r} is not an operation of this service{hint}") from None

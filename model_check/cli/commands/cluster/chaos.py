@@ -89,7 +89,7 @@ def chaos(
         output = replace(output, trace=Path(f"chaos-{seed}.json"))
     save_trace(output, document, page_of)
     if document:
-        notify(f"the last steps are in {output.trace}: paxiom trace show {output.trace}")
+        notify(f"saved the last steps; view them with: paxiom trace show {output.trace}")
     if outcome.verdict is Verdict.VIOLATED or history:
         file = history or Path(f"chaos-{seed}.jsonl")
         lines = map(FORMS["json"], outcome.recorder.events)
@@ -100,30 +100,30 @@ def chaos(
 
 def _simulate(target: Cluster, seeds: range, output: TraceOptions) -> int:
     """Run one deterministic simulation per seed, and report the first failure."""
-    calls = faults = meaningful = undecided = 0
+    calls = faults = conclusive = undecided = 0
     for seed in track(seeds, console=Console(stderr=True), transient=True):
         result = schedules.run(target, seed)
         if result.linearizability.violation:
             notify(f"seed {seed} fails; shrinking the schedule")
             return _show_trace(shrunk_trace(target, seed), output)
         for node, error in result.simulation.failures:
-            notify(f"seed {seed} fails: {node} has failed, {type(error).__name__}: {error}")
+            notify(f"seed {seed} fails: {node} stopped with {type(error).__name__}: {error}")
             return exit_code(Verdict.VIOLATED.value)
         if result.is_stuck:
             notify(f"seed {seed} fails: calls still get no response after all faults have healed")
             return exit_code(Verdict.VIOLATED.value)
         calls, faults = calls + len(result.simulation.recorder.calls), faults + len(result.faults)
-        meaningful, undecided = (
-            meaningful + result.has_failover_and_concurrency,
+        conclusive, undecided = (
+            conclusive + result.has_failover_and_concurrency,
             undecided + bool(result.linearizability.undecided),
         )
     save_trace(output, None, page_of)
-    verdict = Verdict.PASSED if meaningful and not undecided else Verdict.INCOMPLETE
+    verdict = Verdict.PASSED if conclusive and not undecided else Verdict.INCOMPLETE
     summary = [
         f"{verdict.value}  {count(len(seeds), 'simulated run')}",
         count(calls, "call"),
         count(faults, "fault"),
-        f"{meaningful:,} with a leader failure and concurrent calls",
+        f"{conclusive:,} with a leader failure and concurrent calls",
         *([f"{undecided:,} with too many calls to check"] if undecided else []),
     ]
     show(lambda width: hang("", Text(", ".join(summary), "bold"), width))

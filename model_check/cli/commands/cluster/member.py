@@ -42,7 +42,7 @@ def member(
     pairs = [each.split("=", 1) for each in nodes if "=" in each]
     new = tuple((NodeId(name), address) for name, address in pairs)
     if (len(old), len(new)) != {"add": (0, 1), "remove": (1, 0), "replace": (1, 1)}[action]:
-        raise UserError("write add NAME=HOST:PORT, remove NAME, or replace OLD NAME=HOST:PORT")
+        raise UserError("expected add NAME=HOST:PORT, remove NAME, or replace OLD NAME=HOST:PORT")
     with connection.user_errors():
         asyncio.run(_change(connection, frozenset(old), new))
     notify("done")
@@ -55,8 +55,8 @@ async def _change(connection: Connection, old: frozenset[NodeId], new: Members) 
         parse(address)
     async with connection.client(codec_of_clients()) as client:
         groups = range((await client.welcome()).groups)
-        known = {node for group in groups for node, _ in (await client.welcome(group)).nodes}
-        if unknown := old - known:
+        members = {node for group in groups for node, _ in (await client.welcome(group)).nodes}
+        if unknown := old - members:
             raise RefusedError(f"there is no node {', '.join(unknown)}")
         for group in groups:
             await _change_group(client, group, old, new)
@@ -72,8 +72,8 @@ async def _change_group(
             raise RefusedError(f"{node} is not running at {address}: start it first, with --join")
     if added:
         await client.change(ConfChange(learners=added, addresses=new), group)
-        others = (await client.status(group)).values()
-        index = max((each.applied for each in others if each), default=1)
+        statuses = (await client.status(group)).values()
+        index = max((each.applied for each in statuses if each), default=1)
         for node, address in new:
             if not await _has_applied(client, group, node, address, index):
                 raise RefusedError(

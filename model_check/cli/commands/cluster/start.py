@@ -52,7 +52,7 @@ class NodeOptions:
     peers: str = ""
     """Addresses of the nodes: n1=HOST:PORT,n2=HOST:PORT,n3=HOST:PORT."""
     join: str = ""
-    """HOST:PORT of any node of a running service, to join it; then use paxiom cluster member."""
+    """Join the service that runs at HOST:PORT; then add this node with paxiom cluster member."""
     listen: str = ""
     """HOST:PORT to listen on; default: this node's address in --peers."""
     advertise: str = ""
@@ -70,7 +70,7 @@ class NodeOptions:
         for each in filter(None, self.peers.split(",")):
             node, equals, address = each.partition("=")
             if not equals:
-                raise UserError(f"--peers has {each!r}; write NAME=HOST:PORT")
+                raise UserError(f"invalid entry {each!r} in --peers; expected NAME=HOST:PORT")
             parse(address)
             peers[NodeId(node)] = address
         own_address = self.advertise or peers.get(NodeId(name)) or self.listen

@@ -18,9 +18,9 @@ from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
 from paxiom.model_check.view.text.layout import table
 
-HEADS = "node", "", "term", "applied", "behind", "waiting", "last sync", "elections won", "up"
+HEADINGS = "node", "", "term", "applied", "behind", "waiting", "last sync", "elections won", "up"
 UNREACHABLE = "unreachable"
-PERIOD = 1.0  # seconds
+REFRESH_SECONDS = 1.0  # seconds
 
 Statuses = Sequence[Mapping[NodeId, Status | None]]  # for each group
 
@@ -52,7 +52,7 @@ async def _poll(connection: Connection, *, watch: bool) -> Statuses:
             with suppress(asyncio.CancelledError), Live(transient=True) as live:
                 while True:
                     live.update(Group(*lines(statuses)))
-                    await asyncio.sleep(PERIOD)
+                    await asyncio.sleep(REFRESH_SECONDS)
                     statuses = [await client.status(group) for group in groups]
         return statuses
 
@@ -64,7 +64,7 @@ def lines(statuses: Statuses) -> Iterator[Text]:
         for row in rows_of(group):
             rows.append((str(number), *row) if len(statuses) > 1 else row)
             is_healthy.append(row[1] != UNREACHABLE and row[0] not in problems(group))
-    yield from table(("group", *HEADS) if len(statuses) > 1 else HEADS, rows, is_healthy)
+    yield from table(("group", *HEADINGS) if len(statuses) > 1 else HEADINGS, rows, is_healthy)
     for line in dict.fromkeys(each for group in statuses for each in problems(group).values()):
         yield Text(line, "red")
 
@@ -83,14 +83,14 @@ def problems(group: Mapping[NodeId, Status | None]) -> dict[str, str]:
 
 
 def rows_of(group: Mapping[NodeId, Status | None]) -> Iterator[tuple[str, ...]]:
-    """Describe each node."""
-    furthest = max((each.applied for each in group.values() if each), default=0)
+    """Yield the table row of each node."""
+    max_applied = max((each.applied for each in group.values() if each), default=0)
     for node, each in group.items():
         if each is None:
-            yield node, UNREACHABLE, *[""] * (len(HEADS) - 2)
+            yield node, UNREACHABLE, *[""] * (len(HEADINGS) - 2)
             continue
         role = "leads" if each.leader == node else f"follows {each.leader or 'nobody'}"
-        log = [str(each.term), str(each.applied), str(furthest - each.applied)]
+        log = [str(each.term), str(each.applied), str(max_applied - each.applied)]
         if each.is_witness:
             role, log = "witness", [""] * 3
         sync, up = f"{each.last_sync * 1000:.1f} ms", f"{each.up:.0f} s"

@@ -39,5 +39,5 @@ def claims(
     if code == INCOMPLETE:
         notify(f"claim {number} is not settled here: the evidence is incomplete")
     if code == USAGE and "examples/" in claim.run:
-        notify("examples/ is in the checkout of paxiom: run this command there")
+        notify("this claim needs examples/: run the command in a checkout of paxiom")
     return SUCCESS if code == VIOLATED else code  # a violation is the expected evidence

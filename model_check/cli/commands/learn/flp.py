@@ -17,9 +17,9 @@ def flp(*, html: OutputFile | None = None) -> None:
     :param html: Save the state graph to this file as an HTML page on which you choose the order
         of message delivery.
     """
-    maps = [explore(inputs) for inputs in INPUTS]
-    (undecided,) = (each for each in maps if each.bivalent)
+    valency_maps = [explore(inputs) for inputs in INPUTS]
+    (bivalent,) = (each for each in valency_maps if each.bivalent)
     if html:
-        save(html, valency_page(undecided))
-    with_coin = explore(undecided.inputs, BenOr, max_gap=1)
-    show(lambda width: flp_lines(maps, with_coin, width))
+        save(html, valency_page(bivalent))
+    with_coin = explore(bivalent.inputs, BenOr, max_gap=1)
+    show(lambda width: flp_lines(valency_maps, with_coin, width))

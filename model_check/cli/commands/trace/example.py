@@ -30,7 +30,8 @@ def example(*model: ModelArgs, output: TraceOptions = TraceOptions()) -> int:
     save_trace(output, document, page_of)
     show(lambda width: trace_lines(document, width, view_of(output.detail)))
     for name, stop_reason in result.missed.items():
-        notify(f"{name}: not found: {stop_reason or 'unreachable from there within the bounds'}")
+        reason = stop_reason or "unreachable from the end of the trace within the bounds"
+        notify(f"{name}: not found: {reason}")
     if any(result.missed.values()):
         return INCOMPLETE
     return VIOLATED if result.missed else SUCCESS
