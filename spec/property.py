@@ -207,7 +207,7 @@ class Property:
 def truth(value: object) -> bool:
     """Return ``value`` if it is a bool, else raise: a generator would always count as true."""
     if value is None:
-        raise TypeError("None is neither true nor false; is there a return?")
+        raise TypeError("None is neither true nor false; is a return statement missing?")
     kind = type(value).__name__
     if kind not in {"bool", "bool_"}:  # the second is NumPy's
         raise TypeError(

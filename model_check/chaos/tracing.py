@@ -173,7 +173,7 @@ def steps_until(
             action(node_step.event),
             node_step.local,
             sent_messages(node_step),
-            done=node_step.effects,
+            executed_effects=node_step.effects,
         )
         after = state_at(end if node_step is kept[-1] else node_step.events)
         steps.append(Transition(node_step.node, node_step.event, outcome, after))

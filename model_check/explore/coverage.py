@@ -19,7 +19,7 @@ from paxiom.model_check.model.source import RAW, Override, layers, map_layers, o
 from paxiom.model_check.semantics.dependencies import identity
 from paxiom.model_check.semantics.environment import kind_name
 from paxiom.model_check.semantics.hidden_state import (
-    require_no_observations_needed,
+    reject_empty_observations,
     requiring_purity,
 )
 from paxiom.model_check.semantics.purity import Invocation, differ
@@ -57,7 +57,7 @@ def with_coverage(
             if result.stopped:  # an incomplete search claims nothing, so skip the purity check
                 log.calls.clear()
         if result and coverage.observed_none == {True}:
-            require_no_observations_needed(model)
+            reject_empty_observations(model)
         warnings = list(too_many_byzantine(model))
         if result.verdict is Verdict.INCOMPLETE and (
             result.liveness is None or result.states_after_gst

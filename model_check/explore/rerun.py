@@ -73,7 +73,7 @@ def steps_of(trace: Trace) -> list[ScheduledStep]:
             str(step.node),
             _json(step.event),
             step.outcome.fault.phrase if step.outcome.fault else None,
-            [] if step.outcome.fault == BYZANTINE else to_json(step.outcome.done),
+            [] if step.outcome.fault == BYZANTINE else to_json(step.outcome.executed_effects),
         )
         for step in trace.steps
     ]
@@ -197,12 +197,12 @@ def _same_step(
     for step in steps_at(model, state, model.nodes.index(NodeId(wanted.node))):
         event, outcome = _json(step.event), step.outcome
         interrupted = outcome.fault is not None and not isinstance(step.event, Fail)
-        effects = len(outcome.done if interrupted else wanted.effects)
+        effects = len(outcome.executed_effects if interrupted else wanted.effects)
         interruption = outcome.fault.phrase if outcome.fault else None, effects
         if step.pruned_by or interruption != (wanted.fault, len(wanted.effects)):
             continue
         if _match_key(event) == _match_key(wanted.event):
-            other_effects = to_json(outcome.done) != list(wanted.effects)
+            other_effects = to_json(outcome.executed_effects) != list(wanted.effects)
             candidates.append((event != wanted.event, other_effects, step))
     if not candidates:
         return None

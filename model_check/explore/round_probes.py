@@ -18,7 +18,7 @@ from typing import Any, NoReturn
 
 from paxiom.impl.protocol import Persist, Send, Step
 from paxiom.model_check.model.model import Model, ModelError, Status, UnboundedRounds
-from paxiom.model_check.semantics.environment import LocalState, call_for
+from paxiom.model_check.semantics.environment import LocalState, handler_call_for
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -145,7 +145,7 @@ class Probes:
                 probe("a bound", local, self._bounds, local.state)
                 probe("observe=", local, self._observe, local.state)
             for event in events_at(model, state, at):
-                if call := call_for(model, node, local, event):
+                if call := handler_call_for(model, node, local, event):
                     handler = partial(_result, call.handler)
                     probe(repr(call.action), (node, local, event), handler, *call.arguments)
         for prop in model.properties:

@@ -200,7 +200,7 @@ def _effect(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
         outcome.local,
         add_messages(model, frozenset(), outcome.sent),
         outcome.monitor_events,
-        outcome.costs,
+        outcome.budget_ops,
         outcome.fault,
         outcome.error is not None,
     )

@@ -32,7 +32,7 @@ class RoundMapping(Monitor):
         self.number, self.phase2 = number, protocol.phase2
 
     def initial(self) -> Facts:
-        """Return no facts."""
+        """Return the empty set: no fact holds initially."""
         return frozenset()
 
     def prepared(self, ballot: Ballot) -> Facts:
@@ -40,7 +40,7 @@ class RoundMapping(Monitor):
         return frozenset({Fact("prepared", (self.number(ballot),))})
 
     def promised(self, node: NodeId, ballot: Ballot) -> Facts:
-        """Return the facts of a promise."""
+        """Return the facts that hold once ``node`` has promised ``ballot``."""
         round_number = self.number(ballot)
         left = {Fact("left", (node, lower)) for lower in range(round_number)}
         return frozenset({Fact("promised", (node, round_number)), *left})
@@ -65,7 +65,7 @@ class RoundMapping(Monitor):
         return min(chosen, default=max(voters, default=NONE))
 
 
-def in_rounds(
+def round_refinement(
     system: System,
     protocol: Paxos | MultiPaxos,
     ballots: int,
@@ -73,19 +73,21 @@ def in_rounds(
     steps: int = 1,
 ) -> Refinement:
     """Return the refinement of a spec with rounds 0 to ``ballots`` and the additional ``sorts``."""
-    first, second = (quorums(protocol.nodes, each) for each in (protocol.phase1, protocol.phase2))
+    phase1_quorums, phase2_quorums = (
+        quorums(protocol.nodes, each) for each in (protocol.phase1, protocol.phase2)
+    )
     return Refinement(
         system,
         {
             Node: protocol.nodes,
             **sorts,
             Round: tuple(range(ballots + 1)),
-            Phase1: first,
-            Phase2: second,
+            Phase1: phase1_quorums,
+            Phase2: phase2_quorums,
         },
         rigid={
-            "promises": members(protocol.nodes, first),
-            "votes": members(protocol.nodes, second),
+            "promises": members(protocol.nodes, phase1_quorums),
+            "votes": members(protocol.nodes, phase2_quorums),
         },
         functions={"none": {(): NONE}},
         steps=steps,

@@ -16,7 +16,7 @@ def initial_facts(nodes: tuple[NodeId, ...]) -> Facts:
 
 
 def started(view: int, log: Mapping[int, Hashable]) -> Facts:
-    """Return the facts of a view that starts with this log."""
+    """Return the facts that hold once ``view`` has started with this log."""
     return frozenset(
         (
             Fact("started", (view,)),
@@ -27,7 +27,7 @@ def started(view: int, log: Mapping[int, Hashable]) -> Facts:
 
 
 def entered_view(node: NodeId, view: int) -> Facts:
-    """Return the facts of a node that has left all views below this one."""
+    """Return the facts that hold once ``node`` has left all views below ``view``."""
     return frozenset(
         (
             *(Fact("seen", (node, each)) for each in range(view + 1)),
@@ -37,8 +37,8 @@ def entered_view(node: NodeId, view: int) -> Facts:
 
 
 def joined(facts: Facts, node: NodeId, view: int) -> Facts:
-    """Add the facts of a node that joins a view and adopts the view's initial log."""
-    inherited = (each.terms for each in facts if each.relation == "inherited")
+    """Record that ``node`` joins ``view`` and adopts the view's initial log."""
+    inherited = (each.arguments for each in facts if each.relation == "inherited")
     log = {
         Fact("acked", (node, view, index)) for entry_view, index in inherited if entry_view == view
     }
@@ -46,13 +46,13 @@ def joined(facts: Facts, node: NodeId, view: int) -> Facts:
 
 
 def appended(node: NodeId, view: int, index: int, entry: Hashable) -> Facts:
-    """Return the facts of an entry that is in both the node's log and the view's log."""
+    """Return the facts that hold once an entry is in both the node's log and the view's log."""
     added = Fact("entry", (view, index, entry)), Fact("filled", (view, index))
     return frozenset((*added, Fact("acked", (node, view, index))))
 
 
 def committed(view: int, index: int) -> Facts:
-    """Return the facts of a log that is committed up to ``index`` in a view."""
+    """Return the facts that hold once the log of ``view`` is committed up to ``index``."""
     return frozenset(Fact("committed", (view, at)) for at in range(1, index + 1))
 
 
@@ -79,5 +79,5 @@ def refinement(
             "first": {(): 0},
             "primary": {(view,): nodes.index(node) for view, node in enumerate(primaries)},
         },
-        steps=3 + 2 * indexes,  # leave, start, join; then store and commit everything at once
+        steps=3 + 2 * indexes,  # leave, start, join; then one store and one commit per index
     )

@@ -1,4 +1,6 @@
-"""The history variable of a refinement mapping: a set of facts (tuples of the spec's relations).
+"""The history variable of a refinement mapping: a set of facts.
+
+As in Datalog, a fact is a ground atom: one tuple of one of the spec's relations.
 
 Every output of a node to clients or to the application must map to a fact of the spec. Otherwise a
 protocol could decide anything, as long as the monitor ignored the decision.
@@ -14,31 +16,31 @@ from paxiom.spec.property import Explanation, Kind, Property, Subject
 
 
 class Fact(NamedTuple):
-    """A tuple of one of the spec's relations: ``relation`` holds for ``terms``.
+    """A tuple of one of the spec's relations: ``relation`` holds for ``arguments``.
 
     The history of a refinement's monitor is a frozenset of facts, which is a state of the spec.
 
     Attributes:
         relation: The name of the relation.
-        terms: One element for each argument of the relation.
+        arguments: One element for each argument of the relation.
 
     Example:
         >>> from paxiom import NodeId
         >>> from paxiom.logic import Fact
         >>> Fact("leader", (NodeId("n1"),))
-        Fact(relation='leader', terms=(n1,))
+        Fact(relation='leader', arguments=(n1,))
 
     """
 
     relation: str
-    terms: tuple[Hashable, ...]
+    arguments: tuple[Hashable, ...]
 
 
 Facts = frozenset[Fact]
 
 UNKNOWN = "unknown to the spec"  # a pseudo-relation for outputs that the spec does not cover
-EXPECTED = "a decision is announced by Decide or Apply"
-COVERED = "announcements are covered"  # the property that there are no such outputs
+OUTPUT_HINT = "output a decision with Decide or Apply"
+COVERED = "outputs are covered by the spec"  # the invariant that no output is UNKNOWN
 
 
 def unknown(effect: Effect) -> Facts:
@@ -75,10 +77,10 @@ def covered(spec: str) -> Property:
     """Return the invariant that every output maps to a fact of ``spec``."""
 
     def uncovered(facts: Facts) -> Explanation:
-        effects = sorted(str(fact.terms[0]) for fact in facts if fact.relation == UNKNOWN)
+        effects = sorted(str(fact.arguments[0]) for fact in facts if fact.relation == UNKNOWN)
         return Explanation(
             f"No relation of {spec} covers the output {' and '.join(effects)}: it is emitted "
-            f"too early, or the monitor does not record it ({EXPECTED})."
+            f"too early, or the monitor does not record it ({OUTPUT_HINT})."
         )
 
     return Property(

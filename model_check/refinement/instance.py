@@ -19,7 +19,7 @@ from paxiom.spec.logic.structure import Row, Rows, Scope
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import element
 
-MAX_SETS = 5_000  # the quorum intersection axiom is checked for every pair
+MAX_SETS = 5_000  # limited because quorum intersection is checked for every pair of sets
 
 Elements = Mapping[type[Sort], tuple[Hashable, ...]]
 
@@ -39,7 +39,7 @@ def instance(system: System, **numbers: int | None) -> Scope:
     if unknown := [name for name in numbers if name not in parameters]:
         raise ModelError(f"{system.name} takes {', '.join(parameters)}, not {unknown[0]}")
     parameters |= numbers
-    sets, sizes, rigid = sets_of(system), dict[type[Sort], int](), dict[str, Rows]()
+    sets, sizes, rigid = set_sorts(system), dict[type[Sort], int](), dict[str, Rows]()
     for sort in system.sorts:
         if sort not in sets:
             sizes[sort] = _number(system, parameters, _name(sort), default=1)
@@ -49,12 +49,12 @@ def instance(system: System, **numbers: int | None) -> Scope:
         if comb(maximum, count) > MAX_SETS:
             raise ModelError(
                 f"{system.name}: there are more than {MAX_SETS:,} sets of {count} of {maximum}; "
-                f"choose a smaller {_name(member.sorts[0])}, or a more extreme {_name(sort)} size"
+                f"reduce {_name(member.sorts[0])}, or set {_name(sort)} closer to 1 or to {maximum}"
             )
-        chosen = list(combinations(range(maximum), count))
-        sizes[sort] = len(chosen)
+        subsets = list(combinations(range(maximum), count))
+        sizes[sort] = len(subsets)
         rigid[member.name] = frozenset(
-            (at, n) for n, members in enumerate(chosen) for at in members
+            (at, n) for n, members in enumerate(subsets) for at in members
         )
     for name, relation in _unary_relations(system).items():
         maximum = sizes[relation.sorts[0]]
@@ -110,9 +110,10 @@ def instance_parameters(system: System) -> dict[str, int | None]:
     names = Counter([*map(_name, system.sorts), *_unary_relations(system)])
     if duplicates := [name for name, count in names.items() if count > 1]:
         raise ModelError(
-            f"{system.name}: two sizes would be called {duplicates[0]}: rename a sort or a relation"
+            f"{system.name}: two parameters would be called {duplicates[0]}: "
+            "rename a sort or a relation"
         )
-    sets = sets_of(system)
+    sets = set_sorts(system)
     member_sorts = {member.sorts[0] for member in sets.values()}
     sizes: dict[str, int | None] = {
         _name(sort): None if sort in sets else 3 if sort in member_sorts else 2
@@ -121,7 +122,7 @@ def instance_parameters(system: System) -> dict[str, int | None]:
     return sizes | dict.fromkeys(_unary_relations(system))
 
 
-def sets_of(system: System) -> dict[type[Sort], Rigid[Any]]:
+def set_sorts(system: System) -> dict[type[Sort], Rigid[Any]]:
     """Return the sorts whose elements are sets, such as quorums, with their membership relation.
 
     Such a sort is unordered and occurs in no other rigid symbol.
@@ -157,7 +158,7 @@ def elements_of(scope: Scope) -> Elements:
         sort: tuple(element(sort, number) for number in range(size))
         for sort, size in scope.sizes.items()
     }
-    for sort, member in sets_of(scope.system).items():
+    for sort, member in set_sorts(scope.system).items():
         members, rows = elements[member.sorts[0]], scope.rigid[member.name]
         numbers = range(scope.sizes[sort])
         sets = [frozenset(members[at] for at, number in rows if number == each) for each in numbers]

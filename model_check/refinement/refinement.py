@@ -85,7 +85,8 @@ class Refinement:
         functions: The table of each function, from indexes to an index.
         steps: The maximum number of spec actions that one step of the implementation may map to.
             None of these actions may undo the effect of an earlier action.
-        passing: Relations whose changes may be undone within a step.
+        non_monotonic: Relations exempt from that restriction: within one step, a later action may
+            undo an earlier action's change to them.
 
     Raises:
         ModelError: If these elements, relations and functions violate an axiom of the spec.
@@ -116,7 +117,7 @@ class Refinement:
         rigid: Mapping[str, Rows],
         functions: Mapping[str, Mapping[Row, int]],
         steps: int = 1,
-        passing: Container[str] = (),
+        non_monotonic: Container[str] = (),
     ) -> None:
         """Build the scope; raise ModelError if it violates an axiom."""
         sizes = {sort: len(names) for sort, names in elements.items()}
@@ -135,8 +136,10 @@ class Refinement:
             _ActionMatcher(self.scope, action) for action in self.scope.actions.values()
         ]
         self._relations = {name: index for index, name in enumerate(system.relations)}
-        self._monotonic = [index for name, index in self._relations.items() if name not in passing]
-        self._rows: dict[Fact, tuple[int, Row]] = {}  # the relation's index, and the tuple
+        self._monotonic = [
+            index for name, index in self._relations.items() if name not in non_monotonic
+        ]
+        self._rows: dict[Fact, tuple[int, Row]] = {}  # fact -> (relation index, row)
         self._states: dict[Facts, State] = {}
         self._step_cache: dict[tuple[State, State], tuple[SpecStep, ...] | None] = {}
 
@@ -151,22 +154,22 @@ class Refinement:
 
     def state(self, facts: Facts) -> State:
         """Return the state of the spec that the facts define."""
-        known = self._states.get(facts)
-        if known is None:
+        cached = self._states.get(facts)
+        if cached is None:
             rows: list[set[Row]] = [set() for _ in self._relations]
             for fact in facts:
                 if fact.relation == UNKNOWN:
                     continue
                 index, row = self._rows.get(fact) or self._row(fact)
                 rows[index].add(row)
-            known = self._states[facts] = tuple(map(frozenset, rows))
-        return known
+            cached = self._states[facts] = tuple(map(frozenset, rows))
+        return cached
 
     def _row(self, fact: Fact) -> tuple[int, Row]:
         sorts = self.scope.system.relations[fact.relation].sorts
         try:
             row = tuple(
-                self._indexes[sort][term] for sort, term in zip(sorts, fact.terms, strict=True)
+                self._indexes[sort][term] for sort, term in zip(sorts, fact.arguments, strict=True)
             )
         except KeyError as error:
             raise ModelError(f"{fact}: the spec's scope has no element {error}") from None
@@ -182,7 +185,7 @@ class Refinement:
     def properties(self) -> tuple[Property, ...]:
         """Return the properties to check on the history variable."""
         system = self.scope.system
-        refining = Property(
+        step_property = Property(
             refines(system),
             f"Every step is an action of the spec {system.name}, or a stuttering step.",
             Kind.STEP,
@@ -191,27 +194,27 @@ class Refinement:
             explain=lambda before, after: Explanation(self.explain_violation(before, after)),
         )
         return (
-            refining,
+            step_property,
             covered(system.name),
-            *(self._always(name, each) for name, each in system.inductive.items()),
+            *(self._invariant(name, each) for name, each in system.inductive.items()),
             *(self._reachable(index, name) for index, name in enumerate(system.relations)),
         )
 
-    def _always(self, name: str, formula: Formula) -> Property:
-        holds, known = self.scope.compiled(formula), dict[State, bool]()
+    def _invariant(self, name: str, formula: Formula) -> Property:
+        holds, cached = self.scope.compiled(formula), dict[State, bool]()
 
         def predicate(facts: Facts) -> bool:
             state = self.state(facts)
-            if state not in known:
-                known[state] = holds(state)
-            return known[state]
+            if state not in cached:
+                cached[state] = holds(state)
+            return cached[state]
 
         description = f"{text(formula)} (proved of {self.scope.system.name})"
         return Property(name, description, Kind.ALWAYS, Subject.HISTORY, predicate)
 
     def _reachable(self, index: int, relation: str) -> Property:
         return Property(
-            some(relation),
+            non_empty_name(relation),
             f"The relation {relation} of the spec becomes non-empty.",
             Kind.REACHABLE,
             Subject.HISTORY,
@@ -264,29 +267,29 @@ class Refinement:
         for failing in range(1, MAX_FAILING + 1):
             candidates = [
                 candidate
-                for state, done in reached
-                for candidate in self._near_misses(state, target, done, failing)
+                for state, prior_steps in reached
+                for candidate in self._near_misses(state, target, prior_steps, failing)
             ]
             if candidates:
                 break
         else:
             changes = self._changes(_differences(source, target))
-            return f"No action of {self.scope.system.name} changes this: {changes}."
+            return f"No action of {self.scope.system.name} changes these tuples: {changes}."
         best = min(candidates, key=_DisabledAction.distance)
         guards = " and ".join(self._describe_guard(best, index) for index in best.failing)
         return f"{self._format_action(best.action.ground, best.row)}: the guard {guards}."
 
     def _near_misses(
-        self, state: State, after: State, done: tuple[SpecStep, ...], limit: int
+        self, state: State, after: State, prior_steps: tuple[SpecStep, ...], limit: int
     ) -> "Iterator[_DisabledAction]":
         """Yield the actions that would match the step if up to ``limit`` guards were dropped."""
         diff = _differences(state, after)
         for action in self._actions:
-            for row in action.rows_without(limit, state, after, diff):
+            for row in action.rows_ignoring_guards(limit, state, after, diff):
                 result, failing = action.ground.apply(state, row), action.ground.failing(state, row)
                 near = failing and self._approaches_target(state, result, diff)
                 if near and self._find_steps(result, after) is not None:
-                    yield _DisabledAction(state, action, row, failing, len(done))
+                    yield _DisabledAction(state, action, row, failing, len(prior_steps))
 
     def _format_action(self, action: GroundAction, row: Row) -> str:
         pairs = zip(action.action.parameters, row, strict=True)
@@ -324,10 +327,10 @@ class Refinement:
 
 def required(system: System) -> tuple[str, ...]:
     """Return the properties that must all hold for a model to refine a spec."""
-    return refines(system), COVERED, *system.inductive, *map(some, system.relations)
+    return refines(system), COVERED, *system.inductive, *map(non_empty_name, system.relations)
 
 
-def some(relation: str) -> str:
+def non_empty_name(relation: str) -> str:
     """Return the name of the property that a relation becomes non-empty."""
     return f"some {relation}"
 
@@ -411,7 +414,7 @@ def _differences(first: State, second: State) -> tuple[Rows, ...]:
 
 
 class _ActionMatcher:
-    """An action, and the parameters that can account for a difference between two states."""
+    """Finds the parameters with which an action accounts for a difference between two states."""
 
     def __init__(self, scope: Scope, ground: GroundAction) -> None:
         self.ground, self.name, self._scope = ground, ground.action.name, scope
@@ -423,7 +426,7 @@ class _ActionMatcher:
         """Return the parameters for which the action is enabled and changes a tuple in ``diff``."""
         return self._enabled.rows(state, after, diff)
 
-    def rows_without(
+    def rows_ignoring_guards(
         self, count: int, state: State, after: State, diff: tuple[Rows, ...]
     ) -> list[Row]:
         """Like :meth:`rows_enabled`, but with any ``count`` of the guards dropped."""
@@ -472,5 +475,9 @@ class _DisabledAction:
     depth: int  # the number of spec actions that precede it in the step
 
     def distance(self) -> tuple[int, int, int]:
-        """Return a sort key: fewest failing guards, fewest prior actions, latest first failure."""
+        """Return a sort key that puts the most nearly enabled action first.
+
+        Prefer fewer failing guards, then fewer preceding actions, then more guards that hold
+        before the first failing one.
+        """
         return len(self.failing), self.depth, -self.failing[0]

@@ -8,11 +8,11 @@ from paxiom.model_check.model.model import BYZANTINE, Fault, Model
 
 @dataclass(frozen=True, slots=True)
 class Loss:
-    """The cost of losing a message, if the number of losses is limited."""
+    """Consumes one unit of the budget for message losses, if losses are limited."""
 
 
 @dataclass(frozen=True, slots=True)
-class TickCost:
+class ClockTick:
     """Advances the clock of ``node``; disabled if that would exceed the bound on clock skew."""
 
     node: NodeId
@@ -20,25 +20,25 @@ class TickCost:
 
 @dataclass(frozen=True, slots=True)
 class FirstStep:
-    """Marks a node's first step, after which no further node can become Byzantine."""
+    """Marks a node's first step. Once any node has taken a step, no node can become Byzantine."""
 
 
 @dataclass(frozen=True, slots=True)
-class Turn:
+class TimedOut:
     """Records that an election timer of ``node`` has fired; see :mod:`.partial_synchrony`."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
-class Corrupt:
-    """Records that ``node`` is Byzantine, for :class:`Sender`."""
+class BecameByzantine:
+    """Records that ``node`` is Byzantine, for :class:`SenderGuard`."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
-class Sender:
+class SenderGuard:
     """A guard on a delivery: ``byzantine`` must match whether the sender is Byzantine."""
 
     node: NodeId
@@ -46,9 +46,9 @@ class Sender:
 
 
 # How a step reads or updates the budgets: it consumes one unit (Fault, Loss, or a NodeId for a
-# request to that node), records something (TickCost, FirstStep, Turn, Corrupt), or tests a
-# guard (Sender).
-BudgetOp = Fault | Loss | NodeId | TickCost | FirstStep | Turn | Corrupt | Sender
+# request to that node), records something (ClockTick, FirstStep, TimedOut, BecameByzantine),
+# or tests a guard (SenderGuard).
+BudgetOp = Fault | Loss | NodeId | ClockTick | FirstStep | TimedOut | BecameByzantine | SenderGuard
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,28 +77,28 @@ class Budgets:
     left: frozenset[tuple[BudgetOp, int]]  # exhausted budgets are omitted
     clocks: Clocks | None = None
 
-    def spend(self, costs: tuple[BudgetOp, ...]) -> "Budgets | None":
-        """Return the budgets after applying ``costs``, or None if one of them disables the step."""
-        if not costs:
+    def spend(self, budget_ops: tuple[BudgetOp, ...]) -> "Budgets | None":
+        """Return the budgets after ``budget_ops``, or None if one of them disables the step."""
+        if not budget_ops:
             return self
         left, clocks = dict(self.left), self.clocks
-        for cost in costs:
-            if isinstance(cost, TickCost):
-                clocks = clocks and clocks.tick(cost.node)
+        for op in budget_ops:
+            if isinstance(op, ClockTick):
+                clocks = clocks and clocks.tick(op.node)
                 if clocks is None:
                     return None
-            elif isinstance(cost, FirstStep):
+            elif isinstance(op, FirstStep):
                 left.pop(BYZANTINE, None)
-            elif isinstance(cost, Corrupt):
-                left[cost] = 1
-            elif isinstance(cost, Sender):
-                if (Corrupt(cost.node) in left) != cost.byzantine:
+            elif isinstance(op, BecameByzantine):
+                left[op] = 1
+            elif isinstance(op, SenderGuard):
+                if (BecameByzantine(op.node) in left) != op.byzantine:
                     return None
-            elif left.get(cost):
-                left[cost] -= 1
+            elif left.get(op):
+                left[op] -= 1
             else:
                 return None
-        return Budgets(frozenset((cost, count) for cost, count in left.items() if count), clocks)
+        return Budgets(frozenset((op, count) for op, count in left.items() if count), clocks)
 
 
 def initial_budgets(model: Model) -> Budgets:

@@ -31,12 +31,12 @@ from paxiom.model_check.model.model import (
     Status,
 )
 from paxiom.model_check.semantics.budgets import (
+    BecameByzantine,
     BudgetOp,
-    Corrupt,
+    ClockTick,
     FirstStep,
     Loss,
-    Sender,
-    TickCost,
+    SenderGuard,
 )
 from paxiom.model_check.semantics.dependencies import runs_user_code
 from paxiom.model_check.semantics.purity import (
@@ -174,8 +174,8 @@ class Outcome:
     local: LocalState
     sent: tuple[Envelope, ...] = ()
     monitor_events: MonitorEvents = ()  # the events that the monitor watches, in order
-    costs: tuple[BudgetOp, ...] = ()
-    done: tuple[Effect, ...] = ()  # the effects that were executed
+    budget_ops: tuple[BudgetOp, ...] = ()
+    executed_effects: tuple[Effect, ...] = ()  # all of them, unless a fault occurred
     fault: Fault | None = None  # the fault that occurred after those effects
     error: str | None = None  # the exception that the handler raised; there is no next state
 
@@ -228,7 +228,7 @@ def local_events(model: Model, local: LocalState) -> Iterator[Event]:
 def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
     """Return the enabled timers in an order that does not depend on the hash seed."""
 
-    def where() -> str:
+    def describe_call() -> str:
         return f"timers({local.state!r})"
 
     ordered = True
@@ -240,21 +240,21 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
 
     pure = partial(call_pure, convert=_checked_timers, unordered=unordered)
     timers: Iterable[Hashable] = call_user_code(
-        where, pure, where, model.protocol.timers, local.state
+        describe_call, pure, describe_call, model.protocol.timers, local.state
     )
     for timer in timers:
-        intern(model._cache["timer"], lambda: f"{where()}: the timer", timer)
+        intern(model._cache["timer"], lambda: f"{describe_call()}: the timer", timer)
     return timers if ordered and isinstance(timers, tuple) else in_order(model, timers)
 
 
 def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
     """Sort values of any kind in an order that does not depend on the hash seed."""
-    known = model._cache["order"]
+    cache = model._cache["order"]
 
     def key(value: Value) -> tuple[Any, ...]:
-        if value not in known:
-            known[value] = sort_key(to_json(value))
-        result: tuple[Any, ...] = known[value]
+        if value not in cache:
+            cache[value] = sort_key(to_json(value))
+        result: tuple[Any, ...] = cache[value]
         return result
 
     return sorted(values, key=key)
@@ -262,21 +262,21 @@ def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
 
 def _checked_timers(timers: Iterable[Hashable]) -> tuple[Hashable, ...] | frozenset[Hashable]:
     if isinstance(timers, str) or hasattr(timers, "_fields"):
-        what = "text" if isinstance(timers, str) else "a named tuple"
-        raise TypeError(f"{what} is not a tuple of timers: write ({timers!r},), with a comma")
+        kind = "a string" if isinstance(timers, str) else "a named tuple"
+        raise TypeError(f"{kind} is not a tuple of timers: write ({timers!r},), with a comma")
     return frozenset(timers) if isinstance(timers, (set, frozenset)) else tuple(timers)
 
 
 @dataclass(frozen=True, slots=True)
 class HandlerCall:
-    """A handler call, with its action name, its cause and its costs."""
+    """A handler call, with its action name, its cause and its budget operations."""
 
     action: str
     handler: Callable[..., Step[Any] | None]
     arguments: tuple[Any, ...]
     cause: MonitorEvent | None = None
-    costs: tuple[BudgetOp, ...] = ()
-    may_ignore: bool = False  # by returning None
+    budget_ops: tuple[BudgetOp, ...] = ()
+    may_ignore: bool = False  # whether the handler may return None to ignore the event
 
 
 def outcomes(
@@ -289,27 +289,31 @@ def outcomes(
     """
     match event:
         case Lose(Envelope(message=message)):
-            costs = () if model.network.drops is None else (Loss(),)
-            yield Outcome(f"lose {kind_name(message)}", local, costs=costs)
+            budget_ops = () if model.network.drops is None else (Loss(),)
+            yield Outcome(f"lose {kind_name(message)}", local, budget_ops=budget_ops)
         case Fail(name):
             fault = next(fault for fault in FAULTS if fault.label == name)
             if fault != BYZANTINE:
-                yield Outcome(name, _failed(fault, local.disk), costs=(fault,), fault=fault)
+                yield Outcome(
+                    name, _state_after_fault(fault, local.disk), budget_ops=(fault,), fault=fault
+                )
             elif is_in_initial_state(model, node, local):
                 yield _become_byzantine(model, node)
         case Deliver(envelope) if local.status is Status.BYZANTINE:
-            yield from _collect(model, node, local.state, envelope)
+            yield from _byzantine_receive(model, node, local.state, envelope)
         case Fire(ClockTimer.TICK) if local.status is not Status.UP:
-            yield Outcome(f"fire {kind_name(ClockTimer.TICK)}", local, costs=(TickCost(node),))
+            yield Outcome(
+                f"fire {kind_name(ClockTimer.TICK)}", local, budget_ops=(ClockTick(node),)
+            )
         case _:
-            call, outcome = call_for(model, node, local, event), None
+            call, outcome = handler_call_for(model, node, local, event), None
             restarts = isinstance(event, Recover)  # the node may have crashed before any step
             if (
                 call
                 and model.faults.byzantine
                 and (restarts or is_in_initial_state(model, node, local))
             ):
-                call = replace(call, costs=(*call.costs, FirstStep()))
+                call = replace(call, budget_ops=(*call.budget_ops, FirstStep()))
             for outcome in _run(model, node, local, call, once=once) if call else ():
                 yield from _split_by_sender(model, event, outcome)
             ignored, fifo = call and outcome is None, model.network.delivery is Delivery.FIFO
@@ -318,7 +322,7 @@ def outcomes(
 
 
 @memoized
-def known_outcomes(
+def cached_outcomes(
     model: Model, node: NodeId, local: LocalState, event: Event
 ) -> Iterator[Outcome]:
     """Yield the outcomes of an event at a node; a cached version of :func:`outcomes`."""
@@ -339,7 +343,7 @@ def _optional(envelope: Envelope) -> OptionalEnvelope:
 
 
 def canonical(model: Model, value: Value) -> Value:
-    """Intern a part of a global state: return the first equal value that was seen.
+    """Intern a part of a global state: return the first value seen that equals it.
 
     Explorers compare global states constantly, and identical objects compare in constant time.
     """
@@ -347,7 +351,9 @@ def canonical(model: Model, value: Value) -> Value:
     return first
 
 
-def call_for(model: Model, node: NodeId, local: LocalState, event: Event) -> HandlerCall | None:
+def handler_call_for(
+    model: Model, node: NodeId, local: LocalState, event: Event
+) -> HandlerCall | None:
     """Return the handler call for ``event``, or None if the event is not enabled."""
     protocol, state, requests = model.protocol, local.state, model.requests
     match event:
@@ -355,15 +361,17 @@ def call_for(model: Model, node: NodeId, local: LocalState, event: Event) -> Han
             return HandlerCall("recover", protocol.recover, (node, local.disk))
         case Fire(ClockTimer.TICK as timer):
             return HandlerCall(
-                f"fire {kind_name(timer)}", protocol.tick, (state,), costs=(TickCost(node),)
+                f"fire {kind_name(timer)}", protocol.tick, (state,), budget_ops=(ClockTick(node),)
             )
         case Fire(timer):
             return HandlerCall(f"fire {kind_name(timer)}", protocol.fire, (state, timer))
         case ClientRequest(command) if requests and node in requests.nodes:
             cause: MonitorEvent = Requested(node, command)
             handler = protocol.request
-            costs = () if requests.per_node is None else (node,)
-            return HandlerCall("request", handler, (state, command), cause, costs, may_ignore=True)
+            budget_ops = () if requests.per_node is None else (node,)
+            return HandlerCall(
+                "request", handler, (state, command), cause, budget_ops, may_ignore=True
+            )
         case Deliver(Envelope(source, _, message)) if local.status is Status.UP:
             action, cause = f"receive {kind_name(message)}", Received(node, source, message)
             return HandlerCall(
@@ -402,7 +410,7 @@ def boot_node(model: Model, node: NodeId) -> Outcome:
     if model.faults.byzantine and start.monitor_events:
         raise ModelError(
             f"the monitor records {start.monitor_events[0]!r} before it is known whether {node} is "
-            "Byzantine: let the node do this in a later step, such as a timer"
+            "Byzantine: move the effect from start() to a later step, such as a timer"
         )
     return start
 
@@ -412,15 +420,15 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
     if local.status is not Status.UP:
         return None
     # Keyed by id(); the entry keeps the state alive so that the id stays valid.
-    known: dict[int, tuple[Any, str | None]] = model._cache["bound"]
-    if id(local.state) not in known:
+    cache: dict[int, tuple[Any, str | None]] = model._cache["bound"]
+    if id(local.state) not in cache:
         exceeded = (
             bound.name
             for bound in model.bounds
             if not evaluate(lambda: f"a bound on {local.state!r}", bound.within, local.state)
         )
-        known[id(local.state)] = local.state, next(exceeded, None)
-    return known[id(local.state)][1]
+        cache[id(local.state)] = local.state, next(exceeded, None)
+    return cache[id(local.state)][1]
 
 
 # --- executing a step --------------------------------------------------------------------------
@@ -429,13 +437,13 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
 def _run(
     model: Model, node: NodeId, local: LocalState, call: HandlerCall, *, once: bool = False
 ) -> Iterator[Outcome]:
-    """Call a handler; yield its completed step, then the step interrupted by each fault."""
+    """Call a handler; yield its complete step, then each way that a fault can interrupt it."""
 
-    def where() -> str:
+    def describe_call() -> str:
         return f"{call.action} at {node} in state {local.state!r}"
 
-    # If the monitor watches a handler's messages, keep them in the handler's order, unless that
-    # order comes from iterating over a set, or symmetry permutes the receivers.
+    # If the monitor watches a user-defined handler's messages, keep them in the handler's order,
+    # unless that order comes from iterating over a set, or symmetry permutes the receivers.
     ordered = runs_user_code(call.handler) and not model.symmetry
 
     def unordered(result: object) -> object:
@@ -444,24 +452,26 @@ def _run(
         return _without_send_order(model, node, result)
 
     try:
-        result = call_pure(where, call.handler, *call.arguments, unordered=unordered, once=once)
+        result = call_pure(
+            describe_call, call.handler, *call.arguments, unordered=unordered, once=once
+        )
     except (ModelError, KeyboardInterrupt):
         raise
     except BaseException as error:  # noqa: BLE001 - any exception of a handler is a violation
-        yield Outcome(call.action, local, costs=call.costs, error=describe_error(error))
+        yield Outcome(call.action, local, budget_ops=call.budget_ops, error=describe_error(error))
         return
     if result is None and call.may_ignore:
         return
-    step = checked_step(model, where, result)
+    step = checked_step(model, describe_call, result)
     if model.faults.byzantine:
-        _require_sent_to_all(model, node, where, step.effects)
+        _require_sent_to_all(model, node, describe_call, step.effects)
     sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
     ordered = ordered and any(is_watched(model, each) for each in sends)
     effects = step.effects if ordered else sort_concurrent(model.nodes, step.effects)
     disk, sent, watched = _execute(model, node, local, effects, call.cause, ordered=ordered)
     applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
     up = LocalState(Status.UP, step.state, disk, next(applied, local.applied))
-    yield Outcome(call.action, up, sent, watched, call.costs, effects)
+    yield Outcome(call.action, up, sent, watched, call.budget_ops, effects)
     if call.action == "start":
         return
     for fault in model.faults.limits:
@@ -475,17 +485,17 @@ def _run(
                 disk, sent, watched = partial_result
                 yield Outcome(
                     f"{call.action}, {fault.label}",
-                    _failed(fault, disk),
+                    _state_after_fault(fault, disk),
                     sent,
                     watched,
-                    (*call.costs, fault),
+                    (*call.budget_ops, fault),
                     executed,
                     fault,
                 )
 
 
 def _batches(effects: Iterable[Effect]) -> Iterator[tuple[Effect, ...]]:
-    """Yield consecutive messages together, and each other effect alone."""
+    """Yield batches: consecutive messages form one batch, and any other effect is its own batch."""
     for are_sends, group in groupby(effects, lambda each: isinstance(each, Send)):
         batch = tuple(group)
         yield from [batch] if are_sends else zip(batch)
@@ -539,11 +549,13 @@ def _without_send_order(model: Model, node: NodeId, step: object) -> object:
     """Normalize a step by dropping the order of messages wherever it is unobservable."""
     if not (isinstance(step, Step) and isinstance(step.effects, tuple)):
         return step
-    interrupted = model.faults.limits.keys() - {BYZANTINE}
-    in_sequence = interrupted or model.rounds or model.network.delivery is Delivery.FIFO
+    has_interrupting_faults = model.faults.limits.keys() - {BYZANTINE}
+    order_matters = (
+        has_interrupting_faults or model.rounds or model.network.delivery is Delivery.FIFO
+    )
 
     def visible(channel: list[Effect]) -> object:
-        kept = [each for each in channel if in_sequence or is_watched(model, Emitted(node, each))]
+        kept = [each for each in channel if order_matters or is_watched(model, Emitted(node, each))]
         return Counter(channel), kept
 
     batches = map(_channels, _batches(step.effects))
@@ -585,7 +597,7 @@ def _execute(
 
 
 def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder]:
-    """Yield a ghost effect for each Apply out of sequence; ``applied`` is the last index."""
+    """Yield a ghost effect for each Apply out of sequence, starting after index ``applied``."""
     for effect in effects:
         if isinstance(effect, Apply) and effect.index != applied + 1:
             yield OutOfOrder(effect.index, applied + 1)
@@ -595,13 +607,13 @@ def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder
 
 def is_watched(model: Model, event: MonitorEvent) -> bool:
     """Whether the monitor records ``event``."""
-    known = model._cache["watched"]
-    if event not in known:
-        known[event] = evaluate(lambda: "the monitor's watches", model.monitor.watches, event)
-    return bool(known[event])
+    cache = model._cache["watched"]
+    if event not in cache:
+        cache[event] = evaluate(lambda: "the monitor's watches()", model.monitor.watches, event)
+    return bool(cache[event])
 
 
-def _failed(fault: Fault, disk: Hashable) -> LocalState:
+def _state_after_fault(fault: Fault, disk: Hashable) -> LocalState:
     """Return the state of a node after ``fault``."""
     return LocalState(fault.status, None, disk if fault.keeps_disk else None)
 
@@ -615,10 +627,10 @@ def is_in_initial_state(model: Model, node: NodeId, local: LocalState) -> bool:
 
 
 def _first_boot(model: Model, node: NodeId) -> Outcome:
-    known: dict[NodeId, Outcome] = model._cache["boot"]
-    if node not in known:
-        known[node] = boot_node(model, node)
-    return known[node]
+    cache: dict[NodeId, Outcome] = model._cache["boot"]
+    if node not in cache:
+        cache[node] = boot_node(model, node)
+    return cache[node]
 
 
 def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outcome]:
@@ -630,8 +642,8 @@ def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outco
     if isinstance(event, Deliver) and model.faults.byzantine and model.tracks_optional:
         source = event.envelope.source
         if event.envelope in _first_boot(model, source).sent:
-            guards = (Sender(source, byzantine) for byzantine in (False, True))
-            return [replace(outcome, costs=(*outcome.costs, guard)) for guard in guards]
+            guards = (SenderGuard(source, byzantine) for byzantine in (False, True))
+            return [replace(outcome, budget_ops=(*outcome.budget_ops, guard)) for guard in guards]
     return [outcome]
 
 
@@ -649,11 +661,11 @@ def _become_byzantine(model: Model, node: NodeId) -> Outcome:
         f"byzantine_messages({node})",
         Invocation(model.adversary.byzantine_messages, (node,), to_others),
     )
-    costs = (BYZANTINE, Corrupt(node)) if model.tracks_optional else (BYZANTINE,)
-    return replace(outcome, action=BYZANTINE.label, costs=costs, fault=BYZANTINE)
+    budget_ops = (BYZANTINE, BecameByzantine(node)) if model.tracks_optional else (BYZANTINE,)
+    return replace(outcome, action=BYZANTINE.label, budget_ops=budget_ops, fault=BYZANTINE)
 
 
-def _collect(
+def _byzantine_receive(
     model: Model, node: NodeId, collected: Hashable, envelope: Envelope
 ) -> Iterator[Outcome]:
     """Let a Byzantine node receive a message.
@@ -666,15 +678,15 @@ def _collect(
         isinstance(message, model.adversary.broadcast_types) and not model.network.partitioned
     )
     receivers = (to for to in model.protocol.others(node) if to == source or not was_broadcast)
-    copies = tuple(Forward(source, to, message) for to in receivers)
+    replays = tuple(Forward(source, to, message) for to in receivers)
 
-    def with_copies(step: Step[Hashable] | None) -> Step[Hashable]:
+    def with_replays(step: Step[Hashable] | None) -> Step[Hashable]:
         step = step or Step(collected)
-        return Step(step.state, (*step.effects, *copies))
+        return Step(step.state, (*step.effects, *replays))
 
     name = f"byzantine_receive({collected!r}, {node}, {source}, {message!r})"
     call = Invocation(
-        model.adversary.byzantine_receive, (collected, node, source, message), with_copies
+        model.adversary.byzantine_receive, (collected, node, source, message), with_replays
     )
     outcome = _byzantine_step(model, node, name, call)
     if outcome.sent or outcome.local.state != collected:
@@ -682,7 +694,7 @@ def _collect(
 
 
 def _require_sent_to_all(
-    model: Model, node: NodeId, where: Callable[[], str], effects: Iterable[Effect]
+    model: Model, node: NodeId, describe_call: Callable[[], str], effects: Iterable[Effect]
 ) -> None:
     """Reject a ``broadcast_types`` message that is not sent to all other nodes.
 
@@ -695,26 +707,28 @@ def _require_sent_to_all(
     for message, reached in receivers.items():
         if missing := sorted(set(model.protocol.others(node)) - reached):
             raise ModelError(
-                f"{where()}: {kind_name(message)} is not sent to {', '.join(missing)}: remove it "
-                f"from {type(model.protocol).__name__}.broadcast_types"
+                f"{describe_call()}: {kind_name(message)} is not sent to {', '.join(missing)}: "
+                f"remove it from {type(model.protocol).__name__}.broadcast_types"
             )
 
 
 def _byzantine_step(model: Model, node: NodeId, name: str, call: Invocation) -> Outcome:
     """Execute a step of a Byzantine node; raise ModelError if it fails."""
 
-    def where() -> str:
+    def describe_call() -> str:
         return name
 
     pure = partial(
         call_pure, convert=call.convert, unordered=lambda step: (step.state, {*step.effects})
     )
     step = checked_step(
-        model, where, call_user_code(where, pure, where, call.function, *call.arguments)
+        model,
+        describe_call,
+        call_user_code(describe_call, pure, describe_call, call.function, *call.arguments),
     )
     sends = (each for each in step.effects if isinstance(each, Send | Forward))
     effects = tuple(in_order(model, sends))
     _, sent, _ = _execute(model, node, LocalState(Status.BYZANTINE, None), effects, None)
     if model.tracks_optional:
         sent = tuple(map(_optional, sent))
-    return Outcome("", LocalState(Status.BYZANTINE, step.state), sent, done=effects)
+    return Outcome("", LocalState(Status.BYZANTINE, step.state), sent, executed_effects=effects)

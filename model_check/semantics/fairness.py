@@ -13,7 +13,7 @@ would then sometimes arrive in time, which would hide livelocks such as dueling 
 from enum import Enum
 
 from paxiom.model_check.model.model import Model, Status
-from paxiom.model_check.semantics.budgets import Sender
+from paxiom.model_check.semantics.budgets import SenderGuard
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
     ClockTimer,
@@ -41,7 +41,7 @@ def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
         return None
     match event:
         case Deliver(envelope):
-            withheld = Sender(envelope.source, byzantine=True) in outcome.costs
+            withheld = SenderGuard(envelope.source, byzantine=True) in outcome.budget_ops
             return None if withheld or isinstance(envelope, OptionalEnvelope) else Fairness.WEAK
         case Fire():
             return Fairness.STRONG

@@ -33,18 +33,18 @@ from paxiom.model_check.semantics.environment import (
     OptionalEnvelope,
     Outcome,
     boot_node,
+    cached_outcomes,
     canonical,
     interleaved,
-    known_outcomes,
     local_events,
     memoized,
     remaining_duplicate,
     violated_bound,
 )
 from paxiom.model_check.semantics.partial_synchrony import (
-    after_turn,
     idle_events,
     is_election_timeout,
+    record_election_timeout,
 )
 from paxiom.model_check.semantics.purity import call_pure, call_user_code, evaluate, intern
 from paxiom.model_check.semantics.rounds import without_rounds
@@ -57,7 +57,7 @@ Flight = frozenset[tuple[Any, Any]]
 
 @dataclass(frozen=True, slots=True)
 class GlobalState(HashedOnce):
-    """A global state: all nodes, the messages in flight, the history and the budgets."""
+    """A global state: all nodes, the messages in flight, the history variable and the budgets."""
 
     __hash__ = HashedOnce.__hash__
 
@@ -107,11 +107,11 @@ def steps_at(model: Model, state: GlobalState, position: int) -> Iterator[Transi
     """Yield the enabled steps of one node, including deliveries to it and losses."""
     node, local = model.nodes[position], state.locals[position]
     for event in events_at(model, state, position):
-        for outcome in known_outcomes(model, node, local, event):
-            budgets = state.budgets.spend(outcome.costs)
+        for outcome in cached_outcomes(model, node, local, event):
+            budgets = state.budgets.spend(outcome.budget_ops)
             if budgets is not None:
                 if is_election_timeout(model, event):
-                    budgets = after_turn(model, budgets, node)
+                    budgets = record_election_timeout(model, budgets, node)
                 yield transition(model, state, position, event, outcome, budgets)
 
 
@@ -188,7 +188,7 @@ def _state_after(
         budgets,
     )
     if model.rounds and (model.rounds.is_stale or model.synchrony is None):
-        after = replace(after, flight=_without_ignored(model, after))
+        after = replace(after, flight=_without_discarded(model, after))
     return _release_deferred(model, after) if in_lockstep else after
 
 
@@ -203,7 +203,7 @@ def _sent_after_gst(
             is_retransmission
             and model.backlog
             and dict(state.flight).get(each, 0) >= model.backlog
-            and not known_outcomes(model, each.to, receiver, Deliver(each))
+            and not cached_outcomes(model, each.to, receiver, Deliver(each))
         )
         if receiver.status is not Status.STOPPED and not exceeds_backlog:
             yield each
@@ -234,12 +234,12 @@ def _next_receiver(model: Model, state: GlobalState) -> int | None:
     """
     for position, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
         for event in network_events(model, state.flight, node):
-            if known_outcomes(model, node, local, event):
+            if cached_outcomes(model, node, local, event):
                 return position
     return None
 
 
-def _without_ignored(model: Model, state: GlobalState) -> Flight:
+def _without_discarded(model: Model, state: GlobalState) -> Flight:
     """Return the messages in flight, except those that :func:`is_discarded` drops."""
     nodes = dict(zip(model.nodes, state.locals, strict=True))
 
@@ -256,12 +256,12 @@ def is_discarded(model: Model, local: LocalState, envelope: Envelope) -> bool:
     is_stale = model.rounds.is_stale
     if local.status is not Status.UP or (is_stale and not is_stale(local.state, envelope.message)):
         return False
-    return not known_outcomes(model, envelope.to, local, Deliver(envelope))
+    return not cached_outcomes(model, envelope.to, local, Deliver(envelope))
 
 
-def beyond_bounds(model: Model, state: GlobalState, step: Transition) -> GlobalState:
+def pruned_successor(model: Model, state: GlobalState, step: Transition) -> GlobalState:
     """Return the state that a pruned step would lead to without the bounds."""
-    outcome, budgets = step.outcome, state.budgets.spend(step.outcome.costs)
+    outcome, budgets = step.outcome, state.budgets.spend(step.outcome.budget_ops)
     assert step.pruned_by
     assert budgets is not None
     position = model.nodes.index(step.node)
@@ -275,10 +275,12 @@ def beyond_bounds(model: Model, state: GlobalState, step: Transition) -> GlobalS
 def network_events(model: Model, flight: Flight, node: NodeId) -> Iterator[Event]:
     """Yield the network events at ``node``: deliver or lose each message that can arrive next."""
     if model.network.delivery is Delivery.FIFO:
-        heads = [Envelope(source, to, queue[0]) for (source, to), queue in flight if to == node]
+        deliverable = [
+            Envelope(source, to, queue[0]) for (source, to), queue in flight if to == node
+        ]
     else:
-        heads = [each for each, _ in flight if isinstance(each, Envelope) and each.to == node]
-    for envelope in sorted(heads, key=_message_key):
+        deliverable = [each for each, _ in flight if isinstance(each, Envelope) and each.to == node]
+    for envelope in sorted(deliverable, key=_message_key):
         yield Deliver(envelope)
         if model.network.lossy:
             yield Lose(envelope)
@@ -294,7 +296,9 @@ def add_messages(model: Model, flight: Flight, envelopes: tuple[Any, ...]) -> Fl
     """Return the messages in flight after ``envelopes`` were sent."""
     match model.network.delivery:
         case _ if model.keeps_newest:
-            newest = {link_of(each): each for each in (*(old for old, _ in flight), *envelopes)}
+            newest = {
+                round_free_key(each): each for each in (*(old for old, _ in flight), *envelopes)
+            }
             return frozenset((envelope, 1) for envelope in newest.values())
         case Delivery.ONCE:
             return frozenset((Counter(dict(flight)) + Counter(envelopes)).items())
@@ -308,7 +312,7 @@ def add_messages(model: Model, flight: Flight, envelopes: tuple[Any, ...]) -> Fl
             return frozenset(queues.items())
 
 
-def link_of(envelope: Envelope) -> tuple[NodeId, NodeId, Hashable]:
+def round_free_key(envelope: Envelope) -> tuple[NodeId, NodeId, Hashable]:
     """Return a key that is equal for messages that differ only in their rounds."""
     return envelope.source, envelope.to, without_rounds(envelope.message)
 
@@ -359,7 +363,7 @@ def remove_message(model: Model, flight: Flight, envelope: Envelope) -> Flight:
 
 
 def initial_history(model: Model) -> Hashable:
-    """Return the history before the first step."""
+    """Return the history variable before the first step."""
     history = call_user_code(lambda: "the monitor's initial()", model.monitor.initial)
     return intern(model._cache["history"], lambda: "the monitor's history", history)
 
@@ -373,11 +377,11 @@ def extend_history(model: Model, history: Hashable, events: MonitorEvents) -> Ha
         before, record = history, model.monitor.record
 
         def where(event: MonitorEvent = event) -> str:
-            return f"the monitor's record of {event!r}"
+            return f"the monitor's record({event!r})"
 
         history = call_user_code(where, call_pure, where, record, before, event)
         if history is None and before is not None:
-            raise ModelError(f"{where()} is None; is there a return?")
+            raise ModelError(f"{where()} returned None; is a return statement missing?")
         history = intern(model._cache["history"], lambda: "the monitor's history", history)
     return history
 
@@ -392,7 +396,7 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
             raise ModelError(
                 f"{describe(model.monitor.record)} depends on the order of consecutive messages "
                 "to different nodes, which is undefined with symmetry=, in built-in protocols and "
-                "in a loop over a set: record them in a set, or for each receiver.\n"
+                "in a loop over a set: record them in a set, or per receiver.\n"
                 f"  first:  {after!r}\n  second: {other!r}"
             )
     return after
@@ -401,14 +405,14 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
 def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
     """Return the initial state of ``model.after_gst`` if GST occurs in ``state``."""
     assert model.after_gst
-    known = {cost for cost, _ in initial_budgets(model.after_gst).left}
-    left = frozenset(each for each in state.budgets.left if each[0] in known)
+    ops_after_gst = {op for op, _ in initial_budgets(model.after_gst).left}
+    left = frozenset(each for each in state.budgets.left if each[0] in ops_after_gst)
     history = state.history if model.after_gst.has_monitor else None
-    due = (each for each in state.flight if not isinstance(each[0], OptionalEnvelope))
-    flight = frozenset(() if model.empty_at_gst else due)
+    must_arrive = (each for each in state.flight if not isinstance(each[0], OptionalEnvelope))
+    flight = frozenset(() if model.empty_at_gst else must_arrive)
     at_gst = GlobalState(state.locals, flight, history, replace(state.budgets, left=left))
     if model.after_gst.keeps_all:
-        return replace(at_gst, flight=_without_ignored(model.after_gst, at_gst))
+        return replace(at_gst, flight=_without_discarded(model.after_gst, at_gst))
     return at_gst
 
 
@@ -430,8 +434,8 @@ def observation(model: Model, local: LocalState) -> Hashable:
     if local.status is not Status.UP:
         return DOWN
     # Keyed by id(); the entry keeps the state alive so that the id stays valid.
-    known: dict[int, tuple[Any, Hashable]] = model._cache["observed"]
-    if id(local.state) not in known:
+    cache: dict[int, tuple[Any, Hashable]] = model._cache["observed"]
+    if id(local.state) not in cache:
         # Symmetry may have renamed the state.
         intern(model._cache["state"], lambda: "the state", local.state)
 
@@ -440,8 +444,8 @@ def observation(model: Model, local: LocalState) -> Hashable:
 
         observed = call_user_code(where, call_pure, where, model.observe, local.state)
         observed = intern(model._cache["observation"], lambda: "the result of observe=", observed)
-        known[id(local.state)] = local.state, observed
-    return known[id(local.state)][1]
+        cache[id(local.state)] = local.state, observed
+    return cache[id(local.state)][1]
 
 
 def evaluate_property(prop: Property, *observed: Any) -> bool:
@@ -450,9 +454,9 @@ def evaluate_property(prop: Property, *observed: Any) -> bool:
 
 
 def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
-    """Whether ``prop`` holds in ``state`` for every group of nodes.
+    """Whether ``prop`` holds in ``state`` for each node, or group of nodes, that it observes.
 
-    For a ``@reachable`` property, one group suffices.
+    A ``@reachable`` property needs to hold for only one node or group.
     """
     nodes = tuple(observation(model, local) for local in state.locals)
     results = (

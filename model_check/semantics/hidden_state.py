@@ -19,18 +19,18 @@ from paxiom.model_check.semantics.purity import CallLog, Invocation, Listener, d
 from paxiom.model_check.semantics.user_code import always_returns_none, module_of
 from paxiom.spec.property import Subject
 
-MAX_WRITERS, MAX_READERS = 32, 2000  # limits on the calls that are tested pairwise
+MAX_WRITERS, MAX_READERS = 32, 2000  # limits on the calls in _behave_as_caches
 
-Calls = list[tuple[Invocation, object]]  # each with the result that the search got
+Calls = list[tuple[Invocation, object]]  # each call with its result during the search
 
 
-def require_no_observations_needed(model: Model) -> None:
+def reject_empty_observations(model: Model) -> None:
     """Reject a model whose ``observe`` returns only None, if a property reads the nodes."""
     needed = any(prop.subject is not Subject.HISTORY for prop in model.all_properties)
     if needed and (runs_user_code(model.observe) or module_of(model.observe) == "operator"):
         raise ModelError(
-            f"observe={describe(model.observe)} returns None for every state, so properties see "
-            "nothing of the nodes. Add the missing return, or raise the bounds"
+            f"observe={describe(model.observe)} returns None for every state, so properties cannot "
+            "observe the nodes. Add the missing return, or raise the bounds"
         )
 
 
@@ -60,7 +60,7 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
     if before.sources:
         raise ModelError(before.sources[0])
     if always_returns_none(model.observe):
-        require_no_observations_needed(model)
+        reject_empty_observations(model)
     try:
         with logging_to(log):
             yield log
@@ -84,12 +84,14 @@ def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None
             ):  # a single change could come from another thread
                 raise ModelError(impurity_message(call.function, RANDOM, "the random module"))
         for variable in after_search:
-            if change := variable.change():  # a warm cache does not change
+            if change := variable.change():  # a cache would not change when calls are repeated
                 raise ModelError(change)
         if changed and (differing or not _behave_as_caches([*changed], calls)):
             raise ModelError("\n".join(dict.fromkeys(changed.values())))
         if differing:
-            raise ModelError(impurity_message(differing.function, STATE, "a repeated call differs"))
+            raise ModelError(
+                impurity_message(differing.function, STATE, "the same call returned two results")
+            )
     finally:
         _restore(changed)  # otherwise the next search would treat their contents as constants
 

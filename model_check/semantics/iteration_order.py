@@ -32,8 +32,9 @@ from paxiom.model_check.semantics.user_code import (
 from paxiom.model_check.semantics.values import field_names
 
 MAX_ROTATIONS = 16
-MAX_ORDERLESS = 1 << 18
-_orderless: dict[int, Any] = {}  # by id: values without a set or mapping of two or more members
+MAX_NOTHING_TO_ROTATE = 1 << 18
+# Values that contain no set or mapping with two or more members, keyed by id().
+_nothing_to_rotate: dict[int, Any] = {}
 
 # Callables that iterate over an argument, and whose result may reveal the order.
 ITERATING_MODULES = {"itertools", "heapq", "statistics"}
@@ -114,25 +115,25 @@ def _rotate_argument(members: list[Any]) -> tuple[Any, ...]:
 def rotated(value: Any) -> Any:
     """Return an equal value with its sets and mappings rotated, or ``value`` if it has none."""
     kind: Any = type(value)
-    if not _is_compound(kind) or _orderless.get(id(value)) is value:
+    if not _is_compound(kind) or _nothing_to_rotate.get(id(value)) is value:
         return value
     names = field_names(kind)
     is_mapping = not names and hasattr(kind, "items") and isinstance(value, Mapping)
     before = [getattr(value, name) for name in names] or [*(value.items() if is_mapping else value)]
-    after = [part if _orderless.get(id(part)) is part else rotated(part) for part in before]
-    same = all(map(is_, before, after))
-    if same and not (len(after) > 1 and (is_mapping or kind is frozenset)):
-        if len(_orderless) >= MAX_ORDERLESS:
-            _orderless.clear()
-        _orderless[id(value)] = value
+    after = [part if _nothing_to_rotate.get(id(part)) is part else rotated(part) for part in before]
+    is_unchanged = all(map(is_, before, after))
+    if is_unchanged and not (len(after) > 1 and (is_mapping or kind is frozenset)):
+        if len(_nothing_to_rotate) >= MAX_NOTHING_TO_ROTATE:
+            _nothing_to_rotate.clear()
+        _nothing_to_rotate[id(value)] = value
         return value
     if kind is frozenset:
-        members = RotatedSet(value if same else after)  # a set knows the hashes of its members
+        members = RotatedSet(value if is_unchanged else after)  # copying a set avoids rehashing
         members.order = _rotate_argument(after)
         return members
     if is_mapping:
         rotation.orders = max(rotation.orders, len(after))
-        with suppress(TypeError, ValueError):  # a class with another constructor
+        with suppress(TypeError, ValueError):  # the constructor may not accept a dict
             return mapping if (mapping := kind(dict(_rotate_argument(after)))) == value else value
         return value
     if not names:
@@ -155,7 +156,7 @@ def _iterable(value: Any) -> Any:
     """Return the members of a set in the current order, and any other value as it is."""
     if type(value) not in (set, frozenset) or len(value) < 2 or not rotation.offset:  # noqa: PLR2004
         return value
-    rotation.orders = max(rotation.orders, len(value) + 1)  # the real order may be none of these
+    rotation.orders = max(rotation.orders, len(value) + 1)  # the real order may not be a rotation
     return _rotate(sorted(value, key=hash), rotation.offset)
 
 
@@ -190,7 +191,7 @@ def _stand_in(function: Any) -> Any:
             frozenset if type(arguments[0]) is RotatedSet else type(*arguments)
         )
     if function is random.Random:
-        return _generator
+        return _random_generator
     package = module_of(function).partition(".")[0]
     if function in ITERATING_CLASSES or package in ITERATING_MODULES:
         return partial(_iterate, function)
@@ -207,15 +208,15 @@ def _dispatch(generic: Any, owner: tuple[object, ...], /, *arguments: Any, **key
     return rotating(generic.dispatch(type(arguments[0])))(*owner, *arguments, **keywords)
 
 
-def _generator(x: Any = None) -> random.Random:
+def _random_generator(x: Any = None) -> random.Random:
     rotation.unseeded |= x is None
-    return random.Random(x)  # noqa: S311 - the user's choice
+    return random.Random(x)  # noqa: S311 - the user's code chose this generator
 
 
 def _iterate(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
     if function is itertools.repeat:
         return function(*arguments, **keywords)
-    if function is reduce:  # its initial value may be a set, too
+    if function is reduce:  # do not reorder the initial value, which may be a set
         return reduce(rotating(arguments[0]), _iterable(arguments[1]), *arguments[2:], **keywords)
     if function == itertools.chain.from_iterable:
         return function(map(_iterable, _iterable(*arguments)))
@@ -255,7 +256,7 @@ def _hash(value: object) -> int:
     parts = value if isinstance(value, tuple) else [getattr(value, n) for n in field_names(kind)]
     if parts and all(_hash(each) == hash(each) for each in parts):
         return hash(value)
-    rotation.orders = rotation.offset + 2  # there is always another seed
+    rotation.orders = rotation.offset + 2  # any offset is a new seed: request one more
     return hash(value) + rotation.offset
 
 
@@ -295,7 +296,7 @@ HOOKS = {
 
 @lru_cache(256)
 def _memoized_copy(function: Any, _offset: int) -> Callable[..., Any]:
-    """Give each order its own cache; the function's cache would hide the difference."""
+    """Give each iteration order its own cache; a shared cache would hide order dependence."""
     size: int | None = function.cache_parameters()["maxsize"]
 
     @lru_cache(size, typed=True)

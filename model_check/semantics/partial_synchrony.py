@@ -17,14 +17,14 @@ from dataclasses import replace
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.budgets import Budgets, Turn
+from paxiom.model_check.semantics.budgets import Budgets, TimedOut
 from paxiom.model_check.semantics.environment import (
     Deliver,
     Envelope,
     Event,
     Fire,
     LocalState,
-    known_outcomes,
+    cached_outcomes,
     local_events,
     memoized,
 )
@@ -38,8 +38,8 @@ def idle_events(model: Model, nodes: Nodes, node: NodeId, budgets: Budgets) -> I
     timeouts = [event for event in events if is_election_timeout(model, event)]
     yield from (event for event in events if event not in timeouts)
     if timeouts and not _receives_heartbeats(model, nodes, node):
-        others = [each for each in nodes if _has_election_timer(model, nodes[each])]
-        if not any(_is_due_before(model, nodes, each, node, budgets) for each in others):
+        nodes_with_timers = [each for each in nodes if _has_election_timer(model, nodes[each])]
+        if not any(_is_due_before(model, nodes, each, node, budgets) for each in nodes_with_timers):
             yield from timeouts
 
 
@@ -50,18 +50,18 @@ def _is_due_before(
     if model.rounds and model.rounds.backoff:
         current = model.rounds.current
         return (current(nodes[other].state) or 0) < (current(nodes[node].state) or 0)
-    if (Turn(node), 1) not in budgets.left or (Turn(other), 1) in budgets.left:
+    if (TimedOut(node), 1) not in budgets.left or (TimedOut(other), 1) in budgets.left:
         return False
     return not _receives_heartbeats(model, nodes, other)
 
 
-def after_turn(model: Model, budgets: Budgets, node: NodeId) -> Budgets:
+def record_election_timeout(model: Model, budgets: Budgets, node: NodeId) -> Budgets:
     """Record an election timeout at ``node``; without backoff, nodes time out in turn."""
     if model.rounds and model.rounds.backoff:
         return budgets
-    turn, left = (Turn(node), 1), budgets.left
+    turn, left = (TimedOut(node), 1), budgets.left
     if turn in left:
-        left = frozenset(each for each in left if not isinstance(each[0], Turn))
+        left = frozenset(each for each in left if not isinstance(each[0], TimedOut))
     return replace(budgets, left=left | {turn})
 
 
@@ -77,7 +77,7 @@ def _has_election_timer(model: Model, local: LocalState) -> bool:
 def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:
     """Whether a timer of another node would send ``node`` a message that it would handle."""
     return any(
-        envelope.to == node and known_outcomes(model, node, nodes[node], Deliver(envelope))
+        envelope.to == node and cached_outcomes(model, node, nodes[node], Deliver(envelope))
         for other, local in nodes.items()
         if other != node
         for envelope in _heartbeats(model, other, local)
@@ -86,8 +86,8 @@ def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:
 
 @memoized
 def _heartbeats(model: Model, node: NodeId, local: LocalState) -> Iterator[Envelope]:
-    """Yield the messages that ``node`` can send now on any local event but an election timeout."""
+    """Yield the messages that ``node`` would send on local events other than election timeouts."""
     for event in local_events(model, local):
         if not is_election_timeout(model, event):
-            for outcome in known_outcomes(model, node, local, event):
+            for outcome in cached_outcomes(model, node, local, event):
                 yield from outcome.sent

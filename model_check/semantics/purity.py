@@ -38,7 +38,7 @@ def describe_error(error: BaseException) -> str:
 
 
 def call_user_code(
-    what: Callable[[], str], function: Callable[..., Result], *arguments: Any
+    describe_subject: Callable[[], str], function: Callable[..., Result], *arguments: Any
 ) -> Result:
     """Call model code other than a handler; convert any exception to UserCodeError."""
     try:
@@ -46,18 +46,18 @@ def call_user_code(
     except (ModelError, KeyboardInterrupt):
         raise
     except BaseException as error:
-        raise UserCodeError(f"{what()} raised {describe_error(error)}") from error
+        raise UserCodeError(f"{describe_subject()} raised {describe_error(error)}") from error
 
 
 @dataclass(frozen=True, slots=True)
 class Raised:
-    """An exception in place of a result; two compare equal if their classes match."""
+    """An exception in place of a result. Instances are equal if the exception classes match."""
 
     kind: type = field(repr=False)
     error: BaseException = field(compare=False)
 
 
-def _as_is(result: object) -> object:
+def _unchanged(result: object) -> object:
     return result
 
 
@@ -102,27 +102,30 @@ def logging_to(log: CallLog | None) -> Iterator[None]:
         _log.reset(token)
 
 
-def evaluate(what: Callable[[], str], predicate: Callable[..., bool], *arguments: Any) -> bool:
+def evaluate(
+    describe_subject: Callable[[], str], predicate: Callable[..., bool], *arguments: Any
+) -> bool:
     """Evaluate a predicate of the model, which must return True or False."""
     once = not runs_user_code(predicate)
     result: bool = call_user_code(
-        what, lambda: call_pure(what, predicate, *arguments, convert=truth, once=once)
+        describe_subject,
+        lambda: call_pure(describe_subject, predicate, *arguments, convert=truth, once=once),
     )
     return result
 
 
 def call_pure(
-    where: Callable[[], str],
+    describe_call: Callable[[], str],
     function: Callable[..., Any],
     *arguments: Any,
-    convert: Callable[[Any], Any] = _as_is,
-    unordered: Callable[[Any], Any] = _as_is,
+    convert: Callable[[Any], Any] = _unchanged,
+    unordered: Callable[[Any], Any] = _unchanged,
     once: bool = False,
 ) -> Any:
-    """Call a function of the model, and again with its sets and mappings in other orders.
+    """Call a function of the model, then repeat the call with its sets and mappings reordered.
 
     Args:
-        where: Describes the call, for errors.
+        describe_call: Returns a description of the call, for error messages.
         function: The function to call. Its exceptions propagate.
         arguments: Its arguments, all hashable.
         convert: Applied to each result, for example to exhaust a generator.
@@ -138,18 +141,18 @@ def call_pure(
         log.listener(call, result)
     if log and is_user_defined and len(log.calls) < MAX_LOGGED:
         first, _ = log.calls.setdefault((identity(function), digest), (call, result))
-        once |= first is not call and unordered is _as_is and first.arguments == arguments
+        once |= first is not call and unordered is _unchanged and first.arguments == arguments
     if (is_user_defined or not once) and hash(arguments) != digest:
-        raise ModelError(f"{where()} modified its arguments: use frozen dataclasses")
+        raise ModelError(f"{describe_call()} modified its arguments: use frozen dataclasses")
     if not once:
-        _require_same_result(where, call, result, unordered)
+        _require_same_result(describe_call, call, result, unordered)
     if isinstance(result, Raised):
         raise result.error
     return result
 
 
 def _require_same_result(
-    where: Callable[[], str], call: Invocation, first: Any, unordered: Callable[[Any], Any]
+    describe_call: Callable[[], str], call: Invocation, first: Any, unordered: Callable[[Any], Any]
 ) -> None:
     def differs(second: object) -> bool:
         if isinstance(first, Raised) or isinstance(second, Raised):
@@ -164,7 +167,8 @@ def _require_same_result(
 
     def reject(second: object, reason: str) -> NoReturn:
         raise ModelError(
-            f"{where()}: the same input gave two outputs. {describe(call.function)} {reason}.\n"
+            f"{describe_call()}: the same input gave two outputs. "
+            f"{describe(call.function)} {reason}.\n"
             f"  first:  {first!r}\n  second: {second!r}"
         )
 
@@ -173,7 +177,7 @@ def _require_same_result(
         second = repeat(*order, instrumented=instrumented)
         if rotation.unseeded:
             raise ModelError(
-                impurity_message(call.function, RANDOM, "a generator with the seed None")
+                impurity_message(call.function, RANDOM, "an unseeded random generator")
             )
         if not differs(second):
             continue
@@ -200,32 +204,36 @@ def differ(left: object, right: object) -> bool:
     )
 
 
-def checked_step(model: Model, where: Callable[[], str], step: object) -> Step[Any]:
+def checked_step(model: Model, describe_call: Callable[[], str], step: object) -> Step[Any]:
     """Validate and intern a step; reject wrong types, unknown nodes and mutable values."""
     if not isinstance(step, Step):
-        hint = "; is there a return?" if step is None else ""
-        raise ModelError(f"{where()}: must return a Step, not {step!r}{hint}")
+        hint = "; is a return statement missing?" if step is None else ""
+        raise ModelError(f"{describe_call()}: must return a Step, not {step!r}{hint}")
     if not isinstance(step.effects, tuple):
-        raise ModelError(f"{where()}: the effects of a step must be a tuple, not {step.effects!r}")
+        raise ModelError(
+            f"{describe_call()}: the effects of a step must be a tuple, not {step.effects!r}"
+        )
     for effect in step.effects:
         if not isinstance(effect, Effect):
             raise ModelError(
-                f"{where()}: {effect!r} is not an Effect: use Send, Persist, Decide or your own"
+                f"{describe_call()}: {effect!r} is not an Effect: use Send, Persist, Decide or "
+                "your own subclass of Effect"
             )
         if isinstance(effect, Send) and effect.to not in model.nodes:
             known = ", ".join(model.nodes)
             raise ModelError(
-                f"{where()}: sends {effect.message!r} to {effect.to!r}, which is none of {known}"
+                f"{describe_call()}: sends {effect.message!r} to {effect.to!r}, "
+                f"which is not a node; the nodes are {known}"
             )
-    state = intern(model._cache["state"], lambda: f"{where()}: the new state", step.state)
+    state = intern(model._cache["state"], lambda: f"{describe_call()}: the new state", step.state)
     effects = (
-        intern(model._cache["effect"], lambda: f"{where()}: the effect", each)
+        intern(model._cache["effect"], lambda: f"{describe_call()}: the effect", each)
         for each in step.effects
     )
     return Step(state, tuple(effects))
 
 
-def intern(known: dict[Any, Any], what: Callable[[], str], value: Value) -> Value:
+def intern(known: dict[Any, Any], describe_subject: Callable[[], str], value: Value) -> Value:
     """Return the first value in ``known`` that equals ``value``, or add it.
 
     Explorers identify values by ``==``. This function therefore rejects values that are equal but
@@ -233,22 +241,25 @@ def intern(known: dict[Any, Any], what: Callable[[], str], value: Value) -> Valu
     values that cannot be compared.
     """
     if type(value).__eq__ is object.__eq__ and value is not None and not isinstance(value, Enum):
-        raise ModelError(f"{what()} is equal only to itself: use frozen dataclasses.\n  {value!r}")
+        raise ModelError(
+            f"{describe_subject()} is compared by identity, not by value: use frozen dataclasses."
+            f"\n  {value!r}"
+        )
     try:
         first: Value = known.setdefault(value, value)
     except KeyboardInterrupt:
         raise
     except BaseException as error:
         raise ModelError(
-            f"{what()} is not an immutable value ({describe_error(error)}): use frozen "
+            f"{describe_subject()} is not an immutable value ({describe_error(error)}): use frozen "
             "dataclasses, tuples, frozensets and frozendicts instead of lists, sets and dicts.\n"
             f"  {value!r}"
         ) from error
-    if first is not value and (parts := call_user_code(what, difference, first, value)):
+    if first is not value and (parts := call_user_code(describe_subject, difference, first, value)):
         left, right = (f"{part!r} of class {type(part).__qualname__}" for part in parts)
         raise ModelError(
-            f"{what()} equals a different value: == does not distinguish {left} from "
+            f"{describe_subject()} equals a different value: == does not distinguish {left} from "
             f"{right}. Use frozen dataclasses and plain Enums, which compare their classes, "
-            f"compare all fields, and keep to one type in each.\n  {first!r}\n  {value!r}"
+            f"compare all fields, and use only one type per field.\n  {first!r}\n  {value!r}"
         )
     return first

@@ -29,21 +29,25 @@ def without_rounds(value: Hashable) -> Hashable:
     return type(value), with_rounds(value, lambda _: 1)
 
 
-def with_rounds(value: Any, image: Callable[[int], int], hint: Any = None) -> Any:
-    """Apply ``image`` to each round in ``value``, whose type is ``hint``; reset each tally."""
+def with_rounds(value: Any, renumber: Callable[[int], int], hint: Any = None) -> Any:
+    """Apply ``renumber`` to each round number in ``value``, whose type is ``hint``.
+
+    Integers annotated with ``TALLY`` are reset to 0.
+    """
     kind: Any = type(value)
     if kind is int:
         return (
             0
             if _is_annotated(TALLY, hint)
-            else image(value)
+            else renumber(value)
             if _is_annotated(ROUND, hint)
             else value
         )
     if declared := _hints_of_fields(kind):
         before = [getattr(value, name) for name in declared]
         after = {
-            name: with_rounds(getattr(value, name), image, each) for name, each in declared.items()
+            name: with_rounds(getattr(value, name), renumber, each)
+            for name, each in declared.items()
         }
         if all(map(is_, before, after.values())):
             return value
@@ -51,14 +55,14 @@ def with_rounds(value: Any, image: Callable[[int], int], hint: Any = None) -> An
     if isinstance(value, tuple | frozenset) and value:
         hints = _hints_of_members(hint, kind)
         return kind(
-            with_rounds(each, image, hints[min(at, len(hints) - 1)])
+            with_rounds(each, renumber, hints[min(at, len(hints) - 1)])
             for at, each in enumerate(value)
         )
     if isinstance(value, Mapping):
         hints = _hints_of_members(hint, kind)
         return kind(
             {
-                with_rounds(key, image, hints[0]): with_rounds(each, image, hints[-1])
+                with_rounds(key, renumber, hints[0]): with_rounds(each, renumber, hints[-1])
                 for key, each in value.items()
             }
         )
@@ -95,7 +99,7 @@ def _hints_of_fields(kind: Any) -> dict[str, Any]:
 
 @cache
 def _hints_of_members(hint: Any, kind: type) -> tuple[Any, ...]:
-    """Return the type hints of a collection's members; the last applies to all remaining ones."""
+    """Return the type hints of a collection's members; the last hint covers further members."""
     for each in (hint, *get_args(hint)):
         if get_origin(each) in (kind, Mapping):
             return tuple(member for member in get_args(each) if member is not ...) or (None,)

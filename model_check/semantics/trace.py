@@ -20,7 +20,7 @@ class Trace:
     """A behaviour: an initial state and the steps taken from it.
 
     Attributes:
-        initial: The first state.
+        initial: The initial state.
         steps: The transitions, in order.
         cycle_start: For a lasso, the index of the first step of the cycle. If it equals the number
             of steps, the behaviour stutters forever in its last state.
@@ -66,6 +66,7 @@ Goal = Callable[[GlobalState, Transition], bool]
 def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> Trace:
     """Rebuild a trace from the initial state, taking for each goal the first step that meets it.
 
+    A goal is a predicate on a state and a step; it identifies one step that the search took.
     ``lengths`` gives the number of steps in the macro-step that leads to each goal.
     """
     state = initial = initial_state(model)

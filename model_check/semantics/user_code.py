@@ -133,7 +133,7 @@ def nested_code(code: CodeType) -> Iterator[CodeType]:
 
 
 class _Reader(ast.NodeVisitor):
-    """Collects reads, skipping log statements and the targets of blind writes."""
+    """Collects reads, skipping log statements and variables that are written but not read."""
 
     def __init__(self, code: CodeType) -> None:
         self.reads = Reads()
@@ -186,7 +186,7 @@ class _Reader(ast.NodeVisitor):
                 self.generic_visit(node)
 
     def _visit_logging(self, node: ast.stmt, tests: list[ast.expr]) -> None:
-        """Skip what is logged, unless it goes to a local variable that the function reads."""
+        """Skip logged values, unless they are written to a local variable that is read."""
         match node:
             case ast.If(test, body, otherwise):
                 for each in body + otherwise:

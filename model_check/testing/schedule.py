@@ -141,12 +141,12 @@ class Schedule:
 
     def _allowed(self, index: int, event: Event, outcome: Outcome) -> bool:
         """Whether a step is within the budgets and is not pruned by a bound."""
-        if self.global_state.budgets.spend(outcome.costs) is None:
+        if self.global_state.budgets.spend(outcome.budget_ops) is None:
             return False
         return not self.model.bound_names or self._step(index, event, outcome).pruned_by is None
 
     def _step(self, index: int, event: Event, outcome: Outcome) -> Transition:
-        budgets = self.global_state.budgets.spend(outcome.costs)
+        budgets = self.global_state.budgets.spend(outcome.budget_ops)
         assert budgets is not None, f"the budgets cannot pay for {event}"
         return transition(self.model, self.global_state, index, event, outcome, budgets)
 

@@ -202,7 +202,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
             StepRecord(
                 **{**_event(step), "source": to_json(source)},
                 number=number,
-                effects=to_json(outcome.done),
+                effects=to_json(outcome.executed_effects),
                 fault=outcome.fault.phrase if outcome.fault else None,
                 error=outcome.error,
                 changes=changes(to_json(local.state), to_json(outcome.local.state))
@@ -234,7 +234,7 @@ def _without_undelivered(trace: Trace) -> Trace:
     undelivered = {envelope for each in byzantine for envelope in each.sent} - honest - arriving
     steps = []
     for step, outcome in zip(trace.steps, outcomes, strict=True):
-        state, done = step.target, outcome.done
+        state, done = step.target, outcome.executed_effects
         if state:
             flight = frozenset(each for each in state.flight if each[0] not in undelivered)
             state = replace(state, flight=flight)
@@ -246,7 +246,7 @@ def _without_undelivered(trace: Trace) -> Trace:
                 if isinstance(each, Send | Forward)
                 and (getattr(each, "source", step.node), each.to, each.message) in used
             )
-        steps.append(replace(step, outcome=replace(outcome, done=done), target=state))
+        steps.append(replace(step, outcome=replace(outcome, executed_effects=done), target=state))
     return Trace(trace.initial, tuple(steps))
 
 

@@ -28,8 +28,8 @@ from paxiom.model_check.explore.progress import CounterFactory
 from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.explore.result import Verdict as SearchVerdict
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.refinement.facts import EXPECTED
-from paxiom.model_check.refinement.refinement import required, some
+from paxiom.model_check.refinement.facts import OUTPUT_HINT
+from paxiom.model_check.refinement.refinement import non_empty_name, required
 from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
 from paxiom.proofs.prove import Options
 from paxiom.proofs.quorum import THEOREMS
@@ -80,11 +80,12 @@ def refinement_link(model: Model, result: Result) -> ChainLink:
     protocol, system = type(model.protocol).__name__, model._refines.system
     link = properties_link(model, result)
     failure = link.failure
-    unreached = [each for each in system.relations if not result.examples.get(some(each))]
+    unreached = [each for each in system.relations if not result.examples.get(non_empty_name(each))]
     if result.verdict is SearchVerdict.UNREACHED and unreached:
         failure = (
             f"No {' and no '.join(unreached)} was ever seen: these bounds are too small, or "
-            f"{protocol} establishes these facts without the monitor recording them ({EXPECTED})."
+            f"{protocol} establishes these facts without the monitor recording them "
+            f"({OUTPUT_HINT})."
         )
     return _refinement(protocol, system, link.scope, link.verdict, failure, link.search)
 

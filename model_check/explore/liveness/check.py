@@ -22,9 +22,9 @@ from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progres
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    beyond_bounds,
-    link_of,
     observation,
+    pruned_successor,
+    round_free_key,
 )
 from paxiom.model_check.semantics.purity import evaluate
 from paxiom.model_check.semantics.rounds import without_rounds
@@ -119,7 +119,7 @@ def steps_from(states: States, state: GlobalState) -> Iterator[tuple[Transition,
     """Yield all steps from ``state`` with their successors, including those outside the bounds."""
     for step in states.successors(state):
         if step.pruned_by:
-            yield step, beyond_bounds(states.model, state, step)
+            yield step, pruned_successor(states.model, state, step)
         elif step.target:
             yield step, step.target
 
@@ -136,7 +136,7 @@ def fairness_action(model: Model, step: Transition) -> Action:
         is_choice = isinstance(timer, model.rounds.choices)
         return step.node, Fire(type(timer) if is_choice else without_rounds(timer))
     if model.rounds and isinstance(step.event, Deliver):
-        return link_of(step.event.envelope)
+        return round_free_key(step.event.envelope)
     return step.node, step.event, step.outcome.fault, fairness(model, step.event, step.outcome)
 
 

@@ -8,7 +8,7 @@ from rich.text import Text
 from paxiom.impl.ben_or import Awaited, Node, Proposal, Report
 from paxiom.model_check.explore.liveness.graph import Behaviour
 from paxiom.model_check.learn.flp.valency import ValencyMap, acting_node
-from paxiom.model_check.semantics.global_state import link_of
+from paxiom.model_check.semantics.global_state import round_free_key
 from paxiom.model_check.view.text.layout import HEAD, row, rows, table
 
 VERBS = {Awaited.REPORTS: "reports", Awaited.PROPOSALS: "proposes"}
@@ -23,7 +23,9 @@ def last_sent(node: Node) -> str:
 def description(valency: ValencyMap, state: int, kind: Any, to: int) -> str:
     """Describe the delivery that leads from one state to another."""
     messages = [
-        each.message for each, _ in valency.global_states[state].flight if link_of(each) == kind
+        each.message
+        for each, _ in valency.global_states[state].flight
+        if round_free_key(each) == kind
     ]
     message: Report | Proposal = min(messages, key=lambda each: each.round)
     verb = VERBS[Awaited.REPORTS if isinstance(message, Report) else Awaited.PROPOSALS]

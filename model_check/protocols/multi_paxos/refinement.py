@@ -24,7 +24,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.names import Value as Command
 from paxiom.impl.protocol import Apply, Persist, Reply, Send
 from paxiom.model_check.model.model import Emitted, MonitorEvent
-from paxiom.model_check.protocols.rounds import RoundMapping, in_rounds
+from paxiom.model_check.protocols.rounds import RoundMapping, round_refinement
 from paxiom.model_check.refinement.facts import Fact, Facts, unknown
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract.consensus import Index, Value
@@ -64,7 +64,7 @@ class MultiPaxosMapping(RoundMapping):
                 round_number = self.chosen_in(history, command, slot)
                 return history | {Fact("decision", (slot, round_number, command))}
             case Reply(value) if value is not None:  # writes and empty reads reply with None
-                decided = {fact.terms[-1] for fact in history if fact.relation == "decision"}
+                decided = {fact.arguments[-1] for fact in history if fact.relation == "decision"}
                 return history if value in decided else history | unknown(event.effect)
             case _:
                 return history
@@ -79,4 +79,6 @@ def refinement(
     """Return the refinement of FlexibleMultiPaxos for ``ballots`` ballots and ``slots`` slots."""
     indexes = tuple(range(1, slots + 1))
     sorts = {Value: (*commands, NOOP), Index: indexes}
-    return in_rounds(FlexibleMultiPaxos().system, protocol, ballots, sorts, steps=len(indexes))
+    return round_refinement(
+        FlexibleMultiPaxos().system, protocol, ballots, sorts, steps=len(indexes)
+    )

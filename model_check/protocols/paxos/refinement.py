@@ -17,7 +17,7 @@ from paxiom.impl.paxos import Accept, Accepted, Acceptor, Paxos, Prepare, Promis
 from paxiom.impl.paxos import Vote as Cast
 from paxiom.impl.protocol import Decide, Persist, Send
 from paxiom.model_check.model.model import Emitted, MonitorEvent
-from paxiom.model_check.protocols.rounds import RoundMapping, in_rounds
+from paxiom.model_check.protocols.rounds import RoundMapping, round_refinement
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract.consensus import Value
@@ -61,4 +61,4 @@ class PaxosMapping(RoundMapping):
 
 def refinement(protocol: Paxos, commands: tuple[Command, ...], ballots: int) -> Refinement:
     """Return the refinement of FlexiblePaxos with rounds 0 to ``ballots``."""
-    return in_rounds(FlexiblePaxos().system, protocol, ballots, {Value: commands})
+    return round_refinement(FlexiblePaxos().system, protocol, ballots, {Value: commands})

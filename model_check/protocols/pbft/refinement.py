@@ -78,7 +78,7 @@ class PbftMapping(Monitor):
 
 def is_decided(facts: Facts, request: Hashable) -> bool:
     """Return whether an honest replica has executed a request."""
-    return any(each.relation == "decision" and each.terms[-1] == request for each in facts)
+    return any(each.relation == "decision" and each.arguments[-1] == request for each in facts)
 
 
 def refinement(

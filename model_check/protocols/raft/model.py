@@ -128,13 +128,13 @@ def raft(
         symmetry=(names, commands) if requests else (names,),
     )
     if liveness:
-        unlimited = UnboundedRounds(current=lambda server: server.term, max_gap=terms + 1)
+        unbounded_terms = UnboundedRounds(current=lambda server: server.term, max_gap=terms + 1)
         model = after_gst(
             model,
             a_leader_commits_its_log,
             no_leader_is_disrupted,
             election_timers=(Timer.ELECTION,),
-            rounds=unlimited,
+            rounds=unbounded_terms,
             empty_at_gst=True,
         )
     if not refinement:

@@ -15,7 +15,7 @@ from paxiom.model_check.model.model import (
     extended,
     require_counts,
 )
-from paxiom.model_check.protocols.raft.extensions.witness import replica_with_data
+from paxiom.model_check.protocols.raft.extensions.witness import observe_data_replica
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties.raft_partition import (
     commits_agree,
@@ -77,15 +77,17 @@ def raft_partition(
     require_counts("raft-partition", 2, nodes=nodes)
     require_counts("raft-partition", 1, nodes // 2, partition_size=partition_size)
     require_counts("raft-partition", 0, nodes - partition_size, witnesses=witnesses)
-    plain = raft(nodes=nodes, terms=terms, max_log=terms, requests=1, value_count=2, noop=False)
-    leader_side, other_side = plain.nodes[:partition_size], plain.nodes[partition_size:]
+    base_model = raft(
+        nodes=nodes, terms=terms, max_log=terms, requests=1, value_count=2, noop=False
+    )
+    leader_side, other_side = base_model.nodes[:partition_size], base_model.nodes[partition_size:]
     data_nodes, witness_nodes = (
         other_side[: nodes - partition_size - witnesses],
-        plain.nodes[nodes - witnesses :],
+        base_model.nodes[nodes - witnesses :],
     )
     cut_links = tuple((one, other) for one in leader_side for other in other_side)
     model = replace(
-        extended(plain, protocol, witnesses=witness_nodes),
+        extended(base_model, protocol, witnesses=witness_nodes),
         name="raft-partition",
         properties=(
             state_machine_safety,
@@ -95,10 +97,10 @@ def raft_partition(
             majority_side_commits,
         ),
         network=Network(delivery=Delivery.DUPLICATING, partitioned=cut_links),
-        observe=partial(replica_with_data, frozenset(witness_nodes)),
+        observe=partial(observe_data_replica, frozenset(witness_nodes)),
         symmetry=(
             *(each for each in (leader_side[1:], data_nodes, witness_nodes) if len(each) > 1),
-            *plain.symmetry[1:],
+            *base_model.symmetry[1:],
         ),
     )
     if not liveness:
@@ -108,6 +110,6 @@ def raft_partition(
         commits_agree,
         one_history,
         election_timers=(Timer.ELECTION,),
-        bounds=plain.bounds,
+        bounds=base_model.bounds,
         empty_at_gst=True,
     )

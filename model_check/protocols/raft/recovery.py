@@ -98,11 +98,11 @@ def raft_recovery(
         'HOLDS'
     """
     require_counts("raft-recovery", 0, nodes - 1, lost=lost)
-    plain = raft_membership(
+    base_model = raft_membership(
         nodes=nodes, spare=0, add=0, terms=terms, max_log=max_log, network=network
     )
-    model = extended(plain, protocol, lost=frozenset(plain.nodes[nodes - lost :]))
-    requests = Requests(nodes=plain.nodes[:1], commands=(ForceNewCluster(),))
+    model = extended(base_model, protocol, lost=frozenset(base_model.nodes[nodes - lost :]))
+    requests = Requests(nodes=base_model.nodes[:1], commands=(ForceNewCluster(),))
     return replace(
         model,
         name="raft-recovery",

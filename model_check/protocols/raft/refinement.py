@@ -99,18 +99,18 @@ class RaftMapping(RaftMappingBase):
             facts |= {vote}
         log = dict(enumerate(stable.log, 1))
         for index, entry in log.items():
-            if Fact("term_log", (entry.term, index, *entry_terms(entry))) not in facts:
+            if Fact("term_log", (entry.term, index, *entry_arguments(entry))) not in facts:
                 prefix = {at: each for at, each in log.items() if at <= index}
                 facts |= leader_facts(node, entry.term, prefix) | {
                     Fact("acked", (node, entry.term, index))
                 }
-        kept = (each for each in facts if each.relation != "log" or each.terms[0] != node)
+        kept = (each for each in facts if each.relation != "log" or each.arguments[0] != node)
         return frozenset(kept) | {
-            Fact("log", (node, at, *entry_terms(each))) for at, each in log.items()
+            Fact("log", (node, at, *entry_arguments(each))) for at, each in log.items()
         }
 
     def record_commit(self, facts: Facts, term: int, index: int) -> Facts:
-        """Advance the commit index of ``term`` to ``index``, unless ``index`` is committed."""
+        """Advance the commit index of ``term`` to cover ``index``, if not yet committed."""
         if self.commit_term(facts, term, index) is not None:
             return facts
         indexes = [at for at, entry in log_of_term(facts, term).items() if entry.term == term]
@@ -134,11 +134,11 @@ class RaftMapping(RaftMappingBase):
     ) -> Facts:
         """Record an applied entry, with the term whose commit index covers it."""
         commit_term = self.commit_term(facts, term, index)
-        return facts | {Fact("applied", (node, commit_term, index, *entry_terms(entry)))}
+        return facts | {Fact("applied", (node, commit_term, index, *entry_arguments(entry)))}
 
 
 def entered_term(node: NodeId, term: int) -> Facts:
-    """Return the facts of a node that has entered a term."""
+    """Return the facts that hold once ``node`` has entered ``term``."""
     return frozenset(
         (
             *(Fact("seen", (node, each)) for each in range(term + 1)),
@@ -148,17 +148,17 @@ def entered_term(node: NodeId, term: int) -> Facts:
 
 
 def candidate_fact(node: NodeId, term: int, log: IndexedLog) -> Fact:
-    """Return the fact of a candidate with this log."""
+    """Return the fact that ``node`` campaigns in ``term`` with this log."""
     last = max(log, default=0)
     return Fact("stood", (node, term, last, log[last].term if last else 0))
 
 
 def leader_facts(node: NodeId, term: int, log: IndexedLog) -> Facts:
-    """Return the facts of a leader whose log contains at least these entries."""
+    """Return the facts that ``node`` leads ``term``, with at least these entries in its log."""
     return frozenset(
         (
             Fact("leader", (node, term)),
-            *(Fact("term_log", (term, at, *entry_terms(entry))) for at, entry in log.items()),
+            *(Fact("term_log", (term, at, *entry_arguments(entry))) for at, entry in log.items()),
             *(Fact("filled", (term, at)) for at in log),
         )
     )
@@ -196,7 +196,7 @@ def commit_indexes(facts: Facts) -> Iterator[tuple[int, int]]:
                 pass
 
 
-def entry_terms(entry: Entry) -> tuple[int, Hashable]:
+def entry_arguments(entry: Entry) -> tuple[int, Hashable]:
     """Return an entry as arguments of a relation."""
     return entry.term, entry.command
 
@@ -215,5 +215,5 @@ def refinement(protocol: Raft, commands: tuple[Command, ...], terms: int, log: i
         },
         rigid={"member": members(protocol.nodes, all_quorums)},
         functions={"term_0": {(): 0}, "index_0": {(): 0}},
-        steps=4 + log,  # elect, append, store or acknowledge, commit; and apply all at once
+        steps=4 + log,  # elect, append, store or acknowledge, commit, and one apply per entry
     )

@@ -52,18 +52,20 @@ def replicated(
         >>> check(replicated(Counter(), [1, 2], nodes=2, terms=1)).verdict.name
         'HOLDS'
     """
-    plain = raft(**{"max_log": len(operations), "noop": False, **bounds})
+    base_model = raft(**{"max_log": len(operations), "noop": False, **bounds})
     calls = [(Client(f"c{number}"), each) for number, each in enumerate(operations, 1)]
     open_requests = [Request(Client("c"), 1, Open())] * len(calls)
     sessions = Preloaded(Sessions(service=service, lifetime=0), tuple(open_requests))
     return replace(
-        plain,
+        base_model,
         name=type(service).__name__.lower(),
-        protocol=Replicated(log=plain.log_protocol, service=sessions),
+        protocol=Replicated(log=base_model.log_protocol, service=sessions),
         properties=(*properties, linearizable(service), applied_in_order),
-        requests=Requests(nodes=plain.nodes, commands=tuple(Request(c, 1, o) for c, o in calls)),
+        requests=Requests(
+            nodes=base_model.nodes, commands=tuple(Request(c, 1, o) for c, o in calls)
+        ),
         monitor=LoggedCallMonitor(RequestMonitor()),
         observe=state_of,
-        bounds=tuple(map(of_server, plain.bounds)),
-        symmetry=(plain.nodes,),
+        bounds=tuple(map(of_server, base_model.bounds)),
+        symmetry=(base_model.nodes,),
     )

@@ -115,7 +115,7 @@ def raft_sessions(
     """
     require_counts("raft-sessions", 1, clients=clients, calls=calls, requests=requests)
     require_counts("raft-sessions", 0, session_expiries=session_expiries)
-    plain = raft(
+    base_model = raft(
         nodes=nodes,
         terms=terms,
         max_log=max_log,
@@ -125,7 +125,7 @@ def raft_sessions(
         faults=faults,
     )
     if snapshots:
-        plain = extended(plain, SnapshotRaft)
+        base_model = extended(base_model, SnapshotRaft)
     names = [Client(f"c{number}") for number in range(1, clients + 1)]
     open_requests = (Request(Client("c"), 1, Open()),) * clients
     service = Preloaded(Sessions(service=spec.Queue(), lifetime=0), open_requests)
@@ -139,9 +139,9 @@ def raft_sessions(
     )
     expiry = spec.some_session_expires if session_expiries else spec.latest_takes_effect
     return replace(
-        plain,
+        base_model,
         name="raft-sessions",
-        protocol=with_rules(Replicated(log=plain.log_protocol, service=service), protocol),
+        protocol=with_rules(Replicated(log=base_model.log_protocol, service=service), protocol),
         properties=(
             spec.at_most_once,
             spec.replicas_agree,
@@ -151,9 +151,9 @@ def raft_sessions(
             expiry,
             spec.some_duplicate_request,
         ),
-        requests=Requests(nodes=plain.nodes, commands=commands, per_node=requests),
+        requests=Requests(nodes=base_model.nodes, commands=commands, per_node=requests),
         monitor=LoggedCallMonitor(RequestMonitor()),
         observe=observe_replica,
-        bounds=tuple(map(of_server, plain.bounds)),
-        symmetry=(plain.nodes,),
+        bounds=tuple(map(of_server, base_model.bounds)),
+        symmetry=(base_model.nodes,),
     )

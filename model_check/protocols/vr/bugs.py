@@ -356,7 +356,7 @@ class PreparesInOldViews(ViewstampedReplication):
     source="ours",
     note="As VRR 8.2 states, one round of messages suffices if the view is persisted.",
 )
-class SendsLogAtOnce(ViewstampedReplication):
+class SkipsViewChangeQuorum(ViewstampedReplication):
     """A replica sends DoViewChange without waiting for f others to leave the view."""
 
     def may_send_log(self, status: ViewChange, node_id: NodeId) -> bool:

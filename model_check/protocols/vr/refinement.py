@@ -79,9 +79,11 @@ class VrMapping(Monitor):
             case Emitted(effect=Send(_, PrepareOk(view, op))):
                 return facts | acknowledged(node, view, op)
             case Emitted(effect=Apply(index, request, view)):
-                known = is_committed(facts, view, index)
+                already_committed = is_committed(facts, view, index)
                 entry = Fact("entry", (view, index, request))
-                return facts | {entry} | (frozenset() if known else committed(view, index))
+                return (
+                    facts | {entry} | (frozenset() if already_committed else committed(view, index))
+                )
             case Emitted(effect=Reply(request) as reply):
                 return facts if is_committed_request(facts, request) else facts | unknown(reply)
             case _:
@@ -89,7 +91,7 @@ class VrMapping(Monitor):
 
 
 def acknowledged(node: NodeId, view: int, up_to: int) -> Facts:
-    """Return the facts of a replica that has the log of a view up to an index."""
+    """Return the facts that hold once ``node`` stores the log of ``view`` up to ``up_to``."""
     return frozenset(Fact("acked", (node, view, at)) for at in range(1, up_to + 1))
 
 
@@ -100,7 +102,7 @@ def is_committed(facts: Facts, view: int, index: int) -> bool:
 
 def is_committed_request(facts: Facts, request: Hashable) -> bool:
     """Return whether a request is committed at some index."""
-    entries = (each.terms for each in facts if each.relation == "entry")
+    entries = (each.arguments for each in facts if each.relation == "entry")
     return any(
         Fact("committed", (view, index)) in facts
         for view, index, value in entries

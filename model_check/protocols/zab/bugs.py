@@ -68,7 +68,7 @@ class AcknowledgesBeforeWriting(Zab):
     missed_at={"elections": 1},
     source="ZOOKEEPER-2845",
 )
-class DeliversPending(Zab):
+class DeliversUncommitted(Zab):
     """A node that loses its leader delivers its full history, committed or not."""
 
     def delivered_without_leader(self, server: Server) -> int:
@@ -129,7 +129,7 @@ class DeliversOnJoining(Zab):
     missed_at={"requests": 1},
     source=f"{ISSUES}, issue 3",
 )
-class ProposesOnlyToSynced(Zab):
+class SkipsSyncingFollowers(Zab):
     """A leader proposes only to followers that have acknowledged its history."""
 
     def receives_proposals(self, peer: Peer) -> bool:
@@ -151,7 +151,7 @@ class CommitsFullHistory(Zab):
 
 
 @bugs.add("ZB01", violates=SAFETY, length=14, found_at=TWO_LEADERS, missed_at={"leaders": 1})
-class PicksEpochAfterOwn(Zab):
+class PicksPromisedEpoch(Zab):
     """A leader proposes an epoch that others may have promised already."""
 
     def next_epoch(self, named: Named) -> int:
@@ -191,7 +191,7 @@ class StartsWithOwnHistory(Zab):
 
 
 @bugs.add("ZB06", violates=COMPLETENESS, length=22, found_at=TWO_EPOCHS, missed_at={"epochs": 1})
-class ComparesEpochs(Zab):
+class IgnoresHistoryLength(Zab):
     """A leader chooses any history of the latest epoch, not the longest."""
 
     def recency(self, report: Report) -> tuple[int, Zxid]:
@@ -218,7 +218,7 @@ class JoinsAnyEpoch(Zab):
     found_at={"leaders": 2, "epochs": 2, "elections": 2},
     missed_at={"leaders": 1},
 )
-class TruncatesNothing(Zab):
+class KeepsExtraTransactions(Zab):
     """A follower keeps transactions beyond the history that it is sent."""
 
     def history_to_adopt(self, server: Server, history: History) -> History:
@@ -353,7 +353,7 @@ class ReorderingChannels(Zab):
     missed_at={"epochs": 2},
     source="ZooKeeper up to 3.3.3 (Medeiros 2012; ZOOKEEPER-3608)",
 )
-class ComparesZxids(Zab):
+class IgnoresCurrentEpoch(Zab):
     """A leader chooses the history with the highest zxid, ignoring the current epochs."""
 
     def recency(self, report: Report) -> tuple[int, Zxid]:

@@ -86,7 +86,7 @@ class ZabMapping(Monitor):
         return self.first_view(epoch) if view is None else view
 
     def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
-        """Add the facts of a persisted state, and retract those that it no longer supports."""
+        """Add the facts that a persisted state implies, and retract those it contradicts."""
         facts |= entered_view(node, self.view(facts, stable.promised))
         entries = dict(enumerate(stable.history, 1))
         if stable.current and self.started_view(facts, stable.current) is None:
@@ -111,7 +111,7 @@ class ZabMapping(Monitor):
 
 
 def is_lost(fact: Fact, node: NodeId, promised_view: int, view: int, index: int) -> bool:
-    """Return whether a fact claims more than the node's persisted views and ``index`` entries."""
+    """Return whether a fact about ``node`` names a view or an index beyond its persisted state."""
     match fact:
         case Fact("seen", (owner, int(fact_view))):
             return owner == node and fact_view > promised_view

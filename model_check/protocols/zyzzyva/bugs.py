@@ -80,7 +80,7 @@ class StartsWithFewReports(Zyzzyva):
 
 
 @bugs.add("ZY4", length=16, random_miss="not found in 51 examples", **TWO_VIEWS)
-class KeepsOnlyCertified(Zyzzyva):
+class DropsUncertifiedRequests(Zyzzyva):
     """A view change drops requests that were executed speculatively but have no certificate."""
 
     def common_order(self, orders: Orders) -> OrderRequest | None:

@@ -35,7 +35,7 @@ class ClientKnowledge:
     completed: frozenset[SpecResponse | LocalCommit] = frozenset()
 
 
-def subject(response: SpecResponse | LocalCommit) -> SpecResponse | Certificate:
+def view_and_request(response: SpecResponse | LocalCommit) -> SpecResponse | Certificate:
     """Return the part of a response that names the view and the request."""
     return response.certificate if isinstance(response, LocalCommit) else response
 
@@ -69,13 +69,15 @@ class Clients(Monitor):
         self, knowledge: ClientKnowledge, node: NodeId, response: SpecResponse | LocalCommit
     ) -> ClientKnowledge:
         """Add a response. If it completes a request, discard that request's other responses."""
-        request = subject(response).request
-        if request in {subject(each).request for each in knowledge.completed}:
+        request = view_and_request(response).request
+        if request in {view_and_request(each).request for each in knowledge.completed}:
             return knowledge
         responses = knowledge.responses | {(node, response)}
         if sum(each == response for _, each in responses) < self.threshold[type(response)]:
             return replace(knowledge, responses=responses)
-        others = frozenset(each for each in responses if subject(each[1]).request != request)
+        others = frozenset(
+            each for each in responses if view_and_request(each[1]).request != request
+        )
         return ClientKnowledge(knowledge.byzantine, others, knowledge.completed | {response})
 
 
@@ -84,14 +86,15 @@ class Clients(Monitor):
 Honest = tuple[bool | None, ...]  # None for a Byzantine node
 
 
-def is_honest(replica: Replica) -> bool:
+def observe_honest(replica: Replica) -> bool:
     """Observe only that a replica is honest."""
     return isinstance(replica, Replica)
 
 
 def completed(honest: Honest, knowledge: ClientKnowledge) -> frozenset[SpecResponse | LocalCommit]:
-    """Return the completed requests, or none if fewer replicas are Byzantine than assumed.
+    """Return the responses that completed a request.
 
+    The set is empty while fewer replicas are Byzantine than ``knowledge`` assumes.
     This loses no counterexample, because a Byzantine replica may also follow the protocol.
     """
     return knowledge.completed if honest.count(None) >= knowledge.byzantine else frozenset()
@@ -100,8 +103,11 @@ def completed(honest: Honest, knowledge: ClientKnowledge) -> frozenset[SpecRespo
 def _completions(
     nodes: tuple[NodeId, ...], honest: Honest, knowledge: ClientKnowledge
 ) -> Explanation:
-    responses = sorted(completed(honest, knowledge), key=lambda each: subject(each).view)
-    completions = (f"{subject(each).request} in view {subject(each).view}" for each in responses)
+    responses = sorted(completed(honest, knowledge), key=lambda each: view_and_request(each).view)
+    completions = (
+        f"{view_and_request(each).request} in view {view_and_request(each).view}"
+        for each in responses
+    )
     byzantine = ", ".join(
         node for node, observed in zip(nodes, honest, strict=True) if observed is None
     )
@@ -185,7 +191,7 @@ def zyzzyva(
         faults=faults,
         requests=Requests(nodes=names, commands=commands, per_node=views),
         monitor=Clients(nodes, nodes - faulty, faults.byzantine),
-        observe=is_honest,
+        observe=observe_honest,
         bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),
         symmetry=(commands,),
     )

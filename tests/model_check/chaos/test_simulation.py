@@ -33,7 +33,7 @@ from paxiom.model_check.chaos.workloads import KEYS
 from paxiom.model_check.protocols.raft.bugs.elections import RespondsBeforePersisting
 from paxiom.model_check.protocols.raft.bugs.logs import AppliesBeforePersisting
 from paxiom.model_check.protocols.raft.bugs.pre_vote import SkipsCheckQuorum
-from paxiom.model_check.protocols.raft.bugs.sessions import AppliesAgain
+from paxiom.model_check.protocols.raft.bugs.sessions import ExecutesDuplicates
 from paxiom.spec.properties.histories import LinearizabilityResult
 from support.command import Run
 
@@ -150,7 +150,7 @@ WITHOUT_A_RULE: dict[str, tuple[Cluster, type[Server]]] = {
     "R13": (kv(protocol=RespondsBeforePersisting), Server),
     "R29": (kv(nodes=1, protocol=AppliesBeforePersisting), Server),
     "S14": (kv(protocol=SavesItsSnapshotLater), Server),
-    "X01": (replace(kv(), sessions=AppliesAgain), Server),
+    "X01": (replace(kv(), sessions=ExecutesDuplicates), Server),
     "reads": (kv(), ReadsItsOwnState),
 }
 

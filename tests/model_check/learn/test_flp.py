@@ -20,7 +20,7 @@ from paxiom.model_check.learn.flp.valency import (
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import Envelope, Fire
 from paxiom.model_check.semantics.fairness import Fairness
-from paxiom.model_check.semantics.global_state import initial_state, link_of, successors
+from paxiom.model_check.semantics.global_state import initial_state, round_free_key, successors
 
 ZERO, ONE = VALUES
 N1, N2, N3 = node_ids(3)
@@ -101,7 +101,7 @@ def test_the_protocol_follows_that_lasso(found: ValencyMap) -> None:
         carry_out(node, protocol.request(protocol.start(node).state, value))
     for _, kind in (run.cycle or ()) * 3:
         (arriving,) = (
-            each for each in flight if is_handled(*each) and link_of(Envelope(*each)) == kind
+            each for each in flight if is_handled(*each) and round_free_key(Envelope(*each)) == kind
         )
         flight.remove(arriving)
         source, to, message = arriving

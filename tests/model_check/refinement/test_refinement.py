@@ -186,4 +186,4 @@ def test_a_relation_that_never_holds_breaks_the_chain() -> None:
 
     assert link.verdict == "FAILED"
     assert link.failure.startswith("No decision was ever seen: ")
-    assert "announced by Decide" in link.failure
+    assert "output a decision with Decide" in link.failure

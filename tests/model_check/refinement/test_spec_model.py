@@ -221,7 +221,7 @@ def test_two_sizes_of_one_name_are_rejected() -> None:
 
         thing: Rigid[Heap]
 
-    with pytest.raises(ModelError, match="two sizes would be called thing"):
+    with pytest.raises(ModelError, match="two parameters would be called thing"):
         instance(Clashing().system)
 
 

@@ -424,7 +424,7 @@ class Forgetful(Choosing):
 def test_a_handler_without_a_return_is_rejected(
     explore: Explore, handler: str, parts: dict[str, Any]
 ) -> None:
-    complaint = f"^{handler} at n1 .*: must return a Step, not None; is there a return"
+    complaint = f"^{handler} at n1 .*: must return a Step, not None; is a return statement missing"
     with pytest.raises(ModelError, match=complaint):
         explore(choosing(**parts))
 
@@ -440,7 +440,9 @@ def test_only_requests_and_messages_can_be_ignored(explore: Explore) -> None:
 @both_explorers
 def test_a_monitor_without_a_return_is_rejected(explore: Explore) -> None:
     model = choosing(Step(1, (Decide(1),)), monitor=Last(lambda _: None))
-    with pytest.raises(ModelError, match=r"the monitor's record of .* is None; is there a return"):
+    with pytest.raises(
+        ModelError, match=r"the monitor's record\(.*\) returned None; is a return statement missing"
+    ):
         explore(model)
 
 

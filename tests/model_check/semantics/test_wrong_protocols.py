@@ -117,7 +117,7 @@ REMEDY = (
         pytest.param(
             lambda _: Step(1, (Send(NodeId("n3"), "hello"),)),
             "sends 'hello' to n3",
-            "which is none of n1, n2",
+            "which is not a node; the nodes are n1, n2",
             id="a message to an unknown node",
         ),
         pytest.param(
@@ -199,7 +199,9 @@ def test_a_timer_without_its_comma(explore: Explore) -> None:
         def timers(self, state: Any) -> str:  # type: ignore[override]
             return "tick"
 
-    complaint = r"timers\(0\) raised TypeError: text is not a tuple of timers: write \('tick',\)"
+    complaint = (
+        r"timers\(0\) raised TypeError: a string is not a tuple of timers: write \('tick',\)"
+    )
     with pytest.raises(ModelError, match=complaint):
         explore(Model(name="spelling", protocol=Spelling(Step), properties=()))
 

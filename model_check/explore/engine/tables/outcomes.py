@@ -63,8 +63,8 @@ class OutcomeEncoder:
         slot, operations, flags = objects.locals[before][0], list[int](), 0
         duplicate = remaining_duplicate(self.model, event, outcome)
         sent = (*outcome.sent, duplicate) if duplicate else outcome.sent
-        if outcome.costs:
-            operations.append(objects.operation("cost", outcome.costs, objects.budget_slot))
+        if outcome.budget_ops:
+            operations.append(objects.operation("cost", outcome.budget_ops, objects.budget_slot))
         if outcome.error:
             flags = int(encoding.RAISED | encoding.VIOLATION)
         elif objects.exceeded_bound(outcome.local):

@@ -18,7 +18,7 @@ class CommitsAlone(PreElectedRaft):
 
 
 @bugs.add("SB2", violates="commits agree", length=10, found_at={**SMALL, "liveness": True})
-class ObeysOldLeader(PreElectedRaft):
+class AcceptsStaleLeader(PreElectedRaft):
     """A server accepts entries from the leader of an earlier term after the partition heals."""
 
     def is_current_leader(self, server: Server, append: AppendEntries) -> bool:

@@ -50,7 +50,7 @@ class IgnoresOtherTerms(PreVoteRaft):
     missed_at={"nodes": 1},
     source="databendlabs/openraft#1796",
 )
-class LearnsNoTerm(PreVoteRaft):
+class IgnoresTermOfPreVote(PreVoteRaft):
     """A server responds to pre-votes, but does not adopt a higher term from them."""
 
     def adopt_term(self, server: Server, message: Message) -> Server:
@@ -61,10 +61,10 @@ class LearnsNoTerm(PreVoteRaft):
 
 @bugs.survivor("V04", found_at=TWO_NODES, source="hashicorp/raft#606")
 class IgnoresFormerLeader(PreVoteRaft):
-    """A server ignores vote requests even from its own leader after that has stepped down.
+    """A server ignores vote requests even from its former leader, which has stepped down.
 
     In the report, the former leader was blocked for as long as the other server sent it heartbeats.
-    Here followers send none, and their election timeouts resolve it.
+    Here followers send no heartbeats, and an election timeout ends the blockage.
     """
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
@@ -118,8 +118,8 @@ class IgnoresLogOfPreCandidate(PreVoteRaft):
 class LeaderGrantsPreVote(PreVoteRaft):
     """A leader grants pre-votes.
 
-    In the report, it then fails an assertion. Here it is deposed by a server that received a
-    heartbeat too late, which can happen anyway.
+    In the report, the leader then fails an assertion. Here it is merely deposed by a server that
+    received a heartbeat too late, which can also happen without the bug.
     """
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
@@ -136,7 +136,7 @@ class LeaderGrantsPreVote(PreVoteRaft):
     missed_at={"reachable_peers": 2},
     source=f"Cloudflare, 2 November 2020; {HOWARD}",
 )
-class VotesAgainstItsLeader(PreVoteRaft):
+class NoLeaderStickiness(PreVoteRaft):
     """A server grants votes although it has a live leader (no leader stickiness).
 
     One broken link is then enough: the servers at its two ends depose each other forever.

@@ -34,7 +34,7 @@ bugs = Bugs(raft_sessions)
     missed_at={"requests": 1},
     source="rabbitmq/ra#145; tidwall/summitdb#5",
 )
-class AppliesAgain(Sessions):
+class ExecutesDuplicates(Sessions):
     """A retried request is executed again."""
 
     def is_duplicate(self, session: Session, request: Request) -> bool:

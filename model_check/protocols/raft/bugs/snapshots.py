@@ -43,7 +43,7 @@ bugs = Bugs(
     missed_at={"max_log": 1},
     source=f"willemt/raft#118; RedisLabs/raft#49; {SANDTABLE}",
 )
-class AppendsAgain(SnapshotRaft):
+class AppendsCompactedEntries(SnapshotRaft):
     """A follower appends entries from the start of the log although its snapshot covers them."""
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
@@ -61,7 +61,7 @@ class AppendsAgain(SnapshotRaft):
     source=f"willemt/raft#118; {SANDTABLE}",
 )
 class SendsCompactedEntries(SnapshotRaft):
-    """A leader sends entries to a follower that lacks the last one in the snapshot."""
+    """A leader sends entries, not a snapshot, to a follower that lacks the last included entry."""
 
     def needs_snapshot(self, log: Log, peer: Peer) -> bool:
         return peer.next < compacted(log).last_included_index
@@ -106,7 +106,7 @@ class ForgetsNewerEntries(SnapshotRaft):
     source="hashicorp/raft#697",
 )
 class KeepsConflictingEntry(SnapshotRaft):
-    """A server keeps an entry that conflicts with the last one in the snapshot it installs."""
+    """A server keeps an entry that conflicts with the last included entry of a new snapshot."""
 
     def log_after_install(self, log: Log, snapshot: Snapshot) -> CompactedLog:
         index = snapshot.index
@@ -122,7 +122,7 @@ class KeepsConflictingEntry(SnapshotRaft):
     missed_at={"max_log": 1},
     source="databendlabs/openraft#511",
 )
-class CompactedIsConflict(SnapshotRaft):
+class TreatsCompactedAsConflict(SnapshotRaft):
     """A follower treats a compacted entry as a conflicting one."""
 
     def merge(self, log: Log, append: AppendEntries) -> Log:
@@ -202,7 +202,7 @@ class ForgetsTermOfSnapshot(SnapshotRaft):
     missed_at={"faults": Faults()},
     source="RedisLabs/redisraft#14, found by Jepsen",
 )
-class RestartsEmpty(SnapshotRaft):
+class RestartsWithoutSnapshot(SnapshotRaft):
     """A server restarts with an empty state machine in place of its snapshot."""
 
     def machine_after_restart(self, snapshot: Snapshot) -> Restore:
@@ -217,7 +217,7 @@ class RestartsEmpty(SnapshotRaft):
     missed_at={"faults": Faults()},
     source="RedisLabs/redisraft#43; lni/dragonboat#409",
 )
-class TruncatesFirst(SnapshotRaft):
+class TruncatesBeforeSnapshot(SnapshotRaft):
     """A server truncates its log on disk before the snapshot that replaces it is durable."""
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
@@ -276,7 +276,7 @@ class MixesSnapshots(SnapshotRaft):
     found_at={**ONE_NODE, "terms": 2, "max_log": 2, "faults": CRASH},
     missed_at={"faults": Faults()},
 )
-class RestartsWithoutIndex(SnapshotRaft):
+class RestartsWithCommitIndexZero(SnapshotRaft):
     """A server restarts with commit index 0, and reapplies the entries in its snapshot."""
 
     def after_restart(self, node: NodeId, stable: Stable) -> Server:

@@ -17,7 +17,7 @@ bugs = Bugs(raft_witness)
     missed_at={"terms": 1},
     source="tikv/rfcs#31, which explains why it is unsafe",
 )
-class WitnessComparesTerms(WitnessedRaft):
+class WitnessIgnoresLogLength(WitnessedRaft):
     """A witness votes for a candidate with a shorter log, if its last term is the same."""
 
     def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:

@@ -12,8 +12,8 @@ from paxiom.impl.service import Replica
 from paxiom.model_check.model.model import Faults, Model, Network, extended, require_counts
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.raft.extensions.membership import (
-    member,
     observe_entry,
+    observe_member,
     raft_membership,
 )
 from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
@@ -26,8 +26,8 @@ from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
 from paxiom.model_check.protocols.raft.extensions.snapshots import (
     EntryRecorder,
     SnapshotMapping,
-    halves,
-    joined,
+    join_chunks,
+    split_in_two,
     uncompacted,
 )
 from paxiom.model_check.protocols.raft.model import with_fields
@@ -42,7 +42,9 @@ from paxiom.spec.property import Down
 def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine | Down:
     """Return the part of a server and its state machine that properties observe."""
     initial_voters = frozenset(protocol.quorum.members)
-    observed = member(initial_voters, replace(node.server, stable=uncompacted(node.server.stable)))
+    observed = observe_member(
+        initial_voters, replace(node.server, stable=uncompacted(node.server.stable))
+    )
     voters_in_use = majorities(protocol.members_of(node.server))
     return with_fields(
         observed,
@@ -103,7 +105,7 @@ def raft_full(
     """
     require_counts("raft-full", 1, snapshot_every=snapshot_every)
     require_counts("raft-full", 0, trailing_entries=trailing_entries)
-    plain = raft_membership(
+    base_model = raft_membership(
         nodes=nodes,
         spare=spare,
         add=add,
@@ -114,27 +116,28 @@ def raft_full(
         network=network,
         faults=faults,
     )
-    commands = plain.requests.commands if plain.requests else ()
-    if plain.requests:
-        plain = replace(
-            plain, requests=replace(plain.requests, commands=(*commands, TransferLeadership()))
+    commands = base_model.requests.commands if base_model.requests else ()
+    if base_model.requests:
+        base_model = replace(
+            base_model,
+            requests=replace(base_model.requests, commands=(*commands, TransferLeadership())),
         )
     server = extended(
-        plain,
+        base_model,
         FullRaft,
         snapshot_every=snapshot_every,
         trailing_entries=trailing_entries,
-        cut=halves,
-        join=joined,
+        cut=split_in_two,
+        join=join_chunks,
     ).protocol
     assert isinstance(server, FullRaft)
     model = replace(
-        plain,
+        base_model,
         name="raft-full",
         protocol=with_rules(EntryRecorder(log=server, service=Queue()), protocol),
         observe=partial(observe_replica, server),
-        properties=(*plain.properties, machine_has_applied, spec.uses_latest_configuration),
-        bounds=tuple(map(of_server, plain.bounds)),
+        properties=(*base_model.properties, machine_has_applied, spec.uses_latest_configuration),
+        bounds=tuple(map(of_server, base_model.bounds)),
         expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive TimeoutNow"),
     )
     if not refinement:

@@ -77,13 +77,13 @@ def raft_leases(
         model,
         name="raft-leases",
         requests=Requests(nodes=candidates, commands=commands, per_node=requests),
-        bounds=(*model.bounds, only_time_out(candidates[:1] if has_transfer else candidates)),
+        bounds=(*model.bounds, restrict_timeouts(candidates[:1] if has_transfer else candidates)),
         symmetry=() if has_transfer else (candidates,),
         skew=skew,
     )
 
 
-def only_time_out(nodes: tuple[NodeId, ...]) -> Bound:
+def restrict_timeouts(nodes: tuple[NodeId, ...]) -> Bound:
     """Let only these servers time out. Any server may still campaign on TimeoutNow."""
 
     def within(node: Replica) -> bool:

@@ -46,15 +46,17 @@ def observe_entry(entry: Entry) -> plain_spec.Entry:
     return observe_command(entry)
 
 
-def member(first: frozenset[NodeId], server: Server) -> spec.MemberReplica | Down:
-    """Return the part of a server that properties observe; ``first`` are the initial voters."""
+def observe_member(initial_voters: frozenset[NodeId], server: Server) -> spec.MemberReplica | Down:
+    """Return the part of a server that properties observe."""
     log = tuple(map(observe_entry, server.log))
-    return with_fields(replica(server), spec.MemberReplica, log=log, node=server.id, first=first)
+    return with_fields(
+        replica(server), spec.MemberReplica, log=log, node=server.id, first=initial_voters
+    )
 
 
-def changes(old: Nodes, new: Nodes, add: int, remove: int) -> tuple[ConfChange, ...]:
-    """Return all changes that add ``add`` servers of ``new`` and remove ``remove`` of ``old``."""
-    pairs = product(combinations(new, add), combinations(old, remove))
+def changes(voters: Nodes, spares: Nodes, add: int, remove: int) -> tuple[ConfChange, ...]:
+    """Return all changes that add ``add`` of the spares and remove ``remove`` of the voters."""
+    pairs = product(combinations(spares, add), combinations(voters, remove))
     return tuple(ConfChange(frozenset(added), frozenset(removed)) for added, removed in pairs)
 
 
@@ -114,7 +116,7 @@ def raft_membership(
     """
     require_counts("raft-membership", 1, MAX_LABELS, nodes=nodes)
     require_counts("raft-membership", 0, spare=spare, remove=remove, add=add, requests=requests)
-    plain = raft(
+    base_model = raft(
         nodes=nodes + spare,
         terms=terms,
         max_log=max_log,
@@ -124,35 +126,37 @@ def raft_membership(
         faults=faults,
         liveness=liveness,
     )
-    old, new = plain.nodes[:nodes], plain.nodes[nodes:]
-    commands = changes(old, new, add, remove)
+    voters, spares = base_model.nodes[:nodes], base_model.nodes[nodes:]
+    commands = changes(voters, spares, add, remove)
     if learners:
         commands += tuple(ConfChange(learners=each.add, remove=each.remove) for each in commands)
-    assert isinstance(plain.protocol, Raft)
-    with_old_quorum = replace(plain, protocol=replace(plain.protocol, quorum=majority(old)))
-    instance = extended(with_old_quorum, protocol).protocol
+    assert isinstance(base_model.protocol, Raft)
+    with_initial_quorum = replace(
+        base_model, protocol=replace(base_model.protocol, quorum=majority(voters))
+    )
+    instance = extended(with_initial_quorum, protocol).protocol
     assert isinstance(instance, Membership)
     overrides: dict[str, Any] = {
         "name": "raft-membership",
         "protocol": instance,
-        "observe": partial(member, frozenset(old)),
-        "requests": Requests(nodes=plain.nodes, commands=commands, per_node=requests)
+        "observe": partial(observe_member, frozenset(voters)),
+        "requests": Requests(nodes=base_model.nodes, commands=commands, per_node=requests)
         if requests
         else None,
     }
-    if plain.after_gst:
+    if base_model.after_gst:
         rounds = UnboundedRounds(
             current=lambda server: server.term if instance.may_campaign(server) else None,
             max_gap=terms + 1,
         )
         overrides["after_gst"] = replace(
-            plain.after_gst, properties=spec.AFTER_GST, rounds=rounds, **overrides
+            base_model.after_gst, properties=spec.AFTER_GST, rounds=rounds, **overrides
         )
     model = replace(
-        plain,
+        base_model,
         properties=(*spec.SAFETY, some_leader, some_commit),
         monitor=LogMonitor(observe_entry),
-        symmetry=tuple(each for each in (old, new) if each),
+        symmetry=tuple(each for each in (voters, spares) if each),
         **overrides,
     )
     if not refinement:

@@ -46,13 +46,13 @@ class MembershipMapping(RaftMappingBase):
     """Maps effects to tuples of the spec's relations, for bounded terms and logs."""
 
     def __init__(self, protocol: Membership, terms: int, log: int) -> None:
-        self.nodes, self.first = protocol.nodes, protocol.initial_members
+        self.nodes, self.initial_members = protocol.nodes, protocol.initial_members
         self.terms, self.positions = range(terms + 1), positions(terms, log)
 
     def initial(self) -> Facts:
         """Return the initial facts: all nodes are in term 0, with empty logs."""
         origin = (Fact(name, (ORIGIN, ORIGIN)) for name in ("contains", "last_change"))
-        first = Fact("members", (ORIGIN, majorities(self.first)))
+        first = Fact("members", (ORIGIN, majorities(self.initial_members)))
         ends = (Fact("end", (node, ORIGIN)) for node in self.nodes)
         seen = (Fact("seen", (node, 0)) for node in self.nodes)
         return frozenset((*origin, first, *ends, *seen))
@@ -85,35 +85,35 @@ class MembershipMapping(RaftMappingBase):
             if stable.vote == node and vote not in facts:
                 facts |= {Fact("stood", (node, stable.term, end))}
             facts |= {vote}
-        before = ORIGIN
+        previous = ORIGIN
         for index, entry in enumerate(stable.log, 1):
             position = entry.term, index
             if Fact("contains", (position, position)) not in facts:
-                facts = self.record_entry(facts, node, before, position, entry)
-            before = position
-        # These facts should already hold. If one is new, no action of the spec matches the step.
+                facts = self.record_entry(facts, node, previous, position, entry)
+            previous = position
+        # The next facts should already hold. If one is new, no action of the spec matches the step.
         log = [(entry.term, index) for index, entry in enumerate(stable.log, 1)]
-        facts |= {Fact("contains", (before, each)) for each in log}
-        return facts - {Fact("end", (node, end))} | {Fact("end", (node, before))}
+        facts |= {Fact("contains", (previous, each)) for each in log}
+        return facts - {Fact("end", (node, end))} | {Fact("end", (node, previous))}
 
     def record_entry(
-        self, facts: Facts, node: NodeId, before: Position, position: Position, entry: Entry
+        self, facts: Facts, node: NodeId, previous: Position, position: Position, entry: Entry
     ) -> Facts:
         """Extend the log of a leader by an entry."""
         term, _ = position
         facts = self.record_leader(facts, node, term)
-        last = unique(facts, "last_change", before)
+        last = unique(facts, "last_change", previous)
         if isinstance(entry.command, Configuration):
             facts = self.commit_next(facts, term, last)
             facts |= {Fact("members", (position, majorities(entry.command)))}
             last = position
-        below = (each for each in related(facts, "contains", before))
+        earlier_positions = related(facts, "contains", previous)
         ends = {Fact("term_end", (term, each)) for each in related(facts, "term_end", term)}
         return (facts - ends) | {
             Fact("term_end", (term, position)),
             Fact("last_change", (position, last)),
             Fact("acked", (node, position)),
-            *(Fact("contains", (position, each)) for each in (*below, position)),
+            *(Fact("contains", (position, each)) for each in (*earlier_positions, position)),
         }
 
     def record_leader(self, facts: Facts, node: NodeId, term: int) -> Facts:
@@ -131,8 +131,8 @@ class MembershipMapping(RaftMappingBase):
 
     def ensure_committed(self, facts: Facts, term: int, position: Position) -> Facts:
         """Commit an entry, unless an entry committed in ``term`` or earlier already covers it."""
-        known = (each for (each,) in tuples(facts, "committed") if each[0] <= term)
-        if any(Fact("contains", (each, position)) in facts for each in known):
+        committed_positions = (each for (each,) in tuples(facts, "committed") if each[0] <= term)
+        if any(Fact("contains", (each, position)) in facts for each in committed_positions):
             return facts
         after = self.commit_next(facts, term, position)
         return after if after != facts else self.record_commit(facts, position)
@@ -145,17 +145,17 @@ class MembershipMapping(RaftMappingBase):
             if (
                 each[0] == term
                 and each[1] >= position[1]
-                and is_quorum(holders(facts, each), voter_sets)
+                and is_quorum(acknowledgers(facts, each), voter_sets)
             ):
                 return self.record_commit(facts, each)
         return facts
 
     def record_commit(self, facts: Facts, position: Position) -> Facts:
         """Record that an entry is committed, and which nodes acknowledged it."""
-        below = [each for each in self.positions if each < position]
-        later = [each for each in self.terms if each > position[0]]
-        passed = [(each, term) for each in below for term in later]
-        bound = ((node, *each) for node in holders(facts, position) for each in passed)
+        earlier_positions = [each for each in self.positions if each < position]
+        later_terms = [each for each in self.terms if each > position[0]]
+        passed = [(each, term) for each in earlier_positions for term in later_terms]
+        bound = ((node, *each) for node in acknowledgers(facts, position) for each in passed)
         return facts | {
             Fact("committed", (position,)),
             *(Fact("settled", (each,)) for each in related(facts, "contains", position)),
@@ -174,14 +174,14 @@ def acked(facts: Facts, node: NodeId, up_to: Position) -> Facts:
     return frozenset(Fact("acked", (node, each)) for each in entries if each[1] <= index)
 
 
-def holders(facts: Facts, position: Position) -> frozenset[NodeId]:
+def acknowledgers(facts: Facts, position: Position) -> frozenset[NodeId]:
     """Return the nodes that have acknowledged an entry."""
     return frozenset(node for node, each in tuples(facts, "acked") if each == position)
 
 
 def tuples(facts: Facts, relation: str) -> Iterator[tuple[Any, ...]]:
     """Return the tuples of a relation."""
-    return (each.terms for each in facts if each.relation == relation)
+    return (each.arguments for each in facts if each.relation == relation)
 
 
 def related(facts: Facts, relation: str, *prefix: Hashable) -> set[Any]:
@@ -190,7 +190,7 @@ def related(facts: Facts, relation: str, *prefix: Hashable) -> set[Any]:
 
 
 def unique(facts: Facts, relation: str, *prefix: Hashable) -> Any:
-    """Return the single result of :func:`related`."""
+    """Return the only element of the set that :func:`related` returns."""
     (value,) = related(facts, relation, *prefix)
     return value
 
@@ -213,7 +213,9 @@ def positions(terms: int, log: int) -> tuple[Position, ...]:
     return (ORIGIN, *product(range(1, terms + 1), range(1, log + 1)))
 
 
-def possible_members(first: Configuration, changes: Iterable[ConfChange]) -> tuple[Voters, ...]:
+def reachable_configurations(
+    first: Configuration, changes: Iterable[ConfChange]
+) -> tuple[Voters, ...]:
     """Return all configurations reachable by the changes, including joint ones."""
     reached, stack = {majorities(first): first}, [first]
     while stack:
@@ -235,10 +237,10 @@ def refinement(
 ) -> Refinement:
     """Return the refinement of the spec with terms 0 to ``terms``, and indexes up to ``log``."""
     nodes, entries = protocol.nodes, positions(terms, log)
-    groups = tuple(
+    node_sets = tuple(
         frozenset(subset) for size in range(len(nodes) + 1) for subset in combinations(nodes, size)
     )
-    voters = possible_members(protocol.initial_members, changes)
+    voters = reachable_configurations(protocol.initial_members, changes)
     pairs = [(a, b, one, other) for (a, one), (b, other) in product(enumerate(voters), repeat=2)]
     return Refinement(
         RaftMembership().system,
@@ -247,16 +249,16 @@ def refinement(
             spec.Term: tuple(range(terms + 1)),
             spec.Entry: entries,
             spec.Members: voters,
-            spec.Quorum: groups,
+            spec.Quorum: node_sets,
         },
         rigid={
-            "member": members_of_sets(nodes, groups),
+            "member": members_of_sets(nodes, node_sets),
             "quorum_of": frozenset(
                 (at, position)
-                for (at, subset), (position, needed) in product(
-                    enumerate(groups), enumerate(voters)
+                for (at, subset), (position, voter_sets) in product(
+                    enumerate(node_sets), enumerate(voters)
                 )
-                if is_quorum(subset, needed)
+                if is_quorum(subset, voter_sets)
             ),
             "one_apart": frozenset(
                 (a, b)
@@ -272,5 +274,5 @@ def refinement(
             "first": {(): 0},
         },
         steps=4 + 2 * log,
-        passing={"end", "term_end"},  # a leader may add two entries at once
+        non_monotonic={"end", "term_end"},  # a leader may add two entries at once
     )

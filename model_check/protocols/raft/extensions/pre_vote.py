@@ -62,7 +62,7 @@ def raft_pre_vote(
     require_counts("raft-pre-vote", 1, nodes - 1, reachable_peers=reachable_peers)
     if (isolated or reachable_peers) and not liveness:
         raise ModelError("raft-pre-vote: isolated and reachable_peers need liveness=True")
-    plain = raft(
+    base_model = raft(
         protocol=protocol,
         nodes=nodes,
         terms=terms,
@@ -74,7 +74,7 @@ def raft_pre_vote(
         liveness=liveness,
         refinement=refinement,
     )
-    model = replace(plain, name="raft-pre-vote")
+    model = replace(base_model, name="raft-pre-vote")
     if refinement:
         return model
     if isolated:
@@ -96,7 +96,7 @@ def with_isolated_server(model: Model) -> Model:
     return replace(
         model,
         network=replace(model.network, partitioned=links),
-        bounds=(*model.bounds, only_campaign(first, second)),
+        bounds=(*model.bounds, restrict_candidates(first, second)),
         symmetry=(),
         after_gst=liveness_model(model, spec.a_leader_keeps_its_term, spec.one_leader_stays),
     )
@@ -119,7 +119,7 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
             *model.assumptions,
             f"after GST, {first} reaches only {', '.join(others[:reachable_peers])}",
         ),
-        bounds=(*model.bounds, only_campaign(first)),
+        bounds=(*model.bounds, restrict_candidates(first)),
         symmetry=(),
         after_gst=replace(after_gst, network=replace(after_gst.network, partitioned=cut_links)),
     )
@@ -131,7 +131,7 @@ def liveness_model(model: Model, *properties: Property) -> Model:
     return replace(model.after_gst, properties=(spec.a_leader_commits_its_log, *properties))
 
 
-def only_campaign(*nodes: NodeId) -> Bound:
+def restrict_candidates(*nodes: NodeId) -> Bound:
     """Let only these servers campaign before GST."""
 
     def within(server: Server) -> bool:

@@ -47,15 +47,15 @@ class RequestVariable(Variable):
         return after, Response(operation.client, operation.number, value)
 
 
-def waiting(node: Replica) -> int:
+def pending_read_count(node: Replica) -> int:
     """Return the number of pending reads at a server."""
     return len(node.server.reads)
 
 
 @always_eventually(Subject.NODES)
-def no_read_waits(waiting: tuple[int | None, ...]) -> bool:
+def no_read_waits(pending_counts: tuple[int | None, ...]) -> bool:
     """Every read completes or is abandoned."""
-    return not any(waiting)
+    return not any(pending_counts)
 
 
 def raft_reads(
@@ -99,7 +99,7 @@ def raft_reads(
         'HOLDS'
     """
     require_counts("raft-reads", 0, requests=requests)
-    plain = raft(
+    base_model = raft(
         protocol=protocol,
         nodes=nodes,
         terms=terms,
@@ -115,22 +115,24 @@ def raft_reads(
     )
     shared: dict[str, Any] = {
         "name": "raft-reads",
-        "protocol": Replicated(log=plain.log_protocol, service=RequestVariable()),
-        "observe": waiting,
+        "protocol": Replicated(log=base_model.log_protocol, service=RequestVariable()),
+        "observe": pending_read_count,
     }
-    if plain.after_gst:
+    if base_model.after_gst:
         rounds = UnboundedRounds(current=lambda node: node.server.term, max_gap=terms + 1)
-        after_gst = replace(plain.after_gst, properties=(no_read_waits,), rounds=rounds, **shared)
-        plain = replace(plain, after_gst=after_gst)
+        after_gst = replace(
+            base_model.after_gst, properties=(no_read_waits,), rounds=rounds, **shared
+        )
+        base_model = replace(base_model, after_gst=after_gst)
     return replace(
-        plain,
+        base_model,
         properties=(
             linearizability.linearizable(Variable()),
             applied_in_order,
             linearizability.some_value_is_returned,
         ),
-        requests=Requests(nodes=plain.nodes, commands=commands, per_node=requests),
+        requests=Requests(nodes=base_model.nodes, commands=commands, per_node=requests),
         monitor=LoggedCallMonitor(RequestMonitor()),
-        bounds=tuple(map(of_server, plain.bounds)),
+        bounds=tuple(map(of_server, base_model.bounds)),
         **shared,
     )

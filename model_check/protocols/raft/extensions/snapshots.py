@@ -56,13 +56,13 @@ def uncompacted(stable: CompactedStable) -> Stable:
     return Stable(stable.term, stable.vote, prefix + log.entries)
 
 
-def halves(entries: Entries) -> tuple[Entries, Entries]:
+def split_in_two(entries: Entries) -> tuple[Entries, Entries]:
     """Split a state into two chunks: its last entry, and the rest."""
     return entries[-1:], entries[:-1]
 
 
-def joined(chunks: tuple[Entries, ...]) -> Entries:
-    """Reassemble the chunks made by :func:`halves`."""
+def join_chunks(chunks: tuple[Entries, ...]) -> Entries:
+    """Reassemble the chunks made by :func:`split_in_two`."""
     last, first = chunks
     return first + last
 
@@ -86,7 +86,7 @@ class SnapshotMapping(Monitor):
                 return self.mapping.watches(event)
 
     def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
-        """Add the facts that the event establishes. A Reply adds none: its Apply came first."""
+        """Add the facts that the event establishes. For a Reply, its Apply added them."""
         assert isinstance(history, frozenset)
         match event:
             case Emitted(node, Persist(CompactedStable() as stable)):
@@ -164,7 +164,7 @@ def raft_snapshots(
     """
     require_counts("raft-snapshots", 1, snapshot_every=snapshot_every)
     require_counts("raft-snapshots", 0, trailing_entries=trailing_entries)
-    plain = raft(
+    base_model = raft(
         nodes=nodes,
         terms=terms,
         max_log=max_log,
@@ -177,28 +177,31 @@ def raft_snapshots(
         liveness=liveness,
     )
     server = extended(
-        plain,
+        base_model,
         SnapshotRaft,
         snapshot_every=snapshot_every,
         trailing_entries=trailing_entries,
-        cut=halves,
-        join=joined,
+        cut=split_in_two,
+        join=join_chunks,
     ).log_protocol
     shared: dict[str, Any] = {
         "name": "raft-snapshots",
         "protocol": with_rules(EntryRecorder(log=server, service=Queue()), protocol),
         "observe": observe_replica,
     }
-    if plain.after_gst:
+    if base_model.after_gst:
         rounds = UnboundedRounds(current=lambda node: node.server.term, max_gap=terms + 1)
-        all_catch_up = (*plain.after_gst.properties, spec.a_leader_sees_all_catch_up)
+        liveness_properties = (
+            *base_model.after_gst.properties,
+            spec.a_leader_sees_all_catch_up,
+        )
         shared["after_gst"] = replace(
-            plain.after_gst, rounds=rounds, properties=all_catch_up, **shared
+            base_model.after_gst, rounds=rounds, properties=liveness_properties, **shared
         )
     model = replace(
-        plain,
-        properties=(*plain.properties, spec.machine_has_applied),
-        bounds=tuple(map(of_server, plain.bounds)),
+        base_model,
+        properties=(*base_model.properties, spec.machine_has_applied),
+        bounds=tuple(map(of_server, base_model.bounds)),
         expected_actions=(
             f"fire {SNAPSHOT}",
             "receive InstallSnapshot",
@@ -208,10 +211,10 @@ def raft_snapshots(
     )
     if not refinement:
         return model
-    assert isinstance(plain.protocol, Raft)
+    assert isinstance(base_model.protocol, Raft)
     commands = values(value_count) if requests else ()
     return refined(
         model,
-        SnapshotMapping(RaftMapping(plain.protocol)),
-        refinement_of(plain.protocol, commands, terms + 1, max_log + 1),
+        SnapshotMapping(RaftMapping(base_model.protocol)),
+        refinement_of(base_model.protocol, commands, terms + 1, max_log + 1),
     )

@@ -5,13 +5,13 @@ from dataclasses import replace
 from paxiom.impl.raft import Timer
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, after_gst
-from paxiom.model_check.protocols.raft.extensions.pre_vote import only_campaign
+from paxiom.model_check.protocols.raft.extensions.pre_vote import restrict_candidates
 from paxiom.model_check.protocols.raft.model import raft, replica, with_fields
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.property import Down
 
 
-def transferring(server: TransferServer) -> spec.Transferring | Down:
+def observe_transfer(server: TransferServer) -> spec.Transferring | Down:
     """Return the part of a server that properties observe."""
     fields = {"name": server.id, "leaving": server.leaving, "transferee": server.transferee}
     return with_fields(replica(server), spec.Transferring, **fields)
@@ -63,7 +63,7 @@ def raft_transfer(
         >>> check(raft_transfer(nodes=2, terms=1)).verdict.name
         'HOLDS'
     """
-    plain = raft(
+    base_model = raft(
         protocol=protocol,
         nodes=nodes,
         terms=terms,
@@ -75,19 +75,24 @@ def raft_transfer(
         faults=faults,
         refinement=refinement,
     )
-    commands = (*(plain.requests.commands if plain.requests else ()), TransferLeadership())
-    client_requests = Requests(nodes=plain.nodes, commands=commands, per_node=requests)
-    model = replace(plain, name="raft-transfer", requests=client_requests)
+    commands = (
+        *(base_model.requests.commands if base_model.requests else ()),
+        TransferLeadership(),
+    )
+    client_requests = Requests(nodes=base_model.nodes, commands=commands, per_node=requests)
+    model = replace(base_model, name="raft-transfer", requests=client_requests)
     if refinement:
         return model
     properties = (*model.properties, spec.transferee_has_the_log)
-    model = replace(model, properties=properties, observe=transferring)
+    model = replace(model, properties=properties, observe=observe_transfer)
     if not liveness:
         return model
     no_transfer = Bound("no transfer before GST", lambda server: not server.leaving)
     return after_gst(
         replace(
-            model, bounds=(*model.bounds, only_campaign(model.nodes[0]), no_transfer), symmetry=()
+            model,
+            bounds=(*model.bounds, restrict_candidates(model.nodes[0]), no_transfer),
+            symmetry=(),
         ),
         spec.transfer_completes,
         election_timers=(Timer.ELECTION,),

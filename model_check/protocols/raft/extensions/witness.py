@@ -19,7 +19,7 @@ from paxiom.spec.properties import raft as spec
 from paxiom.spec.property import DOWN, Down
 
 
-def replica_with_data(witnesses: frozenset[NodeId], server: Server) -> spec.RaftReplica | Down:
+def observe_data_replica(witnesses: frozenset[NodeId], server: Server) -> spec.RaftReplica | Down:
     """Return the part of a server that properties observe. Witnesses count as down."""
     return DOWN if server.id in witnesses else replica(server)
 
@@ -69,7 +69,7 @@ def raft_witness(
         'HOLDS'
     """
     require_counts("raft-witness", 0, nodes - 1, witnesses=witnesses)
-    plain = raft(
+    base_model = raft(
         nodes=nodes,
         terms=terms,
         max_log=max_log,
@@ -81,11 +81,11 @@ def raft_witness(
         faults=faults,
     )
     data_count = nodes - witnesses
-    data_nodes, witness_nodes = plain.nodes[:data_count], plain.nodes[data_count:]
-    values = plain.symmetry[1:]
+    data_nodes, witness_nodes = base_model.nodes[:data_count], base_model.nodes[data_count:]
+    values = base_model.symmetry[1:]
     return replace(
-        extended(plain, protocol, witnesses=witness_nodes),
+        extended(base_model, protocol, witnesses=witness_nodes),
         name="raft-witness",
-        observe=partial(replica_with_data, frozenset(witness_nodes)),
+        observe=partial(observe_data_replica, frozenset(witness_nodes)),
         symmetry=(*(each for each in (data_nodes, witness_nodes) if each), *values),
     )

@@ -114,4 +114,4 @@ def test_clients_see_only_executed_requests() -> None:
     violation = explore(model).violation
 
     assert violation is not None
-    assert violation.name == "announcements are covered"
+    assert violation.name == "outputs are covered by the spec"

@@ -109,7 +109,7 @@ def test_a_step_without_an_action_is_reported(number: str) -> None:
 
     assert violation is not None
     found = explanation_of(model, violation)
-    assert found.startswith("No action of Raft changes this: ")
+    assert found.startswith("No action of Raft changes these tuples: ")
 
 
 @pytest.mark.thorough

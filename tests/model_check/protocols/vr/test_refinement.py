@@ -107,7 +107,7 @@ def test_a_step_without_an_action_is_reported() -> None:
 
     assert violation is not None
     found = explanation_of(model, violation)
-    assert "normal(" in found.partition("No action of ViewChange changes this: ")[2]
+    assert "normal(" in found.partition("No action of ViewChange changes these tuples: ")[2]
 
 
 @pytest.mark.thorough
@@ -153,7 +153,7 @@ class AppliesTwins(ViewstampedReplication):
 
 @pytest.mark.parametrize(
     ("mutant", "broken"),
-    [(RepliesEarly, "announcements are covered"), (AppliesTwins, "refines ViewChange")],
+    [(RepliesEarly, "outputs are covered by the spec"), (AppliesTwins, "refines ViewChange")],
 )
 def test_clients_and_the_application_see_only_committed_requests(
     mutant: type[ViewstampedReplication], broken: str

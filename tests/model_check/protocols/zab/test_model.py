@@ -8,7 +8,7 @@ from paxiom.impl.zab import Zab
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.model import Faults, Model, ModelError
-from paxiom.model_check.protocols.zab.bugs import DeliversPending
+from paxiom.model_check.protocols.zab.bugs import DeliversUncommitted
 from paxiom.model_check.protocols.zab.model import zab
 from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import Violated, run
@@ -110,7 +110,7 @@ def test_random_traces_hold_and_make_progress(
 def test_random_tests_find_a_node_that_delivers_pending_transactions() -> None:
     """The mutant Z02. Measured with 4 seeds: found after 3 to 7 examples."""
     with pytest.raises(Violated) as caught:
-        run(with_faults(3, DeliversPending), runs=30, seed=1)
+        run(with_faults(3, DeliversUncommitted), runs=30, seed=1)
 
     assert caught.value.violation.name in {"durability", "state machine safety"}
 
