@@ -90,7 +90,7 @@ def _check_lasso(model: Model, recorded: TraceDocument, result: Rerun, prop: Pro
         steps = f"steps {cycle.first} to {last} do" if cycle.first < last else f"step {last} does"
         reason = f"{steps} not lead back to the start of the cycle"
         return replace(result, changed=f"{reason}: the trace is no longer a lasso")
-    if starved := next((each for each in fairness_constraints(*suffix) if each.is_pending), None):
+    if starved := next((each for each in fairness_constraints(*suffix) if each.is_starved), None):
         reason = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
         return replace(result, changed=f"the cycle is not fair: {reason}, but never taken")
     is_violated = verdict_on(*suffix, prop) is Verdict.VIOLATED

@@ -148,7 +148,7 @@ class BreadthFirstSearch:
             pruned=dict(self.pruned),
             deadlocks=len(deadlocks),
             deadlock=self.trace_to(deadlocks[0]) if deadlocks and deadlock else None,
-            copies=max(
+            max_multiplicity=max(
                 (global_state.max_multiplicity(each.flight) for each in self.parents), default=0
             ),
             seconds=time.monotonic() - self.start_time,

@@ -11,7 +11,7 @@ from functools import wraps
 from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 
 from paxiom.impl.protocol import Protocol, Step
-from paxiom.model_check.explore.growth import growing
+from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import INTERFACES, Model, Received
@@ -62,7 +62,7 @@ def with_coverage(
         if result.verdict is Verdict.INCOMPLETE and (
             result.liveness is None or result.states_after_gst
         ):
-            warnings += growing(model, result, coverage.latest)
+            warnings += growth_warnings(model, result, coverage.latest)
         elif result.verdict is not Verdict.VIOLATED:
             warnings += (*coverage.unchecked(result), *coverage.unused(result))
         return replace(result, warnings=tuple(warnings))

@@ -10,30 +10,37 @@ from paxiom.model_check.semantics.global_state import initial_state
 GROWTH_THRESHOLD = 3  # smaller increases are not reported
 
 
-def growing(model: Model, result: Result, latest: Iterable[Hashable]) -> Iterator[str]:
+def growth_warnings(
+    model: Model, result: Result, latest_states: Iterable[Hashable]
+) -> Iterator[str]:
     """Report what grew with the search depth: the messages in flight, or a field of a state."""
     threshold = max(GROWTH_THRESHOLD, result.depth // 3)
-    if result.copies > threshold and result.states_after_gst:
+    if result.max_multiplicity > threshold and result.states_after_gst:
         yield (
-            f"up to {result.copies} messages pile up after GST: "
-            "after_gst(..., network=Network(..., capacity=...)) bounds them"
+            f"up to {result.max_multiplicity} messages pile up after GST: "
+            "bound them with after_gst(..., network=Network(..., capacity=...))"
         )
-    elif result.copies > threshold and model.network.capacity is None:
+    elif result.max_multiplicity > threshold and model.network.capacity is None:
         if model.network.delivery is Delivery.FIFO:
-            yield f"up to {result.copies} messages in one queue: Network(capacity=...) bounds them"
+            yield (
+                f"up to {result.max_multiplicity} messages in one queue: "
+                "bound them with Network(capacity=...)"
+            )
         else:
             yield (
-                f"up to {result.copies} copies of one message in flight: a duplicating network "
-                "(which counts no copies) or capacity= would bound them"
+                f"up to {result.max_multiplicity} copies of one message in flight: bound them with "
+                "Network(capacity=...), or use a duplicating network, which stores a message once"
             )
-    first = _largest(local.state for local in initial_state(model).locals)
-    grown = {path: size - first.get(path, 0) for path, size in _largest(latest).items()}
-    path = max(grown, key=grown.__getitem__, default="")
-    if path and grown[path] > threshold:
-        yield f"{path} grew by {grown[path]} in {result.depth} steps: add a Bound on it"
+    initial_sizes = _max_sizes(local.state for local in initial_state(model).locals)
+    growth = {
+        path: size - initial_sizes.get(path, 0) for path, size in _max_sizes(latest_states).items()
+    }
+    path = max(growth, key=growth.__getitem__, default="")
+    if path and growth[path] > threshold:
+        yield f"{path} grew by {growth[path]} in {result.depth} steps: add a Bound on it"
 
 
-def _largest(states: Iterable[Hashable]) -> dict[str, int]:
+def _max_sizes(states: Iterable[Hashable]) -> dict[str, int]:
     """Return the maximum of each integer field and each collection's length over ``states``."""
     sizes = [size for state in states for size in _sizes(to_json(state), "state")]
     return dict(sorted(sizes))

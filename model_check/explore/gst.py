@@ -21,20 +21,20 @@ WORST_FIRST = (
 def search_after_gst(
     before: Result,
     model: Model,
-    reached: Iterable[GlobalState],
+    gst_states: Iterable[GlobalState],
     trace_to: Callable[[GlobalState], Trace],
     max_states: int | None,
     max_seconds: float | None,
     max_memory: int | None = None,
 ) -> Result:
-    """Search after GST from the states ``reached`` by the first search, and merge the results.
+    """Search after GST from ``gst_states``, which the first search reached; merge the results.
 
     ``before`` is the result of the first search, and ``trace_to`` returns a trace to a state of
     that search. ``max_states`` applies to each search separately; the other limits apply to both
     searches together.
     """
     assert model.after_gst
-    search = BreadthFirstSearch(model.after_gst, reached)
+    search = BreadthFirstSearch(model.after_gst, gst_states)
     search.start_time -= before.seconds
     search.visit_all(max_states, max_seconds, max_memory)
     if not (search.parents or search.stopped):
@@ -68,7 +68,7 @@ def search_after_gst(
         liveness=liveness or before.liveness,
         stopped=after.stopped,
         examples=before.examples | after.examples,
-        copies=after.copies if after.stopped else before.copies,
+        max_multiplicity=(after if after.stopped else before).max_multiplicity,
         states_after_gst=after.states,
         seconds=after.seconds,
     )

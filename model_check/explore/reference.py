@@ -30,15 +30,15 @@ def explore(
     result = search.result(deadlock=deadlock)
     if not model.after_gst or result.violation or result.stopped:
         return result
-    reached: dict[GlobalState, GlobalState] = {}
+    gst_states: dict[GlobalState, GlobalState] = {}
     for each in search.parents:
         if not (model.drains_before_gst and each.flight):
-            reached.setdefault(state_at_gst(model, each), each)
+            gst_states.setdefault(state_at_gst(model, each), each)
     return search_after_gst(
         result,
         model,
-        reached,
-        lambda each: search.trace_to(reached[each]),
+        gst_states,
+        lambda each: search.trace_to(gst_states[each]),
         max_states,
         max_seconds,
         max_memory,

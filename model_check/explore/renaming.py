@@ -107,8 +107,8 @@ class Renaming:
         """Reject a string that equals a label: it would make distinct states compare equal."""
         if value in self._texts:
             message = (
-                f"the text {value!r} equals the interchangeable label {value}: keep "
-                f"labels as they are, not as text, and name other things differently. {REMEDY}"
+                f"the text {value!r} equals the interchangeable label {value}: do not convert "
+                f"labels to str, and do not use a label's name as another string. {REMEDY}"
             )
             raise self.error(message)
         return value
@@ -134,7 +134,7 @@ class Renaming:
             return value
         kind = type(value)
         if is_ordered(kind):
-            message = f"{order_matters(kind)}: {self} changes {value!r}. {REMEDY}"
+            message = f"{ordered_class_message(kind)}: {self} changes {value!r}. {REMEDY}"
             raise self.error(message)
         try:
             return rebuilt(kind, dict(zip(names, after, strict=True)))
@@ -186,7 +186,7 @@ def is_ordered(kind: type) -> bool:
     return any(getattr(kind, name) is not getattr(object, name) for name in ("__lt__", "__gt__"))
 
 
-def order_matters(kind: type) -> str:
+def ordered_class_message(kind: type) -> str:
     """Explain why an ordered class must not hold interchangeable labels."""
     return f"{kind.__qualname__} values are ordered, so their labels are not interchangeable"
 

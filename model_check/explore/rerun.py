@@ -96,42 +96,44 @@ def rerun(
     """
     state: GlobalState | None
     state = initial = initial_state(model)
-    synchronous: GlobalState | None = None  # the same state as ``state``, in the model after GST
+    post_gst_state: GlobalState | None = None  # ``state``, as a state of the model after GST
     after_gst = model.after_gst and unbounded(model.after_gst, len(schedule))
     steps: list[Transition] = []
     taken: list[int] = []
     first_skipped = gst_index = None
     violation = violation_at_end(model, initial, Trace(initial, ()), name)
-    for number, wanted in enumerate([*schedule, None], start=1):  # GST may follow the last step
+    for number, scheduled in enumerate([*schedule, None], start=1):  # GST may follow the last step
         if violation or state is None:
             break
         if model.after_gst and gst == number - 1:
-            synchronous, gst_index = state_at_gst(model, state), len(steps)
-            if at_gst := violation_at_end(
-                model.after_gst, synchronous, Trace(synchronous, ()), name
+            post_gst_state, gst_index = state_at_gst(model, state), len(steps)
+            if gst_violation := violation_at_end(
+                model.after_gst, post_gst_state, Trace(post_gst_state, ()), name
             ):
-                violation = replace(at_gst, trace=Trace(initial, tuple(steps), gst=gst_index))
+                violation = replace(
+                    gst_violation, trace=Trace(initial, tuple(steps), gst=gst_index)
+                )
             state = reconnected(model, state)
             model = model.reconnected
-        if violation or wanted is None:
+        if violation or scheduled is None:
             break
-        step = _same_step(model, state, wanted, exactly=exactly)
-        if step and synchronous and after_gst:
-            synchronous_step = same_step(after_gst, synchronous, step)
-            step, synchronous = (
-                (step, synchronous_step.target) if synchronous_step else (None, synchronous)
+        step = _same_step(model, state, scheduled, exactly=exactly)
+        if step and post_gst_state and after_gst:
+            post_gst_step = same_step(after_gst, post_gst_state, step)
+            step, post_gst_state = (
+                (step, post_gst_step.target) if post_gst_step else (None, post_gst_state)
             )
         if step is None:
             first_skipped = first_skipped or number
-            if exactly and not _ignores(model, state, wanted):
+            if exactly and not _ignores(model, state, scheduled):
                 trace = Trace(initial, tuple(steps), gst=gst_index)
                 return Rerun(trace, tuple(taken), None, first_skipped, number)
             continue
         steps.append(step)
         taken.append(number)
-        checked = model.after_gst if synchronous and model.after_gst else model
+        checked_model = model.after_gst if post_gst_state and model.after_gst else model
         trace = Trace(initial, tuple(steps), gst=gst_index)
-        violation = violation_at_end(checked, state, trace, name)
+        violation = violation_at_end(checked_model, state, trace, name)
         state = step.target
     return Rerun(
         Trace(initial, tuple(steps), gst=gst_index), tuple(taken), violation, first_skipped
@@ -185,30 +187,30 @@ _json = lru_cache(2**16)(to_json)  # the same events are compared at every step
 
 
 def _same_step(
-    model: Model, state: GlobalState, wanted: ScheduledStep, *, exactly: bool
+    model: Model, state: GlobalState, scheduled: ScheduledStep, *, exactly: bool
 ) -> Transition | None:
-    """Return the enabled step that best matches ``wanted``: by event first, then by effects.
+    """Return the enabled step that best matches ``scheduled``: by event first, then by effects.
 
     With ``exactly``, the event must be equal, and a fault must occur after the same effects.
     """
-    if wanted.node not in model.nodes:
+    if scheduled.node not in model.nodes:
         return None
     candidates = []
-    for step in steps_at(model, state, model.nodes.index(NodeId(wanted.node))):
+    for step in steps_at(model, state, model.nodes.index(NodeId(scheduled.node))):
         event, outcome = _json(step.event), step.outcome
         interrupted = outcome.fault is not None and not isinstance(step.event, Fail)
-        effects = len(outcome.executed_effects if interrupted else wanted.effects)
+        effects = len(outcome.executed_effects if interrupted else scheduled.effects)
         interruption = outcome.fault.phrase if outcome.fault else None, effects
-        if step.pruned_by or interruption != (wanted.fault, len(wanted.effects)):
+        if step.pruned_by or interruption != (scheduled.fault, len(scheduled.effects)):
             continue
-        if _match_key(event) == _match_key(wanted.event):
-            other_effects = to_json(outcome.executed_effects) != list(wanted.effects)
-            candidates.append((event != wanted.event, other_effects, step))
+        if _match_key(event) == _match_key(scheduled.event):
+            effects_differ = to_json(outcome.executed_effects) != list(scheduled.effects)
+            candidates.append((event != scheduled.event, effects_differ, step))
     if not candidates:
         return None
-    other_event, other_effects, step = min(candidates, key=lambda each: each[:2])
-    interrupted = wanted.fault is not None and not isinstance(step.event, Fail)
-    is_exact = not other_event and not (other_effects and interrupted)
+    event_differs, effects_differ, step = min(candidates, key=lambda each: each[:2])
+    interrupted = scheduled.fault is not None and not isinstance(step.event, Fail)
+    is_exact = not event_differs and not (effects_differ and interrupted)
     return step if is_exact or not exactly else None
 
 
@@ -220,13 +222,13 @@ def _match_key(event: Json) -> object:
     return event["$"], envelope["source"], envelope["to"], message_class(envelope["message"])
 
 
-def _ignores(model: Model, state: GlobalState, wanted: ScheduledStep) -> bool:
+def _ignores(model: Model, state: GlobalState, scheduled: ScheduledStep) -> bool:
     """Whether the message of a step is in flight, but the node ignores it now."""
-    if wanted.node not in model.nodes or wanted.fault is not None:
+    if scheduled.node not in model.nodes or scheduled.fault is not None:
         return False
-    position = model.nodes.index(NodeId(wanted.node))
+    position = model.nodes.index(NodeId(scheduled.node))
     node, local = model.nodes[position], state.locals[position]
     return any(
-        _json(event) == wanted.event and not list(outcomes(model, node, local, event))
+        _json(event) == scheduled.event and not list(outcomes(model, node, local, event))
         for event in network_events(model, state.flight, node)
     )

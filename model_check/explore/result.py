@@ -115,7 +115,7 @@ class Display(Protocol):
 
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Result:
-    """The result of a search. It is true only if the verdict is HOLDS.
+    """The result of a search. It is truthy only if the verdict is HOLDS.
 
     A search that finds a violation completes its current level, so the counts are deterministic.
 
@@ -134,7 +134,7 @@ class Result:
         pruned: The number of steps that each bound pruned.
         deadlocks: The number of states without a successor, if all states were visited.
         deadlock: A shortest trace to a state without a successor, if requested.
-        copies: The highest multiplicity of a message in flight; for FIFO, the longest queue.
+        max_multiplicity: The most copies of one message in flight; for FIFO, the longest queue.
         warnings: Coverage warnings, and signs of an infinite state space.
         states_after_gst: The number of states visited by the search after GST.
         reduced: Whether state-space reduction was used; see docs/explanation/reduction.md.
@@ -175,7 +175,7 @@ class Result:
     pruned: dict[str, int] = field(default_factory=dict)
     deadlocks: int = 0
     deadlock: Trace | None = None
-    copies: int = 0
+    max_multiplicity: int = 0
     warnings: tuple[str, ...] = ()
     states_after_gst: int = 0
     reduced: bool = False

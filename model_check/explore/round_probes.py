@@ -46,7 +46,7 @@ ARITHMETIC = {
 }
 # A round may be compared with these constants. They mean "no round yet", "the first round" or "no
 # limit", or are the difference of adjacent rounds. The search reaches both outcomes of such a
-# comparison, so comparing results suffices.
+# comparison, so it suffices to compare the results of the original and the shifted call.
 SENTINELS = (-math.inf, -1, 0, 1, math.inf)
 
 
@@ -121,7 +121,7 @@ class Probes:
     def __init__(self, model: Model, rounds: UnboundedRounds) -> None:
         self.model, self.period = model, rounds.period
         self._opaque = _opaque_type(rounds.period, max(rounds.max_gap, rounds.period))
-        self._done, self._calls = set[Hashable](), Counter[str]()
+        self._probed, self._calls = set[Hashable](), Counter[str]()
         self._cached_shift = lru_cache(2**14, typed=True)(self._shift)
 
     def check(self, state: GlobalState, steps: Sequence[Transition], lowest: int | None) -> None:
@@ -136,7 +136,7 @@ class Probes:
             ModelError: If a handler, bound or property depends on more than the order of rounds.
 
         """
-        if lowest == 0:  # such a state represents only itself
+        if lowest == 0:  # renumbering maps no other state to this one
             return
         model, probe = self.model, partial(self._probe, lowest)
         for at, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
@@ -168,9 +168,9 @@ class Probes:
         *arguments: Hashable,
     ) -> None:
         """Require that ``function`` commutes with shifting the rounds."""
-        if (what, key, lowest) in self._done:
+        if (what, key, lowest) in self._probed:
             return
-        self._done.add((what, key, lowest))
+        self._probed.add((what, key, lowest))
         self._calls[what] += 1
         try:
             result = function(*arguments)
@@ -182,7 +182,8 @@ class Probes:
             try:
                 got = function(*higher)
                 expected = self._shift(result, shift, lowest)
-                if expected == got or expected == with_rounds(got, lambda same: same):  # tallies
+                # Shifting resets the fields annotated as tallies, so reset them in ``got`` too.
+                if expected == got or expected == with_rounds(got, lambda same: same):
                     continue
                 reason = "it behaves differently in higher rounds"
                 calls = [f"  -> {result!r}", ", ".join(map(repr, higher)), f"  -> {got!r}"]
@@ -193,13 +194,13 @@ class Probes:
             raise ModelError(
                 f"model {self.model.name!r}: {what} distinguishes rounds by more than their order "
                 f"({reason}), so they cannot be renamed: remove rounds= and bound them instead. "
-                "Otherwise, declare every field that holds one as Round, and give "
-                f"UnboundedRounds(period=...) if they rotate\n  {', '.join(map(repr, arguments))}"
-                + "".join(f"\n  {line}" for line in calls)
+                "If only their order should matter, annotate every field that holds a round as "
+                "Round, and pass UnboundedRounds(period=...) if leaders rotate"
+                f"\n  {', '.join(map(repr, arguments))}" + "".join(f"\n  {line}" for line in calls)
             )
 
     def _shift(self, value: Hashable, shift: int, lowest: int | None) -> Any:
-        """Shift rounds by ``shift`` periods; for ``FAR``, also widen gaps up to ``lowest``."""
+        """Shift rounds by ``shift`` periods; ``FAR`` also widens the gaps below ``lowest``."""
 
         def image(old: int) -> int:
             if shift == FAR:
@@ -215,7 +216,7 @@ class Probes:
         return tuple(bound.within(state) for bound in self.model.bounds)
 
     def _observe(self, state: Hashable) -> None:
-        """Call ``observe`` but drop the result, whose rounds may be undeclared."""
+        """Call ``observe`` but drop the result, which may hold rounds not annotated as Round."""
         self.model.observe(state)
 
     def _values(self, prop: Property, history: Hashable, *nodes: LocalState) -> Hashable:

@@ -25,7 +25,7 @@ from paxiom.model_check.explore.renaming import (
     declared_types,
     is_ordered,
     key,
-    order_matters,
+    ordered_class_message,
 )
 from paxiom.model_check.model.model import INTERFACES, Model, ModelError
 from paxiom.model_check.semantics.environment import (
@@ -48,7 +48,7 @@ Value = TypeVar("Value")
 Member = TypeVar("Member", bound=Hashable)
 
 
-def walk(
+def walk_orbit(
     start: Member,
     results: dict[Member, Value],
     evaluate: Callable[[Member], Value],
@@ -159,26 +159,28 @@ class Symmetry:
                 what = f"the bound on {outcome.local.state!r}"
                 self.reject(what, rename, expected=expected, got=got)
         self.require(
-            f"{_handler(model, event)} at {node} in {local!r}",
+            f"{_describe_handler(model, event)} at {node} in {local!r}",
             rename,
-            (_effect(model, rename(each)) for each in originals),
+            (_comparable_parts(model, rename(each)) for each in originals),
             (
-                _effect(model, each)
+                _comparable_parts(model, each)
                 for each in outcomes(model, rename(node), rename(local), rename(event))
             ),
         )
 
 
-def move(nodes: Sequence[NodeId], rename: Renaming, by_node: Iterable[Value]) -> tuple[Value, ...]:
+def permute_by_node(
+    nodes: Sequence[NodeId], rename: Renaming, by_node: Iterable[Value]
+) -> tuple[Value, ...]:
     """Permute one item per node as ``rename`` permutes the nodes; the items are not renamed."""
-    placed = dict(zip(map(rename, nodes), by_node, strict=True))
-    return tuple(placed[node] for node in nodes)
+    by_new_node = dict(zip(map(rename, nodes), by_node, strict=True))
+    return tuple(by_new_node[node] for node in nodes)
 
 
 def rename_state(model: Model, rename: Renaming, state: GlobalState) -> GlobalState:
     """Rename a global state: permute the nodes, and rename every label in it."""
     return GlobalState(
-        move(model.nodes, rename, map(rename, state.locals)),
+        permute_by_node(model.nodes, rename, map(rename, state.locals)),
         rename(state.flight),
         rename(state.history),
         rename(state.budgets),
@@ -194,7 +196,7 @@ def _generators(sets: Iterable[tuple[Label, ...]]) -> Iterator[dict[tuple[type, 
             yield dict(zip(map(key, labels), (second, *more, first), strict=True))
 
 
-def _effect(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
+def _comparable_parts(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
     """Return the parts of ``outcome`` to compare; strings are omitted, as they may quote labels."""
     return (
         outcome.local,
@@ -206,7 +208,7 @@ def _effect(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
     )
 
 
-def _handler(model: Model, event: Event) -> str:
+def _describe_handler(model: Model, event: Event) -> str:
     """Describe the handler that reacts to ``event``."""
     names: dict[type, str] = {
         Deliver: "receive",
@@ -223,18 +225,18 @@ def _handler(model: Model, event: Event) -> str:
 
 def _problems(model: Model) -> Iterable[str]:
     """List the problems with the sets of labels of ``model``, most basic first."""
-    taken: set[tuple[type, str]] = set()
+    seen_labels: set[tuple[type, str]] = set()
     nodes = {key(node) for node in model.nodes}
     declared: Any = model.symmetry
     for labels in declared:
         if not isinstance(labels, tuple) or not all(isinstance(each, Label) for each in labels):
-            yield f"symmetry= is a tuple of tuples of labels, such as (nodes,); not {labels!r}"
+            yield f"symmetry= must be a tuple of tuples of labels, such as (nodes,); not {labels!r}"
         if len({type(label) for label in labels}) > 1:
             yield f"the labels of one interchangeable set must be of one class: {labels}"
         keys = {key(label) for label in labels}
-        if len(keys) < len(labels) or keys & taken:
+        if len(keys) < len(labels) or keys & seen_labels:
             yield f"a label may be in one interchangeable set only, and only once: {labels}"
-        taken |= keys
+        seen_labels |= keys
         if unknown := [text for kind, text in keys - nodes if issubclass(kind, NodeId)]:
             yield f"symmetry= names unknown nodes: {', '.join(sorted(unknown))}"
     count = sum(len(labels) for labels in model.symmetry if len(labels) > 1)
@@ -267,4 +269,4 @@ def _declared_orders(model: Model) -> Iterable[str]:
         parts = declared_types([kind]) if is_dataclass(kind) else []
         has_node_id = any(isinstance(part, type) and issubclass(part, NodeId) for part in parts)
         if has_node_id and isinstance(kind, type) and is_ordered(kind):
-            yield f"{order_matters(kind)}: it has a field of type NodeId. {REMEDY}"
+            yield f"{ordered_class_message(kind)}: it has a field of type NodeId. {REMEDY}"

@@ -180,7 +180,7 @@ def _run(search: Search, must_stop: Callable[[], str | None], reader: Checkpoint
     """Search level by level until the frontier is empty, a property fails or a limit is hit."""
     if reader:
         reader.read(search)
-        if search.check_saved() and not search.must_restart:
+        if search.check_restored_states() and not search.must_restart:
             return
     else:
         search.begin()
@@ -285,7 +285,7 @@ def _result(
         workers=sum(each.workers for each in partitions),
         seconds=watchdog.seconds,
         compile_seconds=compile_seconds,
-        copies=tables.native.max_multiplicity(tables.delivery),
+        max_multiplicity=tables.native.max_multiplicity(tables.delivery),
         memory=sum(each.memory for each in partitions),
         disk=sum(each.disk for each in partitions),
         tables=tables.memory,

@@ -33,15 +33,15 @@ class Watchdog:
     ) -> None:
         """Start the clock."""
         self.search, self.limits, self.on_progress = search, limits, on_progress
-        self.began = time.monotonic()
+        self.start_time = time.monotonic()
         self.interrupted, self.phase = False, "exploring"
-        self._last = 0.0
+        self._last_poll = 0.0
         self._process = psutil.Process()
 
     @property
     def seconds(self) -> float:
         """The elapsed time."""
-        return time.monotonic() - self.began
+        return time.monotonic() - self.start_time
 
     def __call__(self) -> str | None:
         """Report progress if it is due, and return the reason to stop, if there is one."""
@@ -52,9 +52,9 @@ class Watchdog:
             return f"reached {limits.states:,} states"
         if limits.seconds and self.seconds > limits.seconds:
             return f"reached {limits.seconds:g} seconds"
-        if self.seconds - self._last < POLL_SECONDS:
+        if self.seconds - self._last_poll < POLL_SECONDS:
             return None
-        self._last = self.seconds
+        self._last_poll = self.seconds
         if self.on_progress:
             self.on_progress(self.progress(self.phase, self._resident()))
         return self.over_memory()

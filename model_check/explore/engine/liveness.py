@@ -48,8 +48,8 @@ def check_liveness(
     If ``interrupted`` returns a reason to stop, that reason is stored in ``search.stopped``, and
     every property not yet found to be violated is INCOMPLETE.
     """
-    unknown = GraphResult(Verdict.INCOMPLETE, 0)
-    results = dict.fromkeys(search.model.temporal_properties, unknown)
+    incomplete = GraphResult(Verdict.INCOMPLETE, 0)
+    results = dict.fromkeys(search.model.temporal_properties, incomplete)
     checker, has_fair_behaviour = _LivenessChecker(search, interrupted), True
     try:
         for prop in results:
@@ -61,7 +61,7 @@ def check_liveness(
         search.stopped = "out of memory"
     if search.stopped:
         for prop, result in results.items():
-            results[prop] = result if result.verdict is Verdict.VIOLATED else unknown
+            results[prop] = result if result.verdict is Verdict.VIOLATED else incomplete
     return combine_results(results.items(), checker.trace, has_fair_behaviour=has_fair_behaviour)
 
 
@@ -73,7 +73,7 @@ class _LivenessChecker:
         self.pruned_count = int(search.pruned.sum())
         self.states = States(self.model)
         self.states.begin(initial_state(self.model))
-        self.beyond: list[GlobalState] = []  # states beyond the bounds, numbered from OUTSIDE on
+        self.beyond_bounds: list[GlobalState] = []  # numbered from OUTSIDE + 1
         self.observation_of = tables.objects.observation_of[tables.c.local]  # per component
         self.pruned = cache(self._pruned_steps)
 
@@ -90,12 +90,12 @@ class _LivenessChecker:
         return StateGraph(tables.c, search.store, kinds, fairness, transitions, self.interrupted)
 
     @cached_property
-    def behaviours(self) -> StateGraph:
+    def graph_after_setup(self) -> StateGraph:
         """The graph without the steps that choose the Byzantine nodes."""
         return self.graph.without(corruptions(self.model))
 
     @cached_property
-    def progress(self) -> StateGraph:
+    def progress_graph(self) -> StateGraph:
         """The graph of the steps that make progress."""
         kinds = self.tables.objects.kinds
         return self.graph.without({*kinds} - {kinds[each] for each in self.tables.encoder.progress})
@@ -112,12 +112,12 @@ class _LivenessChecker:
         tables, c = self.tables, graph.c
         if not self.pruned_count:
             return scc.PrunedSteps(np.zeros(0, np.uint32), np.zeros(0, np.uint32))
-        after = np.zeros(4 << len(tables.encoder.targets).bit_length(), np.uint64)
+        successor_map = np.zeros(4 << len(tables.encoder.targets).bit_length(), np.uint64)
         for key, local in tables.encoder.targets.items():
-            maps.put(after, np.uint64(key), np.uint64(local))
+            maps.put(successor_map, np.uint64(key), np.uint64(local))
         size = int(c.sizes[maps.SIZE_TRANSITIONS]) + 2
         pruned = scc.PrunedSteps(zeros(c.local.shape[0], np.uint32), zeros(size, np.uint32))
-        scc.list_pruned(c, int(self.model.network.capacity is not None), after, pruned)
+        scc.list_pruned(c, int(self.model.network.capacity is not None), successor_map, pruned)
         return pruned
 
     def check(self, prop: Property) -> GraphResult:
@@ -133,15 +133,15 @@ class _LivenessChecker:
                 labels[[*replace(self.graph.explicit, initial=initial, setup=setup).starts]] |= (
                     START
                 )
-                result = state_graph.leads_to(self.behaviours, labels)
+                result = state_graph.leads_to(self.graph_after_setup, labels)
             case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
-                result = state_graph.leads_to(self.behaviours, labels)
+                result = state_graph.leads_to(self.graph_after_setup, labels)
             case Kind.EVENTUALLY_ALWAYS:
                 result = state_graph.eventually_always(self.graph, labels)
             case Kind.STAYS_REACHABLE:
                 labels &= state_graph.PRUNED_TO_START  # any step may leave the bounds
-                labels |= self._label(prop, group, self.progress)
-                result = state_graph.stays_reachable(self.progress, labels)
+                labels |= self._label(prop, group, self.progress_graph)
+                result = state_graph.stays_reachable(self.progress_graph, labels)
             case _:
                 result = state_graph.at_terminal_states(self.graph, labels, self.terminal)
         if result.behaviour is not None and result.behaviour.end == OUTSIDE:
@@ -196,7 +196,7 @@ class _LivenessChecker:
     def global_state(self, state: int) -> GlobalState:
         """Return a state by its number."""
         if state > OUTSIDE:
-            return self.beyond[state - OUTSIDE - 1]
+            return self.beyond_bounds[state - OUTSIDE - 1]
         return global_state_of(self.tables, self.search.store.ids(self.graph.number(state)))
 
     def _with_last_step(
@@ -215,9 +215,11 @@ class _LivenessChecker:
             if step.pruned_by and (prop.kind is Kind.EVENTUALLY_ALWAYS or not labels_at(after).goal)
         ]
         step, after = next((each for each in steps if labels_at(each[1]).start), steps[0])
-        self.beyond.append(after)
+        self.beyond_bounds.append(after)
         last = state, fairness_action(self.model, step)
-        return replace(behaviour, stem=(*behaviour.stem[:-1], last), end=OUTSIDE + len(self.beyond))
+        return replace(
+            behaviour, stem=(*behaviour.stem[:-1], last), end=OUTSIDE + len(self.beyond_bounds)
+        )
 
     def trace(self, behaviour: Behaviour) -> Trace:
         """Replay a behaviour through the real handlers."""

@@ -62,7 +62,7 @@ def spill_file() -> IO[bytes]:
     return TemporaryFile(dir=spill_directory())
 
 
-def in_file(file: IO[bytes], count: int, dtype: DTypeLike) -> NDArray[Any]:
+def map_file(file: IO[bytes], count: int, dtype: DTypeLike) -> NDArray[Any]:
     """Extend ``file`` to ``count`` elements, and map it as an array."""
     size = count * np.dtype(dtype).itemsize
     if hasattr(os, "posix_fallocate"):  # a full disk fails here, not on a later write

@@ -33,7 +33,10 @@ def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
         search.store.depth_of(state),
         _PredecessorFinder(search, state, orbits),
     )
-    predecessors, full = [-1] * SHARDS, set[int]()  # the first predecessor in each shard
+    predecessors, overflowed_shards = (
+        [-1] * SHARDS,
+        set[int](),
+    )  # the first predecessor in each shard
 
     def task(shard: int) -> None:
         level = store.shards[shard].level(depth - search.length)
@@ -49,16 +52,16 @@ def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
             )
             first = finder.first_predecessor(shard, chunk[candidates].reshape(-1))
             if first is None:
-                full.add(shard)
+                overflowed_shards.add(shard)
                 return
             if first < len(candidates):
                 predecessors[shard] = begin + int(candidates[first])
 
-    for length in range(1, min(search.tables.native.longest, depth) + 1):
+    for length in range(1, min(search.tables.native.max_macro_step_length, depth) + 1):
         search.length = length
         search.run(task, [*search.communicator.own], store.count)
-        gathered = search.communicator.all_gather((bool(full), predecessors))
-        if any(is_full for is_full, _ in gathered):
+        gathered = search.communicator.all_gather((bool(overflowed_shards), predecessors))
+        if any(overflowed for overflowed, _ in gathered):
             # A state has more successors than were known when it was first expanded.
             search.grow_buffers()
             return _predecessor(search, state, orbits)
@@ -121,7 +124,9 @@ class _PredecessorFinder:
         search, width = self._search, self._store.width
         search.filled[shard], search.work[shard].io[:] = 0, 0
         end = search.expand_range(shard, words, begin, end)
-        reached = search.out[shard, self._shard, : int(search.filled[shard, self._shard]) * width]
-        matches = reached.reshape(-1, width) == self._words
-        matches[:, 0] = (reached[::width] & ~VISIBLE_BIT) == self._words[0]
+        successors = search.out[
+            shard, self._shard, : int(search.filled[shard, self._shard]) * width
+        ]
+        matches = successors.reshape(-1, width) == self._words
+        matches[:, 0] = (successors[::width] & ~VISIBLE_BIT) == self._words[0]
         return bool(matches.all(axis=1).any()), end

@@ -65,7 +65,7 @@ class SuperstepReport:
     transitions: int
     buffers_full: bool  # some state has more successors than the buffers hold
     shards: list[tuple[int, int, int]]  # per shard: states, cursor, length of the deferred list
-    tables: int  # a checksum of the transitions, on which all partitions must agree
+    tables_digest: int  # a checksum of the transitions, on which all partitions must agree
 
 
 @dataclass
@@ -94,7 +94,7 @@ class Search:
         self._deferred_lengths = [0] * packed.SHARDS  # per shard: length of the deferred list
         self._visible_counts = [0] * packed.SHARDS  # per shard: states to check
         self.restart_threshold = RESTART_THRESHOLD  # states before the next restart
-        self._digest, self._digested = 0, 0
+        self._digest, self._digested_words = 0, 0
         # Skip type dispatch in this hot call; other entry points check the same tables' types.
         self._expand_natively = direct(
             kernel.expand_by_colours if self.tables.native.labels else kernel.expand
@@ -161,7 +161,7 @@ class Search:
         self.tables.restart()
         self.store.close()
         self.store = Store(self.tables.slots, self.communicator.own)
-        self.depth, self.transitions, self.violations, self._digested = -1, 0, [], 0
+        self.depth, self.transitions, self.violations, self._digested_words = -1, 0, [], 0
         self.actions[:], self.pruned[:] = 0, 0
         self._deferred_lengths = [0] * packed.SHARDS
         self._make_buffers()
@@ -169,7 +169,7 @@ class Search:
 
     @property
     def must_restart(self) -> bool:
-        """Whether the reduction misspeculated, and the restart is now due."""
+        """Whether an assumption of the reduction has failed, and the restart is now due."""
         if not self.tables.reduction.misspeculated:
             return False
         is_urgent = self.violations or self.tables.reduction.unreduced_reason
@@ -192,7 +192,7 @@ class Search:
 
     def next_level(self) -> bool:
         """Start the next level; return False if no state is left to expand."""
-        longest = self.tables.native.longest
+        longest = self.tables.native.max_macro_step_length
         if not any(shard.count > [0, *shard.ends][-longest:][0] for shard in self.store.shards):
             return False
         while self._capacity < min(self.frontier // packed.SHARDS, kernel.SUPERSTEP_QUOTA):
@@ -212,8 +212,8 @@ class Search:
 
     def level_is_done(self) -> bool:
         """Whether all steps to the next level have been taken."""
-        while all(self._done(shard) for shard in range(packed.SHARDS)):
-            if self.length >= min(self.tables.native.longest, self.depth + 1):
+        while all(self._shard_is_done(shard) for shard in range(packed.SHARDS)):
+            if self.length >= min(self.tables.native.max_macro_step_length, self.depth + 1):
                 return True
             self._select_length(self.length + 1)
         return False
@@ -221,11 +221,13 @@ class Search:
     def finish_level(self, interrupted: Callable[[], str | None]) -> None:
         """Expand the rest of this level, or stop early if ``interrupted`` returns a reason."""
         while not self.level_is_done():
-            busy = [shard for shard in self.communicator.own if not self._done(shard)]
-            self.run(self.expand, busy, self._backlog)
+            busy_shards = [
+                shard for shard in self.communicator.own if not self._shard_is_done(shard)
+            ]
+            self.run(self.expand, busy_shards, self._backlog)
             self.communicator.exchange_successors(self.out, self.filled, self.store.width)
             self._insert()
-            self._collect(busy)
+            self._collect(busy_shards)
             if not (self.level_is_done() or self.stopped):
                 self.stopped = interrupted()
             if self.stopped or self.must_restart:
@@ -239,7 +241,7 @@ class Search:
         states = sum(shard.stop - shard.cursor for shard in self.store.shards)
         return states + sum(self._deferred_lengths) // 3
 
-    def _done(self, shard: int) -> bool:
+    def _shard_is_done(self, shard: int) -> bool:
         """Whether a shard has nothing left to expand on this level."""
         stored = self.store.shards[shard]
         return stored.cursor == stored.stop and not self._deferred_lengths[shard]
@@ -304,14 +306,14 @@ class Search:
             ViolationSite(*each) for each in self.checker.check(self.store, states)
         ]
 
-    def check_saved(self) -> bool:
+    def check_restored_states(self) -> bool:
         """Check the invariants in all states restored from a checkpoint, level by level.
 
         Returns whether there is a violation shallower than any that the search could still find.
         """
         saved_violations, self.violations = self.violations, []
         for depth, level in enumerate(self.store.levels()):
-            for shard in self.communicator.own:  # one at a time: the cache starts empty
+            for shard in self.communicator.own:  # one at a time, to warm the verdict cache
                 self._check([(shard, np.arange(level[shard].start, level[shard].stop))])
             self._gather_violations()
             if self.violations and depth <= self.depth:
@@ -319,27 +321,28 @@ class Search:
         self.violations += saved_violations
         return False
 
-    def _collect(self, busy: list[int]) -> None:
+    def _collect(self, busy_shards: list[int]) -> None:
         """Fill in missing table entries, and return the deferred items to the shards."""
-        reports = self.communicator.all_gather(self._report(busy))
-        for rank, each in enumerate(reports):
-            if each.tables != self._digest:
+        reports = self.communicator.all_gather(self._report(busy_shards))
+        for rank, report in enumerate(reports):
+            if report.tables_digest != self._digest:
                 raise ModelError(
-                    f"model {self.model.name!r}: its handlers behave differently on another machine"
+                    f"model {self.model.name!r}: its handlers behave differently on another "
+                    "machine; make them deterministic, and run the same code on every machine"
                 )
-            for number, (count, cursor, left) in zip(
-                self.communicator.shards(rank), each.shards, strict=True
+            for number, (count, cursor, deferred_length) in zip(
+                self.communicator.shards(rank), report.shards, strict=True
             ):
-                shard, self._deferred_lengths[number] = self.store.shards[number], left
+                shard, self._deferred_lengths[number] = self.store.shards[number], deferred_length
                 shard.count, shard.cursor = count, cursor
-            self.violations += each.violations
-            self.transitions += each.transitions
-        unbuilt = np.concatenate([each.unbuilt for each in reports])
-        missing_operations = np.concatenate([each.missing_operations for each in reports])
-        missing_images = np.concatenate([each.missing_images for each in reports])
+            self.violations += report.violations
+            self.transitions += report.transitions
+        unbuilt = np.concatenate([report.unbuilt for report in reports])
+        missing_operations = np.concatenate([report.missing_operations for report in reports])
+        missing_images = np.concatenate([report.missing_images for report in reports])
         if len(unbuilt) or len(missing_operations) or len(missing_images):
             try:
-                with self.tables.native.limited(self.memory_limit):
+                with self.tables.native.memory_limited(self.memory_limit):
                     self.tables.fill(unbuilt, missing_operations)
                     self.tables.canonicalizer.make_missing_images(
                         missing_images.reshape(-1, self.tables.slots)
@@ -347,31 +350,41 @@ class Search:
             except TablesFullError as error:
                 self.stopped = str(error)
             self._fit_layout()
-        if any(each.buffers_full for each in reports):
+        if any(report.buffers_full for report in reports):
             self.grow_buffers()
 
-    def _report(self, busy: list[int]) -> SuperstepReport:
-        """Collect the misses and violations of the ``busy`` shards, and requeue deferred items."""
+    def _report(self, busy_shards: list[int]) -> SuperstepReport:
+        """Collect the misses and violations of ``busy_shards``, and requeue deferred items."""
         components, operations, states = [NO_INDICES], [NO_OPERATIONS], [NO_INDICES]
         buffers_full, transitions = False, 0
-        for shard in busy:
+        for shard in busy_shards:
             work, stored = self.work[shard], self.store.shards[shard]
-            _, left, deferred, operation, unbuilt, violating, taken, state = work.io.tolist()
-            components.append(work.unbuilt[:unbuilt].copy())
-            operations.append(work.missing_operations[:operation].copy())
-            states.append(work.missing_images[:state].copy())
-            for origin, slot, at in work.violations[:violating].reshape(-1, 3).tolist():
+            (
+                _,
+                todo_length,
+                deferred_length,
+                operation_count,
+                unbuilt_count,
+                violations_length,
+                taken_count,
+                images_length,
+            ) = work.io.tolist()
+            components.append(work.unbuilt[:unbuilt_count].copy())
+            operations.append(work.missing_operations[:operation_count].copy())
+            states.append(work.missing_images[:images_length].copy())
+            for origin, slot, at in work.violations[:violations_length].reshape(-1, 3).tolist():
                 self._new_violations += self._step_violations(
                     origin * packed.SHARDS + shard, slot, at
                 )
-            has_work = bool(left or stored.cursor < stored.stop)
-            buffers_full |= has_work and not (deferred or taken or unbuilt)
-            if deferred:  # retry these first: most need no additional space
-                work.todo[deferred : deferred + left] = work.todo[:left].copy()
-                work.todo[:deferred] = work.deferred[:deferred]
-            transitions += taken
+            has_work = bool(todo_length or stored.cursor < stored.stop)
+            buffers_full |= has_work and not (deferred_length or taken_count or unbuilt_count)
+            if deferred_length:  # retry these first: most need no additional space
+                remaining = work.todo[:todo_length].copy()
+                work.todo[deferred_length : deferred_length + todo_length] = remaining
+                work.todo[:deferred_length] = work.deferred[:deferred_length]
+            transitions += taken_count
             work.io[:] = 0
-            work.io[kernel.IO_TODO] = self._deferred_lengths[shard] = left + deferred
+            work.io[kernel.IO_TODO] = self._deferred_lengths[shard] = todo_length + deferred_length
         violations, self._new_violations = self._new_violations, []
         return SuperstepReport(
             unbuilt=np.concatenate(components),
@@ -388,16 +401,16 @@ class Search:
                 )
                 for each in self.communicator.own
             ],
-            tables=self._digest_of_tables(),
+            tables_digest=self._digest_of_tables(),
         )
 
     def _digest_of_tables(self) -> int:
         """Return a checksum of all transitions, updated with those added since the last call."""
         end = int(self.tables.c.sizes[maps.SIZE_TRANSITIONS])
         self._digest = zlib.crc32(
-            self.tables.c.transitions[self._digested : end].data, self._digest
+            self.tables.c.transitions[self._digested_words : end].data, self._digest
         )
-        self._digested = end
+        self._digested_words = end
         return self._digest
 
     def _gather_violations(self) -> None:
@@ -421,11 +434,11 @@ class Search:
         self._capacity *= 2
         self._reallocate(self._make_buffers)
 
-    def _reallocate(self, change: Callable[[], None]) -> None:
+    def _reallocate(self, allocate: Callable[[], None]) -> None:
         """Reallocate the buffers, keeping deferred items. Insert all successors before calling."""
         self._check_visible()
         deferred = self.deferred_items()
-        change()
+        allocate()
         self._requeue(deferred)
 
     def _step_violations(self, state: int, slot: int, record: int) -> list[ViolationSite]:
@@ -458,8 +471,8 @@ class Search:
 
     def ids(self, state: int) -> NDArray[np.uint32]:
         """Return the component indices of a state, from whichever partition owns it."""
-        is_own = state % packed.SHARDS in self.communicator.own
-        gathered = self.communicator.all_gather(self.store.ids(state) if is_own else None)
+        is_local = state % packed.SHARDS in self.communicator.own
+        gathered = self.communicator.all_gather(self.store.ids(state) if is_local else None)
         return next(each for each in gathered if each is not None)
 
     def deferred_items(self) -> list[NDArray[np.int64]]:

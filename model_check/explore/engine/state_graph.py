@@ -30,13 +30,13 @@ POLL_STATES = 1 << 17  # states visited between checks for interruption
 GOAL, START, PRUNED_TO_GOAL, PRUNED_TO_NON_GOAL, PRUNED_TO_START = map(
     int, (scc.GOAL, scc.START, scc.PRUNED_TO_GOAL, scc.PRUNED_TO_NON_GOAL, scc.PRUNED_TO_START)
 )
-EXEMPT = 2 * int(scc.REQUEUED)  # a behaviour may stay here; the kernel ignores this bit
+EXEMPT = 2 * int(scc.REQUEUED)  # staying in such a state is no violation; unused by the kernel
 OUTSIDE, DONE = int(scc.OUTSIDE), int(scc.DONE)
 TO_GOAL, TO_PRUNED, FAIR = map(int, (scc.TO_GOAL, scc.TO_PRUNED, scc.FAIR))
 STRENGTH = {None: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
 
-Flags = NDArray[np.bool_]  # indexed by state, like the next two
-StateLabels = NDArray[np.uint8]  # GOAL, START ...
+Flags = NDArray[np.bool_]  # indexed by state, as are StateLabels and Marks
+StateLabels = NDArray[np.uint8]  # bit sets of GOAL, START, EXEMPT and PRUNED_TO_*
 Marks = NDArray[np.uint32]
 Path = tuple[tuple[int, Action], ...]
 
@@ -54,7 +54,8 @@ def graph_size(store: Store) -> int:
 class StateGraph:
     """The implicit graph of all visited states, numbered consecutively, shard by shard.
 
-    ``kinds`` gives the kind of each action, and ``fairness`` the fairness constraint on each kind.
+    ``kinds`` gives the *kind* (fairness class) of each action, and ``fairness`` the fairness
+    constraint on each kind.
     ``transitions`` is an upper bound on the number of edges. ``interrupted`` returns a reason to
     stop, or None.
     """
@@ -73,10 +74,10 @@ class StateGraph:
         self.count, self.transitions = int(self.first[-1]), transitions
         if self.count > MAX_STATES:
             raise StoppedError(f"{self.count:,} states are too many for liveness checking")
-        self.visited = self._joined()
+        self.visited = self._index_states()
         self.names = list(dict.fromkeys(kinds))
         numbers = {kind: number for number, kind in enumerate(self.names)}
-        self.steps = self._scratch([numbers[kind] for kind in kinds])
+        self.steps = self._allocate_successors([numbers[kind] for kind in kinds])
         count = len(self.names)
         self.kinds = scc.Kinds(
             fair=np.array([STRENGTH[fairness.get(kind)] for kind in self.names], np.uint8),
@@ -98,7 +99,7 @@ class StateGraph:
         restricted.c = _without_actions(self.c, dropped)
         return restricted
 
-    def _joined(self) -> scc.Visited:
+    def _index_states(self) -> scc.Visited:
         """Concatenate the states of all shards, and index them in one hash table."""
         store = self.store
         words = store.joined()
@@ -115,10 +116,10 @@ class StateGraph:
         )
         return scc.Visited(words, table, self.first.astype(np.uint64))
 
-    def _scratch(self, kinds: list[int]) -> scc.Successors:
+    def _allocate_successors(self, kinds: list[int]) -> scc.Successors:
         """Allocate arrays large enough for the successors of any state."""
         c, slots = self.c, self.store.slots
-        built = _built(c)
+        built = _built_components(c)
         max_steps = np.zeros(slots, np.int64)
         at = c.transition_at[built]
         np.maximum.at(max_steps, built % slots, (c.transitions[at] - at) // 2)
@@ -153,13 +154,13 @@ class StateGraph:
     def path_to(self, state: int) -> Path:
         """Return a shortest path from the initial state."""
         search = self._initial_bfs
-        self._finish(lambda: search.parents[state] != 0 or self._continue_full_bfs(search))
-        return self.path(_back_from(state, search.parents))
+        self._run_until_done(lambda: search.parents[state] != 0 or self._continue_full_bfs(search))
+        return self.path(_path_from_root(state, search.parents))
 
     @cached_property
     def initial(self) -> int:
         """The number of the initial state."""
-        return _first(self, np.ones(self.count, np.bool_))
+        return _shallowest(self, np.ones(self.count, np.bool_))
 
     @cached_property
     def _initial_bfs(self) -> "_Bfs":
@@ -202,7 +203,7 @@ class StateGraph:
             done = scc.find_sccs(*self.tables, self.steps, self.kinds, labels, dfs, POLL_STATES)
             return bool(done or (dfs.io[scc.IO_FAIR] and not all_fair))
 
-        self._finish(work)
+        self._run_until_done(work)
         self._has_fair_behaviours |= bool(dfs.io[scc.IO_FAIR])
         marks = dfs.mark[:-1]
         exempt = np.count_nonzero(marks[labels & EXEMPT != 0])
@@ -230,7 +231,7 @@ class StateGraph:
         Also returns an array that holds, for each state, its parent plus 1, or OUTSIDE for a root.
         """
         search = self._start_bfs(labels)
-        self._finish(lambda: self._continue_bfs(search))
+        self._run_until_done(lambda: self._continue_bfs(search))
         return search.order[: search.io[1]], search.parents
 
     def _start_bfs(self, labels: StateLabels) -> "_Bfs":
@@ -243,13 +244,13 @@ class StateGraph:
         """Expand up to POLL_STATES states; return whether the search is done."""
         return bool(scc.bfs(*self.tables, self.steps, *search, POLL_STATES))
 
-    def _finish(self, work: Callable[[], bool]) -> None:
+    def _run_until_done(self, work: Callable[[], bool]) -> None:
         while not work():
             if reason := self.interrupted():
                 raise StoppedError(reason)
 
 
-def _built(c: maps.Components) -> NDArray[np.uint32]:
+def _built_components(c: maps.Components) -> NDArray[np.uint32]:
     """Return the components whose transitions are built."""
     components = c.order[: c.sizes[maps.SIZE_COMPONENTS]]
     return components[np.flatnonzero(c.transition_at[components] != maps.NONE)]
@@ -257,21 +258,24 @@ def _built(c: maps.Components) -> NDArray[np.uint32]:
 
 def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Components:
     """Copy the tables without the transitions of the ``dropped`` actions."""
-    built = _built(c)
+    built = _built_components(c)
     heads = c.transition_at[built]  # a head holds the end of the records that follow it
     record, end = heads + 1, c.transitions[heads]
-    edges = np.zeros(len(c.transitions) + 1, np.int8)  # 1 at a dropped record, -1 after it
-    while (more := record < end).any():  # the next record of all components at once
-        record, end = record[more], end[more]
+    boundaries = np.zeros(len(c.transitions) + 1, np.int8)  # 1 at a dropped record, -1 after it
+    while (has_record := record < end).any():  # advance through all components in parallel
+        record, end = record[has_record], end[has_record]
         info = c.transitions[record + 1]
         following, drop = record + record_size(info), dropped[action_of(info)]
-        edges[record[drop]] += 1
-        edges[following[drop]] -= 1
+        boundaries[record[drop]] += 1
+        boundaries[following[drop]] -= 1
         record = following
-    kept = np.cumsum(edges, dtype=np.int8) == 0
-    moved = np.cumsum(kept, dtype=np.uint32) - kept
+    kept = np.cumsum(boundaries, dtype=np.int8) == 0
+    new_offsets = np.cumsum(kept, dtype=np.uint32) - kept
     transitions, transition_at = c.transitions[kept[:-1]], c.transition_at.copy()
-    transitions[moved[heads]], transition_at[built] = moved[c.transitions[heads]], moved[heads]
+    transitions[new_offsets[heads]], transition_at[built] = (
+        new_offsets[c.transitions[heads]],
+        new_offsets[heads],
+    )
     return c._replace(transitions=transitions, transition_at=transition_at)
 
 
@@ -316,7 +320,7 @@ class SccResult:
     marks: Marks
     pending: int  # states visited that are not EXEMPT
 
-    def having(self, bits: int) -> Flags:
+    def marked(self, bits: int) -> Flags:
         """Return which visited states have any of ``bits`` in their mark."""
         flags: Flags = (self.marks & bits != 0) & (self.marks != OUTSIDE)
         return flags
@@ -331,11 +335,11 @@ class _Scc:
 
     def __contains__(self, state: object) -> bool:
         mark = int(self.marks[self.state])
-        has_several = (mark & ~DONE) >> int(scc.SCC_SHIFT)
+        scc_number = (mark & ~DONE) >> int(scc.SCC_SHIFT)
         return state == self.state or (
             isinstance(state, int)
             and state != OUTSIDE
-            and has_several > 0
+            and scc_number > 0
             and bool(self.marks[state] == mark)
         )
 
@@ -349,11 +353,11 @@ def leads_to(graph: StateGraph, labels: StateLabels) -> GraphResult:
     A behaviour that leaves the bounds ends in OUTSIDE; the caller chooses its last step.
     """
     sccs = graph.find_sccs(labels)
-    if (violating := sccs.having(FAIR) & (labels & EXEMPT == 0)).any():
+    if (violating := sccs.marked(FAIR) & (labels & EXEMPT == 0)).any():
         return GraphResult(Verdict.VIOLATED, sccs.pending, _lasso(graph, labels, sccs, violating))
     if (exits := labels & PRUNED_TO_START != 0).any():
-        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, _exit(graph, exits))
-    if (exits := sccs.having(DONE) & (labels & PRUNED_TO_NON_GOAL != 0)).any():
+        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, _exit_behaviour(graph, exits))
+    if (exits := sccs.marked(DONE) & (labels & PRUNED_TO_NON_GOAL != 0)).any():
         region = _Region(graph, labels)
         state = next(region.nearest(exits))
         behaviour = Behaviour((*region.path_to(state), (state, None)), None, OUTSIDE)
@@ -365,28 +369,31 @@ def eventually_always(graph: StateGraph, labels: StateLabels) -> GraphResult:
     """Check ``<>[]GOAL``: every fair behaviour eventually stays in GOAL or EXEMPT states."""
     is_pending = labels & (GOAL | EXEMPT) == 0
     pending = int(np.count_nonzero(is_pending))
-    everywhere = np.full(graph.count, START, np.uint8)
-    sccs = graph.find_sccs(everywhere)
-    if (violating := sccs.having(FAIR) & is_pending).any():
-        return GraphResult(Verdict.VIOLATED, pending, _lasso(graph, everywhere, sccs, violating))
+    all_start = np.full(graph.count, START, np.uint8)
+    sccs = graph.find_sccs(all_start)
+    if (violating := sccs.marked(FAIR) & is_pending).any():
+        return GraphResult(Verdict.VIOLATED, pending, _lasso(graph, all_start, sccs, violating))
     if (exits := labels & (PRUNED_TO_GOAL | PRUNED_TO_NON_GOAL) != 0).any():
-        return GraphResult(Verdict.INCONCLUSIVE, pending, _exit(graph, exits))
+        return GraphResult(Verdict.INCONCLUSIVE, pending, _exit_behaviour(graph, exits))
     return GraphResult(Verdict.HOLDS, pending)
 
 
 def stays_reachable(graph: StateGraph, labels: StateLabels) -> GraphResult:
     """Check that a GOAL is reachable from every START."""
     sccs = graph.find_sccs(labels)
-    certainly, possibly = sccs.having(TO_GOAL), sccs.having(TO_GOAL | TO_PRUNED)
-    for verdict, can_reach in ((Verdict.VIOLATED, possibly), (Verdict.INCONCLUSIVE, certainly)):
+    reaches_within_bounds, may_reach = sccs.marked(TO_GOAL), sccs.marked(TO_GOAL | TO_PRUNED)
+    for verdict, can_reach in (
+        (Verdict.VIOLATED, may_reach),
+        (Verdict.INCONCLUSIVE, reaches_within_bounds),
+    ):
         if (stuck := (labels & (GOAL | START) == START) & ~can_reach).any():
-            state = _first(graph, stuck)
+            state = _shallowest(graph, stuck)
             behaviour = Behaviour(graph.path_to(state), None, state)
             if verdict is Verdict.INCONCLUSIVE and (exits := labels & PRUNED_TO_START != 0).any():
-                behaviour = min(behaviour, _exit(graph, exits), key=len)
+                behaviour = min(behaviour, _exit_behaviour(graph, exits), key=len)
             return GraphResult(verdict, sccs.pending, behaviour)
     if (exits := labels & PRUNED_TO_START != 0).any():
-        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, _exit(graph, exits))
+        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, _exit_behaviour(graph, exits))
     return GraphResult(Verdict.HOLDS, sccs.pending)
 
 
@@ -394,12 +401,12 @@ def at_terminal_states(graph: StateGraph, labels: StateLabels, terminal: Flags) 
     """Check that every ``terminal`` state is a GOAL or EXEMPT."""
     count = int(np.count_nonzero(terminal))
     if (deadlocks := terminal & (labels & (GOAL | EXEMPT) == 0)).any():
-        state = _first(graph, deadlocks)
+        state = _shallowest(graph, deadlocks)
         return GraphResult(Verdict.VIOLATED, count, Behaviour(graph.path_to(state), (), state))
     return GraphResult(Verdict.HOLDS, count)
 
 
-def _back_from(state: int, parents: Marks) -> list[int]:
+def _path_from_root(state: int, parents: Marks) -> list[int]:
     """Return the path from a root to ``state``, by following parent pointers."""
     states = [state]
     while (previous := int(parents[states[-1]])) != OUTSIDE:
@@ -407,14 +414,14 @@ def _back_from(state: int, parents: Marks) -> list[int]:
     return states[::-1]
 
 
-def _first(graph: StateGraph, wanted: Flags) -> int:
+def _shallowest(graph: StateGraph, wanted: Flags) -> int:
     """Return the shallowest ``wanted`` state."""
     return next(int(states[0]) for states in graph.nearest(wanted) if len(states))
 
 
-def _exit(graph: StateGraph, exits: Flags) -> Behaviour:
+def _exit_behaviour(graph: StateGraph, exits: Flags) -> Behaviour:
     """Return a shortest behaviour that leaves the bounds from one of ``exits``."""
-    state = _first(graph, exits)
+    state = _shallowest(graph, exits)
     return Behaviour((*graph.path_to(state), (state, None)), None, OUTSIDE)
 
 
@@ -438,7 +445,7 @@ class _Region:
         """Return a path from the initial state to ``state``, via a START and then the region."""
         if self._parents is None:
             return self._graph.path_to(state)
-        states = _back_from(state, self._parents)
+        states = _path_from_root(state, self._parents)
         return self._graph.path_to(states[0]) + self._graph.path(states)
 
 

@@ -1,7 +1,7 @@
 """The visited set: per shard, packed states in order of discovery and an exact hash table.
 
-States are read sequentially, and traces are reconstructed without parent pointers. So only the hash
-tables need to be in memory, and large shards keep their states in files.
+States are read sequentially, and traces are reconstructed without parent pointers. Therefore only
+the hash tables need to be in memory, and large shards keep their states in files.
 """
 
 from bisect import bisect_right
@@ -19,7 +19,7 @@ from paxiom.model_check.explore.engine.kernel.encoding import INDEX_BITS
 from paxiom.model_check.explore.engine.kernel.maps import mix
 from paxiom.model_check.explore.engine.memory import (
     grown,
-    in_file,
+    map_file,
     release,
     spill_file,
     zeros,
@@ -31,7 +31,7 @@ FIRST_WORD_BITS, FURTHER_WORD_BITS = 63, visited.MAX_FIELD_BITS  # available for
 ALL_SPARE_BITS = 1 << 10  # more than any layout has
 SPILL_THRESHOLD = 1 << 15  # a shard with more words than this keeps its states in a file
 REPACK_THRESHOLD = 2  # repack if a bucket would then hold this many more states
-# Threshold -> (growth factor, maximum load factor) for hash tables with more states than that.
+# Maps n to the (growth factor, maximum load factor) of hash tables with more than n states.
 GROWTH = {1 << 20: (1.1, 0.93), 1 << 15: (1.3, 0.9), 0: (2.0, 0.9)}
 
 
@@ -65,14 +65,14 @@ def layout_for(bits: list[int], spare: int = ALL_SPARE_BITS) -> tuple[int, packe
     shift = np.zeros(len(bits), np.uint64)
     mask = np.zeros(len(bits), np.uint64)
     for number, word in enumerate(words):
-        growing = sum(bits[slot] > 0 for slot in word)
+        growing_slots = sum(bits[slot] > 0 for slot in word)
         free = min(capacity[number], spare)
         at = 0
         for slot in word:
-            share = -(-free // growing) if bits[slot] else 0
+            share = -(-free // growing_slots) if bits[slot] else 0
             width = min(bits[slot] + share, INDEX_BITS)
             free, spare = free - (width - bits[slot]), spare - (width - bits[slot])
-            growing -= bits[slot] > 0
+            growing_slots -= bits[slot] > 0
             word_of[slot], shift[slot], mask[slot] = number, at, (1 << width) - 1
             at += width
     return len(words), packed.Layout(word_of, shift, mask, weights(len(bits)))
@@ -83,17 +83,17 @@ def geometry_for(layout: packed.Layout, width: int, states: int) -> NDArray[np.u
     ends = [0] * width
     for word, shift, mask in zip(layout.word, layout.shift, layout.mask, strict=True):
         ends[int(word)] = max(ends[int(word)], int(shift) + int(mask).bit_length())
-    bits, further, entries = ends[0] - packed.SHARD_BITS, ends[1:], visited.LANES
+    bits, further_word_bits, entries = ends[0] - packed.SHARD_BITS, ends[1:], visited.LANES
     while True:
         buckets = min(-(-states // entries), 1 << bits)
         level = buckets.bit_length() - 1
         upper = max(bits - level + int(visited.DISTANCE_BITS) - 8 * visited.HALF, 0)
-        tail = upper + sum(further)
+        tail = upper + sum(further_word_bits)
         size = -(-entries * (8 * visited.HALF + tail) // 8)
         if size <= LINE or entries == MIN_PER_BUCKET:
             stride = max(size, LINE)
             return np.array(
-                [bits, buckets, level, stride, entries, tail, upper, *further], np.uint64
+                [bits, buckets, level, stride, entries, tail, upper, *further_word_bits], np.uint64
             )
         entries -= 1
 
@@ -129,9 +129,9 @@ class Shard:
         if size <= SPILL_THRESHOLD:
             self.words = grown(before, size)
             return
-        in_file_already, self.file = self.file is not None, self.file or spill_file()
-        self.words = in_file(self.file, size, np.uint64)
-        if not in_file_already:
+        was_spilled, self.file = self.file is not None, self.file or spill_file()
+        self.words = map_file(self.file, size, np.uint64)
+        if not was_spilled:
             self.words[: len(before)] = before
 
 
@@ -147,7 +147,7 @@ def sequentially(task: Callable[[Shard], None], shards: list[Shard]) -> None:
 class Store:
     """All shards. State ``i`` of shard ``s`` has the global number ``i * SHARDS + s``."""
 
-    def __init__(self, slots: int, own: range = range(packed.SHARDS)) -> None:
+    def __init__(self, slots: int, shard_numbers: range = range(packed.SHARDS)) -> None:
         self.slots = slots
         self.packing = [1] * slots, ALL_SPARE_BITS  # bits per slot, and spare bits
         self.width, self.layout = layout_for(*self.packing)
@@ -155,12 +155,13 @@ class Store:
         self.shards = [
             Shard(
                 zeros(INITIAL_STATES * self.width, np.uint64),
-                *self._table(INITIAL_STATES, phase),
+                *self._new_table(INITIAL_STATES, phase),
                 phase,
             )
             for phase in np.arange(packed.SHARDS) / packed.SHARDS
         ]
-        self.own = [self.shards[each] for each in own]  # for other shards, only counts are kept
+        # The shards of this partition. For all other shards, only the counts are kept.
+        self.local_shards = [self.shards[each] for each in shard_numbers]
 
     @property
     def count(self) -> int:
@@ -170,16 +171,16 @@ class Store:
     @property
     def memory(self) -> int:
         """The bytes of memory in use; capacity beyond the last state has not been touched yet."""
-        tables = 0 if self.on_disk else sum(shard.table.nbytes for shard in self.own)
+        tables = 0 if self.on_disk else sum(shard.table.nbytes for shard in self.local_shards)
         return tables + sum(
-            8 * self.width * shard.count for shard in self.own if shard.file is None
+            8 * self.width * shard.count for shard in self.local_shards if shard.file is None
         )
 
     @property
     def disk(self) -> int:
         """The bytes in files."""
-        words = sum(8 * self.width * shard.count for shard in self.own if shard.file)
-        return words + self.on_disk * sum(shard.table.nbytes for shard in self.own)
+        words = sum(8 * self.width * shard.count for shard in self.local_shards if shard.file)
+        return words + self.on_disk * sum(shard.table.nbytes for shard in self.local_shards)
 
     @property
     def is_large(self) -> bool:
@@ -229,7 +230,7 @@ class Store:
             packed.repack(words, *old, self.slots, shard.count, shard.words, *new, ids)
             self._rehash(shard)
 
-        run(repack, self.own)
+        run(repack, self.local_shards)
 
     def insert(
         self,
@@ -271,7 +272,7 @@ class Store:
         """Replace a shard's hash table with a larger one."""
         old, geometry, states = shard.table, shard.geometry, shard.max_states + 1
         overflowed = shard.count < shard.max_states
-        shard.table, shard.geometry, shard.max_states = self._table(states, shard.phase)
+        shard.table, shard.geometry, shard.max_states = self._new_table(states, shard.phase)
         scratch = np.zeros((2, self.width), np.uint64)
         if overflowed or not visited.copy_table(
             old, geometry, shard.table, shard.geometry, self.width, *scratch
@@ -283,13 +284,13 @@ class Store:
         states, scratch = max(states, shard.count), np.zeros(self.width, np.uint64)
         done = False
         while not done:
-            shard.table, shard.geometry, shard.max_states = self._table(states, shard.phase)
+            shard.table, shard.geometry, shard.max_states = self._new_table(states, shard.phase)
             states = shard.max_states + 1
             done = visited.rehash_states(
                 shard.words, self.width, shard.count, shard.table, shard.geometry, scratch
             )
 
-    def _table(
+    def _new_table(
         self, states: int, phase: float
     ) -> tuple[NDArray[np.uint8], NDArray[np.uint64], int]:
         """Return (empty hash table, geometry, capacity) for at least ``states`` states."""
@@ -299,13 +300,13 @@ class Store:
         capacity = ceil(threshold * growth ** (steps + phase))
         geometry = geometry_for(self.layout, self.width, ceil(capacity / load_factor))
         size = int(geometry[visited.BUCKETS] * geometry[visited.STRIDE]) + LINE  # loads may overrun
-        return self._bytes(size), geometry, capacity
+        return self._allocate_bytes(size), geometry, capacity
 
-    def _bytes(self, size: int) -> NDArray[np.uint8]:
+    def _allocate_bytes(self, size: int) -> NDArray[np.uint8]:
         if not self.on_disk:
             return zeros(size, np.uint8)
         with spill_file() as file:
-            return in_file(file, size, np.uint8)
+            return map_file(file, size, np.uint8)
 
     def restore(self, shard: Shard, words: NDArray[np.uint64]) -> None:
         """Fill an empty shard with saved states."""
@@ -315,12 +316,12 @@ class Store:
 
     def close(self) -> None:
         """Close all files."""
-        for shard in self.own:
+        for shard in self.local_shards:
             shard.close()
 
     def release(self) -> None:
         """Release the resident pages of file-backed arrays."""
-        for shard in self.own:
+        for shard in self.local_shards:
             if shard.file:
                 release(shard.words)
             if self.on_disk:
@@ -333,16 +334,16 @@ class Store:
             segment = words[at : at + shard.count * self.width]
             segment[:] = shard.words[: len(segment)]
             shard.close()
-            shard.words, shard.file, shard.table = segment, None, self._bytes(LINE)
+            shard.words, shard.file, shard.table = segment, None, self._allocate_bytes(LINE)
             at += len(segment)
         return words
 
     def move_to_disk(self) -> None:
         """Move the hash tables to files."""
         self.on_disk = True
-        for shard in self.own:
+        for shard in self.local_shards:
             table = shard.table
-            shard.table = self._bytes(len(table))
+            shard.table = self._allocate_bytes(len(table))
             shard.table[:] = table
             release(shard.table)
 

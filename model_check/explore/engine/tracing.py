@@ -42,10 +42,10 @@ def trace_of(search: Search, site: ViolationSite) -> Trace:
 
 
 def _reaches(search: Search, state: int) -> Callable[[GlobalState, Transition], bool]:
-    wanted = search.ids(state)
+    target_ids = search.ids(state)
     return lambda _, step: (
         step.target is not None
-        and np.array_equal(_representative(search.tables, step.target), wanted)
+        and np.array_equal(_representative(search.tables, step.target), target_ids)
     )
 
 
@@ -108,8 +108,8 @@ def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
         local = tables.objects.locals[number][1]
         if after_gst.keeps_all and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_discarded(after_gst, local, each)]
-        needed = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
-        classes[index] = numbers.setdefault((number, needed), len(numbers))
+        required_messages = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
+        classes[index] = numbers.setdefault((number, required_messages), len(numbers))
     return classes
 
 
@@ -126,10 +126,10 @@ def compose_state(tables: Tables, numbers: list[int], inboxes: list[list[int]]) 
     *nodes, history, budgets = [tables.objects.locals[number][1] for number in numbers]
     assert isinstance(budgets, Budgets)
     locals_ = tuple(each for each in nodes if isinstance(each, LocalState))
-    return GlobalState(locals_, _flight(tables, inboxes), history, budgets)
+    return GlobalState(locals_, _messages_in_flight(tables, inboxes), history, budgets)
 
 
-def _flight(tables: Tables, inboxes: list[list[int]]) -> Flight:
+def _messages_in_flight(tables: Tables, inboxes: list[list[int]]) -> Flight:
     envelopes = [tables.objects.envelopes[each] for inbox in inboxes for each in inbox]
     if tables.model.network.delivery is not Delivery.FIFO:
         return frozenset(Counter(envelopes).items())

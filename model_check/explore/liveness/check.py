@@ -83,7 +83,7 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
     """Build the state graph; append each new successor, pruned or not, to ``global_states``."""
     numbers = {state: number for number, state in enumerate(global_states)}
     steps: list[list[tuple[int, Action]]] = []
-    fair: dict[Action, Fairness] = {}
+    fairness_of: dict[Action, Fairness] = {}
     round_increases = set[tuple[int, Action]]()
     beyond, passive = set[int](), set[Action]()
     for number, state in enumerate(global_states):  # grows during the loop
@@ -100,12 +100,18 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
             if successor == state != after:
                 round_increases.add((number, action))
             if strength := fairness(states.model, step.event, step.outcome):
-                fair[action] = strength
+                fairness_of[action] = strength
             elif not is_progress(states.model, step.event, step.outcome):
                 passive.add(action)
     initial = tuple(numbers[start] for start in states.starts)
     return Graph(
-        steps, fair, frozenset(beyond), initial, round_increases, passive, corruptions(states.model)
+        steps,
+        fairness_of,
+        frozenset(beyond),
+        initial,
+        round_increases,
+        passive,
+        corruptions(states.model),
     )
 
 
@@ -125,7 +131,7 @@ def steps_from(states: States, state: GlobalState) -> Iterator[tuple[Transition,
 
 
 def fairness_action(model: Model, step: Transition) -> Action:
-    """Return the action under which fairness counts a step: its node, event and message.
+    """Return the action that a step belongs to for fairness: its node, event and message.
 
     With unbounded rounds, messages or timers that differ only in their rounds are one action.
     """
@@ -145,19 +151,19 @@ def trace_of(
 ) -> Trace:
     """Replay ``behaviour`` through the real handlers, taking its cycle ``LAPS`` times."""
     model, cycle = states.model, behaviour.cycle or ()
-    taken = (*behaviour.stem, *cycle * LAPS)
-    ends = [*(state for state, _ in taken), behaviour.end][1:]
-    here = start = states.starts[global_state(taken[0][0] if taken else behaviour.end)]
+    path = (*behaviour.stem, *cycle * LAPS)
+    targets = [*(state for state, _ in path), behaviour.end][1:]
+    current = start = states.starts[global_state(path[0][0] if path else behaviour.end)]
     steps = []
-    for (_, action), end in zip(taken, ends, strict=True):
-        step, here = next(
+    for (_, action), end in zip(path, targets, strict=True):
+        step, current = next(
             (step, after)
-            for step, after in steps_from(states, here)
+            for step, after in steps_from(states, current)
             if fairness_action(model, step) == action
             and global_state(end)
             == (states.normalized(after) if step.pruned_by else states.renamed(after))
         )
-        steps.append(replace(step, target=here))
+        steps.append(replace(step, target=current))
     first_lap = steps[: len(behaviour.stem) + len(cycle)]
     return Trace(start, tuple(first_lap), None if behaviour.cycle is None else len(behaviour.stem))
 

@@ -35,7 +35,7 @@ class Graph:
     passive: AbstractSet[Action] = frozenset()  # not counted as progress, such as faults
     setup: AbstractSet[Action] = frozenset()  # initial actions that choose Byzantine nodes
 
-    def changes(self, state: int) -> Iterator[tuple[int, Action]]:
+    def non_stuttering_steps(self, state: int) -> Iterator[tuple[int, Action]]:
         """Yield the non-stuttering steps from ``state``."""
         return (
             (to, action)
@@ -45,7 +45,7 @@ class Graph:
 
     def enabled(self, state: int) -> set[Action]:
         """Return the fair actions that are enabled in ``state``."""
-        return {action for _, action in self.changes(state) if action in self.fairness}
+        return {action for _, action in self.non_stuttering_steps(state) if action in self.fairness}
 
     @cached_property
     def reached(self) -> "Paths":
@@ -100,22 +100,22 @@ def paths(
     The search takes only actions that satisfy ``follows``, and stops at the nearest state that
     satisfies ``until``.
     """
-    before: dict[int, tuple[int, Action] | None] = {
+    parents: dict[int, tuple[int, Action] | None] = {
         state: None for state in sources if within is None or state in within
     }
-    queue = deque(before)
+    queue = deque(parents)
     while queue and not until(state := queue.popleft()):
-        for to, action in graph.changes(state):
-            if to not in before and follows(action) and (within is None or to in within):
-                before[to] = state, action
+        for to, action in graph.non_stuttering_steps(state):
+            if to not in parents and follows(action) and (within is None or to in within):
+                parents[to] = state, action
                 queue.append(to)
-    return before
+    return parents
 
 
-def path(before: Paths, state: int) -> tuple[tuple[int, Action], ...]:
+def path(parents: Paths, state: int) -> tuple[tuple[int, Action], ...]:
     """Return the steps that lead to ``state``."""
     steps = []
-    while (step := before[state]) is not None:
+    while (step := parents[state]) is not None:
         steps.append(step)
         state = step[0]
     return tuple(reversed(steps))
@@ -128,7 +128,12 @@ def sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
     """Yield the strongly connected components of ``region``."""
     import networkx as nx  # noqa: PLC0415 - slow to import
 
-    edges = ((state, to) for state in region for to, _ in graph.changes(state) if to in region)
+    edges = (
+        (state, to)
+        for state in region
+        for to, _ in graph.non_stuttering_steps(state)
+        if to in region
+    )
     subgraph = nx.DiGraph()
     subgraph.add_nodes_from(region)
     subgraph.add_edges_from(edges)
@@ -146,7 +151,9 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
     while regions:
         for scc in sccs(graph, regions.pop()):
             enabled = {state: graph.enabled(state) for state in scc}
-            taken = {action for s in scc for to, action in graph.changes(s) if to in scc}
+            taken = {
+                action for s in scc for to, action in graph.non_stuttering_steps(s) if to in scc
+            }
             if set.intersection(*enabled.values()) - taken:
                 continue
             starved = {
@@ -170,9 +177,9 @@ def leads_to(
     exempt: AbstractSet[int] = frozenset(),
 ) -> GraphResult:
     """Check that after ``start``, every fair behaviour reaches ``goal`` or stays in ``exempt``."""
-    rest = graph.reached.keys() - goal
+    non_goal = graph.reached.keys() - goal
     pending = paths(
-        graph, sorted(rest & start), rest, follows=lambda action: action not in graph.setup
+        graph, sorted(non_goal & start), non_goal, follows=lambda action: action not in graph.setup
     )
     return _verdict(graph, pending, pending.keys() - exempt, fair_sccs(graph, pending.keys()))
 
@@ -189,22 +196,29 @@ def stays_reachable(
 ) -> GraphResult:
     """Check that every state outside ``exempt`` can reach ``goal`` without passive steps."""
     pending = graph.reached.keys() - goal - graph.beyond - exempt
-    certain = leading_to(graph, goal & graph.reached.keys(), graph.passive)
-    optimistic = leading_to(graph, certain | (graph.beyond & graph.reached.keys()), graph.passive)
-    for verdict, leading in ((Verdict.VIOLATED, optimistic), (Verdict.INCONCLUSIVE, certain)):
+    within_bounds = states_reaching(graph, goal & graph.reached.keys(), graph.passive)
+    optimistic = states_reaching(
+        graph, within_bounds | (graph.beyond & graph.reached.keys()), graph.passive
+    )
+    for verdict, reaching_goal in (
+        (Verdict.VIOLATED, optimistic),
+        (Verdict.INCONCLUSIVE, within_bounds),
+    ):
         for state in graph.reached:
-            if state not in leading and state not in exempt:
+            if state not in reaching_goal and state not in exempt:
                 behaviour = Behaviour(path(graph.reached, state), None, state)
                 return GraphResult(verdict, len(pending), behaviour)
     return GraphResult(Verdict.HOLDS, len(pending))
 
 
-def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Action] = ()) -> set[int]:
-    """Return the reachable states that can reach ``goal`` without the actions in ``without``."""
+def states_reaching(
+    graph: Graph, goal: AbstractSet[int], excluded: Container[Action] = ()
+) -> set[int]:
+    """Return the reachable states that can reach ``goal`` without the actions in ``excluded``."""
     predecessors: dict[int, list[int]] = {state: [] for state in graph.reached}
     for state in graph.reached:
-        for to, action in graph.changes(state):
-            if action not in without:
+        for to, action in graph.non_stuttering_steps(state):
+            if action not in excluded:
                 predecessors[to].append(state)
     reaching, stack = set(goal), list(goal)
     while stack:
@@ -216,11 +230,12 @@ def leading_to(graph: Graph, goal: AbstractSet[int], without: Container[Action] 
 
 
 def at_terminal_states(graph: Graph, goal: AbstractSet[int]) -> GraphResult:
-    """Check that every state whose only steps are passive is in ``goal``."""
+    """Check that every terminal state (one with only ``passive`` steps) is in ``goal``."""
     terminal = [
         s
         for s in graph.reached
-        if s not in graph.beyond and all(action in graph.passive for _, action in graph.changes(s))
+        if s not in graph.beyond
+        and all(action in graph.passive for _, action in graph.non_stuttering_steps(s))
     ]
     for state in terminal:
         if state not in goal:
@@ -285,34 +300,39 @@ def shortest(
 
 @dataclass
 class _Walk:
-    """A closed walk through an SCC, from ``start`` to ``turn`` and back."""
+    """A closed walk through an SCC, from ``start`` to ``turning_point`` and back."""
 
     graph: Graph
     scc: Container[int]
     start: int
     outbound: tuple[tuple[int, Action], ...] = ()
-    turn: int = field(init=False)
+    turning_point: int = field(init=False)
 
     def __post_init__(self) -> None:
-        self.turn = self.start
+        self.turning_point = self.start
 
     @property
     def steps(self) -> tuple[tuple[int, Action], ...]:
-        back = paths(self.graph, [self.turn], self.scc, self.start.__eq__)
+        back = paths(self.graph, [self.turning_point], self.scc, self.start.__eq__)
         return self.outbound + path(back, self.start)
 
     def extend(self, is_wanted: Callable[[Action, int], bool]) -> None:
         """Extend the walk through the nearest step for which ``is_wanted(action, to)`` holds."""
 
-        def wanted(state: int) -> Iterator[tuple[int, Action]]:
-            for to, action in self.graph.changes(state):
+        def wanted_steps(state: int) -> Iterator[tuple[int, Action]]:
+            for to, action in self.graph.non_stuttering_steps(state):
                 if to in self.scc and is_wanted(action, to):
                     yield to, action
 
-        before = paths(self.graph, [self.turn], self.scc, lambda state: any(wanted(state)))
-        state = next(state for state in before if any(wanted(state)))
-        to, action = next(wanted(state))
-        self.outbound, self.turn = (*self.outbound, *path(before, state), (state, action)), to
+        parents = paths(
+            self.graph, [self.turning_point], self.scc, lambda state: any(wanted_steps(state))
+        )
+        state = next(state for state in parents if any(wanted_steps(state)))
+        to, action = next(wanted_steps(state))
+        self.outbound, self.turning_point = (
+            (*self.outbound, *path(parents, state), (state, action)),
+            to,
+        )
 
 
 def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int, Action], ...]:

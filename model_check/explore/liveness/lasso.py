@@ -37,7 +37,7 @@ class FairnessConstraint:
     disabled: int | None = None
 
     @property
-    def is_pending(self) -> bool:
+    def is_starved(self) -> bool:
         """Whether the cycle starves this action, and is therefore unfair."""
         return self.fairness is not None and self.taken is None and self.disabled is None
 
@@ -46,21 +46,21 @@ def closes(model: Model, trace: Trace) -> bool:
     """Whether the cycle of ``trace`` can be repeated, visiting the same states each time."""
     states, steps = States(model), trace.steps[trace.cycle_start :]
     global_states = [states.renamed(state) for state in _global_states(trace)]
-    here: GlobalState | None = trace.end
+    current: GlobalState | None = trace.end
     for step, end in [
         *zip(steps, global_states[len(global_states) - len(steps) :], strict=True)
     ] * (LAPS - 1):
-        assert here is not None
-        here = next(
+        assert current is not None
+        current = next(
             (
                 after
-                for candidate, after in steps_from(states, here)
+                for candidate, after in steps_from(states, current)
                 if fairness_action(model, candidate) == fairness_action(model, step)
                 and states.renamed(after) == end
             ),
             None,
         )
-        if here is None:
+        if current is None:
             return False
     return global_states[trace.cycle_start or 0] == global_states[-1]
 
@@ -73,34 +73,37 @@ def fairness_constraints(model: Model, trace: Trace) -> list[FairnessConstraint]
 def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
     assert trace.cycle_start is not None
     states, global_states, first = States(model), _global_states(trace), trace.cycle_start
-    repeated = global_states[first:-1] or global_states[-1:]
-    enabled = [_enabled(states, state) for state in repeated]
+    cycle_states = global_states[first:-1] or global_states[-1:]
+    enabled = [_enabled(states, state) for state in cycle_states]
     taken = {
         fairness_action(model, step): (number, step)
         for number, step in enumerate(trace.steps[first:], start=first + 1)
     }
-    earlier = {
+    stem_timers = {
         action: step
         for state in global_states[:first]
         for action, step in _enabled(states, state).items()
         if isinstance(step.event, Fire)
     }
-    for action, step in {**earlier, **{k: s for each in enabled for k, s in each.items()}}.items():
+    for action, step in {
+        **stem_timers,
+        **{k: s for each in enabled for k, s in each.items()},
+    }.items():
         strength = fairness(model, step.event, step.outcome)
         if strength is None and not isinstance(step.event, ClientRequest | Recover):
             continue  # faults and losses are never required to occur
         if action in taken:
-            number, step = taken[action]  # noqa: PLW2901 - as it was taken
+            number, step = taken[action]  # noqa: PLW2901 - report the cycle's own step
             yield FairnessConstraint(step, strength, taken=number)
             continue
         disabled_at = [at for at, each in enumerate(enabled) if action not in each]
-        needed = len(enabled) if strength is Fairness.STRONG else 1
-        after = (
+        min_disabled = len(enabled) if strength is Fairness.STRONG else 1
+        disabled_after = (
             first + (disabled_at[0] or len(global_states) - 1 - first)
-            if len(disabled_at) >= needed
+            if len(disabled_at) >= min_disabled
             else None
         )
-        yield FairnessConstraint(step, strength, disabled=after)
+        yield FairnessConstraint(step, strength, disabled=disabled_after)
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
@@ -118,8 +121,8 @@ def failing_group(model: Model, trace: Trace, prop: Property) -> Group:
 def _results(model: Model, trace: Trace, prop: Property) -> dict[Group, GraphResult]:
     global_states, cycle_start = _global_states(trace), trace.cycle_start
     last = len(global_states) - 1
-    back = [] if cycle_start in (None, last) else [(cycle_start + 1, "next")]
-    steps = [*([(number + 1, "next")] for number in range(last)), back]
+    back_edge = [] if cycle_start in (None, last) else [(cycle_start + 1, "next")]
+    steps = [*([(number + 1, "next")] for number in range(last)), back_edge]
     beyond = frozenset({last} if cycle_start is None else ())
     setup = (at for at, step in enumerate(trace.steps, 1) if step.outcome.fault == BYZANTINE)
     graph = Graph(steps, {"next": Fairness.WEAK}, beyond, initial=(max(setup, default=0),))
@@ -133,9 +136,9 @@ def _global_states(trace: Trace) -> list[GlobalState]:
 
 def _enabled(states: States, state: GlobalState) -> dict[Action, Transition]:
     """Return one non-stuttering step for each action that is enabled in ``state``."""
-    here = states.renamed(state)
+    current = states.renamed(state)
     return {
         fairness_action(states.model, step): step
         for step, after in steps_from(states, state)
-        if step.pruned_by or states.renamed(after) != here
+        if step.pruned_by or states.renamed(after) != current
     }

@@ -76,7 +76,7 @@ class ValencyMap:
     def possible(self) -> list[tuple[Value, ...]]:
         """The valency of each state: the values that can still be decided."""
         can_reach = {
-            value: graphs.leading_to(
+            value: graphs.states_reaching(
                 self.graph, {state for state in self.decided if value in self.decisions[state]}
             )
             for value in VALUES
@@ -102,11 +102,11 @@ class ValencyMap:
             for state, steps in enumerate(self.graph.steps)
             if any(acting_node(kind) == node and to in self.bivalent for to, kind in steps)
         }
-        return self.bivalent & graphs.leading_to(self._without(node), before)
+        return self.bivalent & graphs.states_reaching(self._without(node), before)
 
     def stuck_without(self, node: NodeId) -> frozenset[int]:
         """Return the states from which the other nodes can never decide if ``node`` is silent."""
-        return self.undecided - graphs.leading_to(self._without(node), self.decided)
+        return self.undecided - graphs.states_reaching(self._without(node), self.decided)
 
     def _without(self, node: NodeId) -> Graph:
         """Return the graph without the steps of ``node``, and with every state as initial."""
@@ -122,13 +122,13 @@ class ValencyMap:
     @cached_property
     def can_decide(self) -> frozenset[int]:
         """The undecided states from which a decision is reachable."""
-        return self.undecided & graphs.leading_to(self.graph, self.decided)
+        return self.undecided & graphs.states_reaching(self.graph, self.decided)
 
     @cached_property
     def will_decide(self) -> frozenset[int]:
         """The undecided states from which every fair scheduler decides with probability 1."""
         trapped = set[int]().union(*fair_end_components(self.graph, self.undecided))
-        return self.undecided - graphs.leading_to(self.graph, trapped)
+        return self.undecided - graphs.states_reaching(self.graph, trapped)
 
 
 def acting_node(kind: Any) -> NodeId:

@@ -9,7 +9,7 @@ import pytest
 
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.model_check.explore.engine import checkpoint, explore, store
-from paxiom.model_check.explore.engine.memory import in_file
+from paxiom.model_check.explore.engine.memory import map_file
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.model import paxos
@@ -83,9 +83,9 @@ def test_all_partitions_stop_if_one_disk_is_full(monkeypatch: pytest.MonkeyPatch
         calls.append(0)
         if len(calls) == 40:
             raise OSError(ENOSPC, "No space left on device")
-        return in_file(*arguments)
+        return map_file(*arguments)
 
-    monkeypatch.setattr(store, "in_file", disk_full)
+    monkeypatch.setattr(store, "map_file", disk_full)
     for result in explore_partitioned(
         paxos(ballots=2, value_count=1), 2, reduce=False, symmetry=False
     ):

@@ -114,7 +114,7 @@ def test_a_full_disk_ends_a_search_and_its_checkpoint_resumes(
 
     with monkeypatch.context() as full:
         full.setattr(store, "SPILL_THRESHOLD", 16)
-        full.setattr(store, "in_file", refuse)
+        full.setattr(store, "map_file", refuse)
         stopped = explore(model, symmetry=False, reduce=False, resume=saved)
     assert stopped.verdict is Verdict.INCOMPLETE
     assert "No space left on device" in str(stopped.stopped)

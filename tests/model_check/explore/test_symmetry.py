@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from paxiom.impl.names import Label, NodeId, node_ids, values
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.symmetry import Symmetry, move, rename_state, walk
+from paxiom.model_check.explore.symmetry import Symmetry, permute_by_node, rename_state, walk_orbit
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network, Status
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.budgets import Budgets
@@ -44,7 +44,7 @@ def test_the_generators_reach_every_renaming(nodes: int, order: int) -> None:
     model = gossip(nodes)
     symmetry, labels = Symmetry.of(model), (*model.nodes, A, B)
     reached: dict[tuple[Label, ...], bool] = {}
-    steps = walk(
+    steps = walk_orbit(
         labels,
         reached,
         lambda _: True,
@@ -60,7 +60,11 @@ def test_the_generators_reach_every_renaming(nodes: int, order: int) -> None:
 def test_items_per_node_are_permuted_with_the_nodes() -> None:
     cycle = renaming(gossip(3), "n1 to n2, n2 to n3 and n3 to n1")
 
-    assert move((N1, N2, N3), cycle, ("n1's", "n2's", "n3's")) == ("n3's", "n1's", "n2's")
+    assert permute_by_node((N1, N2, N3), cycle, ("n1's", "n2's", "n3's")) == (
+        "n3's",
+        "n1's",
+        "n2's",
+    )
 
 
 # --- global states -------------------------------------------------------------------------------

@@ -66,7 +66,7 @@ class Work(NamedTuple):
     An *item* is three numbers (state, slot, record): one transition of one component. A negative
     record, -n, stands for all macro-steps of length n. An item is deferred if it needs a table
     entry that is missing, and retried in the next superstep. B is the number of successors per
-    buffer.
+    buffer. A component's global number is g = index * slots + slot.
     """
 
     io: I64  # [8] the cursor, the used lengths of the lists below, and a count; indexed by IO_*
@@ -109,7 +109,9 @@ def expand(c, slots, group, layout, width, words, end, selection, work):
     lists of missing entries, advances ``work.io[IO_CURSOR]``, and returns early if a buffer could
     overflow.
     """
-    expand_with(represent_by_elements, c, slots, group, layout, width, words, end, selection, work)
+    expand_with(
+        canonicalize_by_elements, c, slots, group, layout, width, words, end, selection, work
+    )
 
 
 @entry(
@@ -132,12 +134,14 @@ def expand_by_colours(c, slots, group, layout, width, words, end, selection, wor
 
     Mutates only ``work``.
     """
-    expand_with(represent_by_colours, c, slots, group, layout, width, words, end, selection, work)
+    expand_with(
+        canonicalize_by_colours, c, slots, group, layout, width, words, end, selection, work
+    )
 
 
 @inlined
-def expand_with(represent, c, slots, group, layout, width, words, end, selection, work):
-    """Implement :func:`expand`, with ``represent`` as the canonicalization function.
+def expand_with(canonicalize, c, slots, group, layout, width, words, end, selection, work):
+    """Implement :func:`expand`, with ``canonicalize`` as the canonicalization function.
 
     words: uint64[states * width], packed states.
 
@@ -145,9 +149,9 @@ def expand_with(represent, c, slots, group, layout, width, words, end, selection
     """
     io = work.io
     capacity = uint64(work.out.shape[0]) // uint64(SHARDS) // uint64(width)
-    fullest = ZERO
-    for into in range(SHARDS):
-        fullest = max(fullest, work.filled[into])
+    max_filled = ZERO
+    for target_shard in range(SHARDS):
+        max_filled = max(max_filled, work.filled[target_shard])
     item = int64(0)
     while item < io[IO_TODO] or io[IO_CURSOR] < end:
         state, slot, last_slot, record = io[IO_CURSOR], int64(0), slots - 2, -selection.length
@@ -160,12 +164,12 @@ def expand_with(represent, c, slots, group, layout, width, words, end, selection
             if record < 0
             else int64(1)
         )
-        if fullest + uint64(max_steps) > capacity:
+        if max_filled + uint64(max_steps) > capacity:
             break
         if may_overflow(work, max_steps + slots, item, record):
             break
         # Buffers grow beyond the quota only to hold all successors of a single state.
-        if fullest > SUPERSTEP_QUOTA or (
+        if max_filled > SUPERSTEP_QUOTA or (
             item >= io[IO_TODO] and io[IO_DEFERRED] > 6 * SUPERSTEP_QUOTA
         ):
             break
@@ -176,8 +180,8 @@ def expand_with(represent, c, slots, group, layout, width, words, end, selection
             io[IO_CURSOR] += 1
             prefetch_tables(c, slots, layout, width, words, state, end, work.canonical)
         while slot < last_slot:
-            fullest = take_steps(
-                represent,
+            max_filled = take_steps(
+                canonicalize,
                 c,
                 slots,
                 group,
@@ -190,13 +194,13 @@ def expand_with(represent, c, slots, group, layout, width, words, end, selection
                 record,
                 selection,
                 base,
-                fullest,
+                max_filled,
             )
             slot += 1
-    left = io[IO_TODO] - item
-    for k in range(left):
+    remaining = io[IO_TODO] - item
+    for k in range(remaining):
         work.todo[k] = work.todo[item + k]
-    io[IO_TODO] = left
+    io[IO_TODO] = remaining
 
 
 @inlined
@@ -273,7 +277,7 @@ def may_overflow(work, max_steps, item, record):
 
 @inlined
 def take_steps(
-    represent,
+    canonicalize,
     c,
     slots,
     group,
@@ -286,7 +290,7 @@ def take_steps(
     only_record,
     selection,
     base,
-    fullest,
+    max_filled,
 ):
     """Take the transitions of one component of ``work.ids``; return the fullest buffer's size.
 
@@ -296,13 +300,13 @@ def take_steps(
     Mutates only ``work``. Indices are unsigned so that Numba omits its negative-index check.
     """
     ids, packed, slot = work.ids, work.packed, uint64(slot)
-    own = uint64(ids[slot])
-    at = c.transition_at[own * uint64(slots) + slot]
+    before = uint64(ids[slot])
+    at = c.transition_at[before * uint64(slots) + slot]
     if at == NONE:
-        work.unbuilt[work.io[IO_UNBUILT]] = own * uint64(slots) + slot
+        work.unbuilt[work.io[IO_UNBUILT]] = before * uint64(slots) + slot
         work.io[IO_UNBUILT] += 1
         defer(work, state, slot, only_record)
-        return fullest
+        return max_filled
     if only_record >= 0:
         record, records_end = uint64(only_record), uint64(only_record) + ONE
     else:
@@ -310,10 +314,10 @@ def take_steps(
     origin, history, budgets = uint64(state) * uint64(width), uint64(slots - 2), uint64(slots - 1)
     idle_flags = uint64(c.idle_flags[c.local[uint64(ids[history]) * uint64(slots) + history]])
     symmetric = group.origins.shape[0] > 1 or group.label_slot.shape[0] > 0
-    taken, over_budget = int64(0), NONE
+    taken_count, over_budget = int64(0), NONE
     budget_g = uint64(ids[budgets]) * uint64(slots) + budgets
     while record < records_end:
-        here, after = record, uint64(c.transitions[record])
+        record_start, after = record, uint64(c.transitions[record])
         info = uint64(c.transitions[record + ONE])
         flags = flags_of(info)
         record += uint64(2)
@@ -328,16 +332,16 @@ def take_steps(
             record = stop
             continue
         if flags & uint64(PRUNED | RAISED):
-            after = own  # no successor: the target is a bound, or unused
-        hashed = base + (after - own) * layout.weight[slot]
+            after = before  # no successor: the record holds a bound's number, or nothing
+        hashed = base + (after - before) * layout.weight[slot]
         for k in range(width):
             packed[k] = words[origin + uint64(k)]
-        packed[layout.word[slot]] ^= (own ^ after) << layout.shift[slot]
+        packed[layout.word[slot]] ^= (before ^ after) << layout.shift[slot]
         if symmetric:
             for k in range(slots):
                 work.successor[k] = ids[k]
             work.successor[slot] = after
-        missing, extends_history, changed = False, False, after != own
+        missing, extends_history, changed = False, False, after != before
         while record < stop:
             word = c.transitions[record]
             target = operation_slot(word)
@@ -345,42 +349,44 @@ def take_steps(
                 break  # the remaining words are the actions of merged macro-steps
             record += ONE
             extends_history |= target == history
-            now = uint64(ids[target])
-            place, operation = now * uint64(slots) + target, operation_number(word)
-            value = find_result(c, place, operation)
+            target_index = uint64(ids[target])
+            target_g, operation = target_index * uint64(slots) + target, operation_number(word)
+            value = find_result(c, target_g, operation)
             if value == ~ZERO:
-                work.missing_operations[work.io[IO_OPERATIONS]] = make_key(place, operation)
+                work.missing_operations[work.io[IO_OPERATIONS]] = make_key(target_g, operation)
                 work.io[IO_OPERATIONS] += 1
                 missing = True
                 if target == budgets:
                     break  # the budgets may disable the step, so do not request the rest yet
             else:
                 index = result_index(value)
-                changed |= index != now and not (selection.skip_budget_only and target == budgets)
+                changed |= index != target_index and not (
+                    selection.skip_budget_only and target == budgets
+                )
                 flags |= result_flags(value) & ~uint64(OVERWRITES)
                 losses_left -= uint64(result_flags(value) & uint64(OVERWRITES) != ZERO)
-                hashed += (index - now) * layout.weight[target]
-                packed[layout.word[target]] ^= (now ^ index) << layout.shift[target]
+                hashed += (index - target_index) * layout.weight[target]
+                packed[layout.word[target]] ^= (target_index ^ index) << layout.shift[target]
                 if symmetric:
                     work.successor[target] = index
         merged_actions, record = record, stop
         if not extends_history:
             flags |= idle_flags
         if missing:
-            defer(work, state, slot, here)
+            defer(work, state, slot, record_start)
             continue
         if losses_left != ZERO:
             continue
         if symmetric and changed and not flags & uint64(PRUNED | RAISED):
-            if not represent(c, slots, group, work):
-                defer(work, state, slot, here)
+            if not canonicalize(c, slots, group, work):
+                defer(work, state, slot, record_start)
                 continue
             hashed = pack(slots, layout, width, work)
         if flags & uint64(PRUNED | RAISED | VIOLATION) and report(
-            c, work, state, slot, here, flags
+            c, work, state, slot, record_start, flags
         ):
             continue
-        taken += 1
+        taken_count += 1
         if selection.losses:
             work.pruned[-1] += 1  # without the losses, the step exceeds the capacity
         work.actions[action_of(info)] += 1
@@ -389,40 +395,41 @@ def take_steps(
             merged_actions += ONE
         if not changed:
             continue
-        into = shard_of(hashed, packed[0], layout.weight[0])
-        fullest = max(fullest, emit(work, width, into, flags))
-    work.io[IO_TRANSITIONS] += taken
-    return fullest
+        target_shard = shard_of(hashed, packed[0], layout.weight[0])
+        max_filled = max(max_filled, emit(work, width, target_shard, flags))
+    work.io[IO_TRANSITIONS] += taken_count
+    return max_filled
 
 
 @inlined
-def emit(work, width, into, flags):
-    """Append ``work.packed`` to the buffer for shard ``into``; return the buffer's new size.
+def emit(work, width, target_shard, flags):
+    """Append ``work.packed`` to the buffer for ``target_shard``; return the buffer's new size.
 
     Mutates ``work.out`` and ``work.filled``.
     """
     capacity = uint64(work.out.shape[0]) // uint64(SHARDS)
-    place = into * capacity + work.filled[into] * uint64(width)
-    prefetch(work.out, place + PREFETCH_WORDS)
+    offset = target_shard * capacity + work.filled[target_shard] * uint64(width)
+    prefetch(work.out, offset + PREFETCH_WORDS)
     for k in range(width):
-        work.out[place + uint64(k)] = work.packed[k]
+        work.out[offset + uint64(k)] = work.packed[k]
     if flags & uint64(VISIBLE):
-        work.out[place] |= VISIBLE_BIT
-    work.filled[into] += ONE
-    return work.filled[into]
+        work.out[offset] |= VISIBLE_BIT
+    work.filled[target_shard] += ONE
+    return work.filled[target_shard]
 
 
 @inner
 def report(c, work, state, slot, record, flags):
     """Report a pruned or violating step; return whether it has no successor.
 
-    The record's target is the number of the bound, unless an operation exceeded the network's
-    capacity. Mutates ``work.pruned``, or ``work.violations`` and ``work.io``.
+    If a bound pruned the step, the record holds that bound's number in place of a successor.
+    Other pruned steps exceed the network's capacity. Mutates ``work.pruned``, or
+    ``work.violations`` and ``work.io``.
     """
     if flags & uint64(PRUNED):
-        own = flags_of(c.transitions[record + ONE]) & uint64(PRUNED)
+        by_bound = flags_of(c.transitions[record + ONE]) & uint64(PRUNED)
         last = uint64(work.pruned.shape[0] - 1)
-        work.pruned[min(uint64(c.transitions[record]), last) if own else last] += 1
+        work.pruned[min(uint64(c.transitions[record]), last) if by_bound else last] += 1
         return True
     at = work.io[IO_VIOLATIONS]
     work.violations[at], work.violations[at + 1], work.violations[at + 2] = state, slot, record
@@ -431,14 +438,14 @@ def report(c, work, state, slot, record, flags):
 
 
 @inner
-def represent_by_elements(c, slots, group, work):  # noqa: ARG001 - a shared signature
+def canonicalize_by_elements(c, slots, group, work):  # noqa: ARG001 - a shared signature
     """Write the representative of ``work.successor`` to ``work.canonical``; return True."""
     least_image(c, group.origins, work.successor, work.canonical)
     return True
 
 
 @inner
-def represent_by_colours(c, slots, group, work):
+def canonicalize_by_colours(c, slots, group, work):
     """Write the representative of ``work.successor`` to ``work.canonical``.
 
     If an image is missing, appends the state to ``work.missing_images`` and returns False. Also

@@ -103,20 +103,20 @@ def shard_of(total, word, weight):
 
 
 @entry(U64, int, Layout, int, int, U64, int, Layout, U32, nogil=True)
-def repack(words, width, layout, slots, count, into, new_width, new_layout, ids):
+def repack(words, width, layout, slots, count, new_words, new_width, new_layout, ids):
     """Convert the first ``count`` states to another layout.
 
     words: uint64[states * width], packed states.
-    into: uint64[count * new_width], receives the states.
+    new_words: uint64[count * new_width], receives the states.
     ids: uint32[slots], scratch; overwritten.
     """
     for state in range(count):
         unpack(words, state, width, layout, slots, ids)
         for k in range(new_width):
-            into[state * new_width + k] = ZERO
+            new_words[state * new_width + k] = ZERO
         for slot in range(slots):
-            place = state * new_width + new_layout.word[slot]
-            into[place] |= uint64(ids[slot]) << new_layout.shift[slot]
+            offset = state * new_width + new_layout.word[slot]
+            new_words[offset] |= uint64(ids[slot]) << new_layout.shift[slot]
 
 
 @entry(
@@ -178,14 +178,14 @@ def check_invariants(
         for slot in range(slots):
             observed[count, slot] = observation_of[c.local[int64(ids[slot]) * slots + slot]]
             combined = combined * uint64(radix) + uint64(observed[count, slot])
-        home = int64(mix(combined) & uint64(passed.shape[0] - 1))
-        if radix and passed[home] == combined + ONE:
+        cache_index = int64(mix(combined) & uint64(passed.shape[0] - 1))
+        if radix and passed[cache_index] == combined + ONE:
             continue
-        passed[home] = combined + ONE
+        passed[cache_index] = combined + ONE
         for group in range(groups.shape[0]):
             node = uint64(groups[group, 0])
-            for place in range(1, groups.shape[1]):
-                slot = groups[group, place]
+            for column in range(1, groups.shape[1]):
+                slot = groups[group, column]
                 if slot < 0:
                     break
                 node = find(pairs, make_key(node, observed[count, slot]))
@@ -193,7 +193,7 @@ def check_invariants(
                     break
             if node == ~ZERO or violated[node]:
                 suspects[count] = states[k]
-                passed[home] = ZERO
+                passed[cache_index] = ZERO
                 count += 1
                 break
     return count
@@ -212,8 +212,8 @@ def trie_insert(pairs, values, count, paths, new_values):
     """
     for k in range(paths.shape[0]):
         node = uint64(paths[k, 0])
-        for place in range(1, paths.shape[1]):
-            pair = make_key(node, paths[k, place])
+        for column in range(1, paths.shape[1]):
+            pair = make_key(node, paths[k, column])
             node = find(pairs, pair)
             if node == ~ZERO:
                 node = uint64(count)
@@ -231,22 +231,22 @@ def deadlocks(c, slots, layout, width, words, count, unconditional, ids):
     unconditional: bool[G], caches which components always have a successor; mutated.
     ids: uint32[slots], scratch; overwritten.
     """
-    found, first = 0, -1
+    deadlock_count, first = 0, -1
     for state in range(count):
         unpack(words, state, width, layout, slots, ids)
-        changes = False
+        can_step = False
         for slot in range(slots - 2):
-            changes |= unconditional[int64(ids[slot]) * slots + slot]
+            can_step |= unconditional[int64(ids[slot]) * slots + slot]
         for slot in range(slots - 2):
-            if changes:
+            if can_step:
                 break
             g = int64(ids[slot]) * slots + slot
-            changes, unconditional[g] = has_successor(c, slots, uint64(slot), ids)
-        if not changes:
-            found += 1
+            can_step, unconditional[g] = has_successor(c, slots, uint64(slot), ids)
+        if not can_step:
+            deadlock_count += 1
             if first < 0:
                 first = state
-    return found, first
+    return deadlock_count, first
 
 
 @inner
@@ -258,31 +258,31 @@ def has_successor(c, slots, slot, ids):
 
     ids: uint32[slots], component indices.
     """
-    own = uint64(ids[slot])
-    at = c.transition_at[own * uint64(slots) + slot]
+    before = uint64(ids[slot])
+    at = c.transition_at[before * uint64(slots) + slot]
     record, end = uint64(at) + ONE, uint64(c.transitions[at])
     enabled = False
     while record < end:
         after, info = uint64(c.transitions[record]), uint64(c.transitions[record + ONE])
         changes = (flags_of(info) & uint64(PRUNED | RAISED)) != ZERO
         if changes:
-            after = own
-        disabled, unconditional = False, changes or after != own
+            after = before
+        disabled, unconditional = False, changes or after != before
         record += uint64(2)
         stop = record + operation_count(info)
         while record < stop:
             target = operation_slot(c.transitions[record])
-            now = uint64(ids[target])
-            there = now * uint64(slots) + target
-            value = find_result(c, there, operation_number(c.transitions[record]))
+            target_index = uint64(ids[target])
+            target_g = target_index * uint64(slots) + target
+            value = find_result(c, target_g, operation_number(c.transitions[record]))
             record += ONE
             unconditional &= target != uint64(slots - 1)
-            if value >= uint64(NONE):  # over budget, or never computed for that reason
+            if value >= uint64(NONE):  # the budgets disable this step
                 disabled = True
                 continue
             changes |= result_flags(value) & uint64(PRUNED) != ZERO
-            changes |= result_index(value) != now
+            changes |= result_index(value) != target_index
         if unconditional:
             return True, True
-        enabled |= not disabled and (changes or after != own)
+        enabled |= not disabled and (changes or after != before)
     return enabled, False

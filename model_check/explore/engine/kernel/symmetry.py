@@ -6,6 +6,9 @@ state's components. Labels are then sorted by colour. The order of labels with e
 irrelevant if swapping them leaves the state unchanged. Otherwise each of these labels is
 individualized in turn, and the least resulting state is the representative.
 
+A component's *profile* is its contribution to the colour of each label. A *cell* is a set of labels
+with the same colour.
+
 A *renaming* is a permutation packed into four bits per label. The image of a component is cached.
 The cache key uses the renaming, restricted to the labels that the image depends on. A cache miss is
 reported in ``Scratch.missing``. ``at`` is the offset of one depth's colouring in
@@ -62,7 +65,7 @@ class Scratch(NamedTuple):
     cell: I64  # [labels + 1] depth -> a label of the colour that is split
     next: I64  # [labels + 1] depth -> the next label to individualize
     image: U32  # [slots] a candidate for the representative
-    place: I64  # [labels] each label's position in the order of colours
+    position: I64  # [labels] each label's position in the order of colours
     missing: U64  # [2] a component g, and the renaming under which its image is missing
 
 
@@ -76,7 +79,7 @@ def new_scratch(slots: int, labels: int) -> Scratch:
         cell=np.zeros(labels + 1, np.int64),
         next=np.zeros(labels + 1, np.int64),
         image=np.zeros(slots, np.uint32),
-        place=np.zeros(labels, np.int64),
+        position=np.zeros(labels, np.int64),
         missing=np.zeros(2, np.uint64),
     )
 
@@ -95,14 +98,14 @@ def least_image(c, origins, ids, best):
     for slot in range(slots):
         best[slot] = ids[slot]
     for element in range(1, elements):
-        lower = False
+        is_less = False
         for slot in range(slots):
             origin = uint64(origins[element, slot])
             component = uint64(ids[origin]) * uint64(slots) + origin
             image = c.element_images[component * uint64(elements) + uint64(element)]
-            if image > best[slot] and not lower:
+            if image > best[slot] and not is_less:
                 break
-            lower |= image < best[slot]
+            is_less |= image < best[slot]
             best[slot] = image
 
 
@@ -178,18 +181,18 @@ def sorted_image(c, group, ids, work, at, into):
     ids: uint32[slots], component indices.
     into: uint32[slots], receives the image.
 
-    Mutates ``work.place`` and ``work.missing``.
+    Mutates ``work.position`` and ``work.missing``.
     """
     labels, slots = group.label_slot.shape[0], ids.shape[0]
     colours, renaming = work.colours, ZERO
     for label in range(labels):
-        colour, place = colours[at + label], group.first[label]
+        colour, position = colours[at + label], group.first[label]
         for other in range(group.first[label], label):
-            place += colours[at + other] <= colour
+            position += colours[at + other] <= colour
         for other in range(label + 1, group.end[label]):
-            place += colours[at + other] < colour
-        work.place[label] = place
-        renaming |= uint64(place) << uint64(4 * label)
+            position += colours[at + other] < colour
+        work.position[label] = position
+        renaming |= uint64(position) << uint64(4 * label)
     for slot in range(slots):
         g = int64(ids[slot]) * slots + slot
         image = find_image(c, g, ids[slot], renaming)
@@ -197,17 +200,17 @@ def sorted_image(c, group, ids, work, at, into):
             work.missing[0], work.missing[1] = uint64(g), renaming
             return False
         label = group.slot_label[slot]
-        into[group.label_slot[work.place[label]] if label >= 0 else slot] = image
+        into[group.label_slot[work.position[label]] if label >= 0 else slot] = image
     return True
 
 
 @inlined
-def image_home(images, g, wanted):
+def image_home(images, g, masked_renaming):
     """Return the index of the first pair to probe for an image.
 
     images: uint64[2 * capacity], as ``Components.images``.
     """
-    x = (wanted ^ (wanted >> uint64(29)) ^ (g * OWN)) * GOLDEN
+    x = (masked_renaming ^ (masked_renaming >> uint64(29)) ^ (g * OWN)) * GOLDEN
     return (x ^ (x >> WORD)) & uint64(images.shape[0] // 2 - 1)
 
 
@@ -215,16 +218,16 @@ def image_home(images, g, wanted):
 def find_image(c, g, index, renaming):
     """Return the index of the image of component ``g``, or NONE if it is not cached."""
     mask = c.masks[g]
-    wanted = renaming & mask
-    if wanted == IDENTITY & mask:
+    masked_renaming = renaming & mask
+    if masked_renaming == IDENTITY & mask:
         return uint32(index)
     last = uint64(c.images.shape[0] // 2 - 1)
-    at = image_home(c.images, uint64(g), wanted)
+    at = image_home(c.images, uint64(g), masked_renaming)
     while True:
         entry = c.images[at + at + ONE]
         if entry == ZERO:
             return NONE
-        if c.images[at + at] == wanted and key_high(entry) == uint64(g) + ONE:
+        if c.images[at + at] == masked_renaming and key_high(entry) == uint64(g) + ONE:
             return uint32(key_low(entry))
         at = (at + ONE) & last
 
@@ -276,7 +279,7 @@ def target_cell(c, group, ids, work, at):
     is compared only with the first label of its colour. Mutates ``work.swappable`` and
     ``work.missing``.
     """
-    colours, found = work.colours, NO_LABEL
+    colours, best_label = work.colours, NO_LABEL
     for label in range(group.label_slot.shape[0]):
         other = group.first[label]
         while colours[at + other] != colours[at + label]:
@@ -286,9 +289,11 @@ def target_cell(c, group, ids, work, at):
         result = are_swappable(c, group, ids, work, other, int64(label))
         if result == UNKNOWN:
             return IMAGE_MISSING
-        if result == DIFFERENT and (found < 0 or colours[at + label] < colours[at + found]):
-            found = int64(label)
-    return found
+        if result == DIFFERENT and (
+            best_label < 0 or colours[at + label] < colours[at + best_label]
+        ):
+            best_label = int64(label)
+    return best_label
 
 
 @inner
@@ -300,7 +305,7 @@ def refine(c, group, ids, work, at):
     Mutates ``work.colours`` and ``work.refined``.
     """
     labels, slots = group.label_slot.shape[0], ids.shape[0]
-    colours, before = work.colours, int64(0)
+    colours, previous_count = work.colours, int64(0)
     while True:
         count = int64(0)
         for label in range(labels):
@@ -308,9 +313,9 @@ def refine(c, group, ids, work, at):
             while colours[at + other] != colours[at + label]:
                 other += 1
             count += other == label
-        if count in (labels, before):
+        if count in (labels, previous_count):
             return
-        before = count
+        previous_count = count
         for label in range(labels):
             total = mix(colours[at + label])
             for slot in range(slots):
@@ -338,7 +343,7 @@ def individualize(c, group, ids, best, work, cell):
     Returns False if an image is missing. Mutates ``work``.
     """
     labels, slots = group.label_slot.shape[0], ids.shape[0]
-    colours, found, depth = work.colours, False, int64(0)
+    colours, has_best, depth = work.colours, False, int64(0)
     work.cell[0], work.next[0] = cell, group.first[cell]
     while depth >= 0:
         at = depth * labels
@@ -349,28 +354,28 @@ def individualize(c, group, ids, best, work, cell):
             depth -= 1
             continue
         work.next[depth] = picked + 1
-        below = at + labels
+        child_at = at + labels
         for label in range(labels):
-            colours[below + label] = colours[at + label]
-        colours[below + picked] = mix(colours[at + picked] + INDIVIDUALIZED)
-        refine(c, group, ids, work, below)
-        cell = target_cell(c, group, ids, work, below)
+            colours[child_at + label] = colours[at + label]
+        colours[child_at + picked] = mix(colours[at + picked] + INDIVIDUALIZED)
+        refine(c, group, ids, work, child_at)
+        cell = target_cell(c, group, ids, work, child_at)
         if cell == IMAGE_MISSING:
             return False
         if cell >= 0:
             depth += 1
             work.cell[depth], work.next[depth] = cell, group.first[cell]
             continue
-        if not sorted_image(c, group, ids, work, below, work.image):
+        if not sorted_image(c, group, ids, work, child_at, work.image):
             return False
-        lower = not found
+        is_less = not has_best
         for slot in range(slots):
-            if not lower and work.image[slot] > best[slot]:
+            if not is_less and work.image[slot] > best[slot]:
                 break
-            lower |= work.image[slot] < best[slot]
-            if lower:
+            is_less |= work.image[slot] < best[slot]
+            if is_less:
                 best[slot] = work.image[slot]
-        found = True
+        has_best = True
     return True
 
 
@@ -387,13 +392,13 @@ def next_to_individualize(c, group, ids, work, at, cell, first):
     for label in range(first, group.end[cell]):
         if colours[at + label] != colours[at + cell]:
             continue
-        fresh = True
+        is_distinct = True
         for other in range(group.first[cell], label):
-            if fresh and colours[at + other] == colours[at + cell]:
+            if is_distinct and colours[at + other] == colours[at + cell]:
                 result = are_swappable(c, group, ids, work, other, label)
                 if result == UNKNOWN:
                     return IMAGE_MISSING
-                fresh = result == DIFFERENT
-        if fresh:
+                is_distinct = result == DIFFERENT
+        if is_distinct:
             return int64(label)
     return NO_LABEL

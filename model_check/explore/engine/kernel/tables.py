@@ -55,7 +55,7 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 
 
 @inner
-def deliverable(c, delivery, start, at):
+def is_deliverable(c, delivery, start, at):
     """Whether the event at ``at`` is enabled, in the inbox that begins at ``start``.
 
     Local events are always enabled. On a FIFO network, only the head of each queue is enabled. On
@@ -83,17 +83,17 @@ def inbox_after(c, slots, delivery, g, at, outcome, scratch):
     scratch: uint32[n], receives the inbox, including messages that the node sends to itself.
     """
     inbox, info = c.inbox[g], c.outcomes[outcome + 1]
-    stays = delivery == DUPLICATING and not flags_of(info) & LOST
+    stays_in_inbox = delivery == DUPLICATING and not flags_of(info) & LOST
     length = 0
     for k in range(int64(c.inbox_at[inbox]), int64(c.inbox_at[inbox + 1])):
-        if k != at or stays:
+        if k != at or stays_in_inbox:
             scratch[length] = c.pool[k]
             length += 1
-    return add_own(c, slots, delivery, g, outcome, scratch, length)
+    return add_self_messages(c, slots, delivery, g, outcome, scratch, length)
 
 
 @inner
-def add_own(c, slots, delivery, g, outcome, scratch, length):
+def add_self_messages(c, slots, delivery, g, outcome, scratch, length):
     """Add the messages that a node sends to itself to its inbox; return the new length.
 
     scratch: uint32[n], with the inbox in ``scratch[:length]``; mutated.
@@ -158,10 +158,10 @@ def drop_dead_messages(c, local, words, length):
 
 
 @entry(Components, int, int, int, U32, U64, U32)
-def find_missing_outcomes(c, slots, delivery, drop_dead, wanted, missing, scratch):
+def find_missing_outcomes(c, slots, delivery, drop_dead, requested, missing, scratch):
     """List the handler-cache misses that prevent building some components; return their number.
 
-    wanted: uint32[components], the components g.
+    requested: uint32[components], the components g.
     missing: uint64[m], receives the keys (local state, event).
     scratch: uint32[n], scratch space for one inbox; overwritten.
 
@@ -170,10 +170,10 @@ def find_missing_outcomes(c, slots, delivery, drop_dead, wanted, missing, scratc
     This function returns early when ``missing`` is nearly full, so call it until it returns 0.
     """
     count = 0
-    for g in wanted:
+    for g in requested:
         start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
         for at in range(start - 1, end):
-            if not deliverable(c, delivery, start, at):
+            if not is_deliverable(c, delivery, start, at):
                 continue
             key = event_key(c, int64(g), start, at)
             first = find(c.outcome_map, key)
@@ -271,7 +271,7 @@ def write_steps(c, slots, delivery, capacity, drop_dead, overwriting, g, at, fir
             if drop_dead:
                 length = drop_dead_messages(c, local, scratch, length)
             if overwriting and length > capacity and at < int64(c.inbox_at[c.inbox[g]]):
-                length = add_own(c, slots, delivery, g, outcome, scratch, 0)
+                length = add_self_messages(c, slots, delivery, g, outcome, scratch, 0)
                 info |= make_info(0, OVERWRITES_OWN, 0)
             if length > capacity:
                 after, info = NONE, info | make_info(0, PRUNED, 0)
@@ -285,8 +285,8 @@ def write_steps(c, slots, delivery, capacity, drop_dead, overwriting, g, at, fir
                 c.transitions[record + 2 + written] = word
                 written += 1
         if overwriting:
-            own = int64(flags_of(info) & OVERWRITES_OWN != 0)
-            c.sizes[SIZE_LONGEST] = max(c.sizes[SIZE_LONGEST], 1 + own + written)
+            self_overwrites = int64(flags_of(info) & OVERWRITES_OWN != 0)
+            c.sizes[SIZE_LONGEST] = max(c.sizes[SIZE_LONGEST], 1 + self_overwrites + written)
         c.transitions[record] = after
         c.transitions[record + 1] = make_info(action_of(info), flags_of(info), written)
         outcome += int64(record_size(info))
@@ -295,23 +295,23 @@ def write_steps(c, slots, delivery, capacity, drop_dead, overwriting, g, at, fir
 
 
 @entry(Components, int, int, int, int, int, U32, int, U32)
-def build_steps(c, slots, delivery, capacity, drop_dead, overwriting, wanted, begin, scratch):
+def build_steps(c, slots, delivery, capacity, drop_dead, overwriting, requested, begin, scratch):
     """Build the single steps of some components, whose outcomes must be cached.
 
-    wanted: uint32[components], the components g; those before ``begin`` are skipped.
+    requested: uint32[components], the components g; those before ``begin`` are skipped.
     scratch: uint32[n], scratch space for one inbox; overwritten.
 
     Mutates ``c``: appends to ``transitions``, sets ``step_at`` and interns the successors. Returns
     the position at which to resume, and FITS or the code of the array to enlarge.
     """
-    for position in range(begin, wanted.shape[0]):
-        g = int64(wanted[position])
+    for position in range(begin, requested.shape[0]):
+        g = int64(requested[position])
         if c.step_at[g] != NONE:
             continue
         start, end = int64(c.inbox_at[c.inbox[g]]), int64(c.inbox_at[c.inbox[g] + 1])
         components, record_words, max_length = 0, 0, 0
         for at in range(start - 1, end):
-            if deliverable(c, delivery, start, at):
+            if is_deliverable(c, delivery, start, at):
                 first = find(c.outcome_map, event_key(c, g, start, at))
                 count, words, sent = count_words(c, first)
                 components += count
@@ -327,14 +327,14 @@ def build_steps(c, slots, delivery, capacity, drop_dead, overwriting, wanted, be
         head = c.sizes[SIZE_TRANSITIONS]
         c.sizes[SIZE_TRANSITIONS] += 1
         for at in range(start - 1, end):
-            if deliverable(c, delivery, start, at):
+            if is_deliverable(c, delivery, start, at):
                 first = find(c.outcome_map, event_key(c, g, start, at))
                 write_steps(
                     c, slots, delivery, capacity, drop_dead, overwriting, g, at, first, scratch
                 )
         c.transitions[head] = c.sizes[SIZE_TRANSITIONS]
         c.step_at[g] = head
-    return wanted.shape[0], FITS
+    return requested.shape[0], FITS
 
 
 @entry(Components, int, int, int, int, int, U64, int, U32)

@@ -7,7 +7,7 @@ entry's distance from its home bucket. The state's other words are stored verbat
 
 The lowest bits of the first word are omitted, because the shard and the other bits determine them.
 Entries are bit-packed to fit as many as possible into a cache line. In this module, ``bucket`` is a
-byte offset unless stated otherwise, and ``place`` is a position within a bucket.
+byte offset unless stated otherwise, and ``position`` is an entry's index within its bucket.
 """
 
 from typing import Any
@@ -34,7 +34,7 @@ from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARD_BITS, S
 
 VISIBLE_BIT = uint64(1 << 63)  # in a successor's first word: its observation may be new
 BYTE_SHIFT, BIT_MASK = uint64(3), uint64(7)  # split a bit offset into byte and bit
-ODD, ALSO_ODD = uint64(0x9E3779B97F4A7C15), uint64(0xC4CEB9FE1A85EC53)
+MULTIPLIER_1, MULTIPLIER_2 = uint64(0x9E3779B97F4A7C15), uint64(0xC4CEB9FE1A85EC53)
 DISTANCE_BITS, DISTANCE_MASK = uint64(4), uint64(15)  # holds 1 + distance; 0 if empty
 
 # A bucket holds the low halves of its remainders side by side, for one SIMD comparison. They are
@@ -63,8 +63,8 @@ def load(typing_context: Any, array: Any, index: Any) -> Any:  # noqa: ARG001 - 
     """
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
-        place = _pointer(context, builder, signature, arguments, ir.IntType(64))
-        return builder.load(place, align=1)
+        pointer = _pointer(context, builder, signature, arguments, ir.IntType(64))
+        return builder.load(pointer, align=1)
 
     return types.uint64(array, index), generate
 
@@ -77,15 +77,15 @@ def save(typing_context: Any, array: Any, index: Any, value: Any) -> Any:  # noq
     """
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
-        place = _pointer(context, builder, signature, arguments, ir.IntType(64))
-        builder.store(arguments[2], place, align=1)
+        pointer = _pointer(context, builder, signature, arguments, ir.IntType(64))
+        builder.store(arguments[2], pointer, align=1)
         return context.get_dummy_value()
 
     return types.void(array, index, types.uint64), generate
 
 
 @intrinsic
-def equal(typing_context: Any, array: Any, index: Any, half: Any) -> Any:  # noqa: ARG001
+def match_lanes(typing_context: Any, array: Any, index: Any, half: Any) -> Any:  # noqa: ARG001
     """Compare LANES 32-bit words at a byte offset with ``half``; return a bit mask of the matches.
 
     array: uint8[n].
@@ -93,18 +93,20 @@ def equal(typing_context: Any, array: Any, index: Any, half: Any) -> Any:  # noq
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         kind = ir.VectorType(ir.IntType(32), LANES)
-        place = _pointer(context, builder, signature, arguments, kind)
-        none = ir.Constant(kind, ir.Undefined)
-        one = builder.insert_element(none, builder.trunc(arguments[2], kind.element), FIRST_LANE)
-        every = builder.shuffle_vector(one, none, ir.Constant(kind, [0] * LANES))
-        found = builder.icmp_unsigned("==", builder.load(place, align=1), every)
-        return builder.zext(builder.bitcast(found, ir.IntType(LANES)), ir.IntType(64))
+        pointer = _pointer(context, builder, signature, arguments, kind)
+        undefined = ir.Constant(kind, ir.Undefined)
+        first_lane = builder.insert_element(
+            undefined, builder.trunc(arguments[2], kind.element), FIRST_LANE
+        )
+        broadcast = builder.shuffle_vector(first_lane, undefined, ir.Constant(kind, [0] * LANES))
+        matches = builder.icmp_unsigned("==", builder.load(pointer, align=1), broadcast)
+        return builder.zext(builder.bitcast(matches, ir.IntType(LANES)), ir.IntType(64))
 
     return types.uint64(array, index, types.uint64), generate
 
 
 @intrinsic
-def lowest(typing_context: Any, bits: Any) -> Any:  # noqa: ARG001
+def lowest_set_bit(typing_context: Any, bits: Any) -> Any:  # noqa: ARG001
     """Return the position of the lowest set bit."""
 
     def generate(_: Any, builder: Any, __: Any, arguments: Any) -> Any:
@@ -128,19 +130,21 @@ def swap_bits(table, bit, size, value):
 
     table: uint8[bytes], the hash table; mutated.
     """
-    there, shift = load(table, bit >> BYTE_SHIFT), bit & BIT_MASK
-    before = (there >> shift) & ((ONE << size) - ONE)
-    save(table, bit >> BYTE_SHIFT, there ^ ((before ^ value) << shift))
+    stored, shift = load(table, bit >> BYTE_SHIFT), bit & BIT_MASK
+    before = (stored >> shift) & ((ONE << size) - ONE)
+    save(table, bit >> BYTE_SHIFT, stored ^ ((before ^ value) << shift))
     return before
 
 
 @inlined
-def tail_at(geometry, bucket, place):
+def tail_at(geometry, bucket, position):
     """Return the bit offset of an entry's tail.
 
     geometry: uint64[6 + width], the table's dimensions.
     """
-    return ((bucket + geometry[PER_BUCKET] * uint64(HALF)) << BYTE_SHIFT) + place * geometry[TAIL]
+    return ((bucket + geometry[PER_BUCKET] * uint64(HALF)) << BYTE_SHIFT) + position * geometry[
+        TAIL
+    ]
 
 
 @inner
@@ -156,8 +160,8 @@ def permuted_key(words, at, width, bits):
         for k in range(1, width):
             others = mix(others ^ words[at + uint64(k)]) + ONE
         x ^= others & mask
-    x = ((x ^ (x >> half)) * ODD) & mask  # each step is invertible
-    x = ((x ^ (x >> half)) * ALSO_ODD) & mask
+    x = ((x ^ (x >> half)) * MULTIPLIER_1) & mask  # each step is invertible
+    x = ((x ^ (x >> half)) * MULTIPLIER_2) & mask
     return x ^ (x >> half)
 
 
@@ -203,7 +207,7 @@ def key_of(bucket, remainder, geometry):
 
 
 @inlined
-def has_tail(table, geometry, bit, remainder, words, state, width):
+def tail_matches(table, geometry, bit, remainder, words, state, width):
     """Whether the tail at offset ``bit`` matches a state and its remainder.
 
     table: uint8[bytes], the hash table.
@@ -220,33 +224,37 @@ def has_tail(table, geometry, bit, remainder, words, state, width):
 
 
 @inlined
-def swap_entry(table, geometry, bucket, place, carried, width):
-    """Swap the entry at a place, which may be empty, with ``carried``.
+def swap_entry(table, geometry, bucket, position, carried, width):
+    """Swap the entry at a position, which may be empty, with ``carried``.
 
     table: uint8[bytes], the hash table; mutated.
     geometry: uint64[6 + width], its dimensions.
     carried: uint64[width], a remainder and the state's further words; mutated.
     """
-    at, remainder, bit = bucket + place * uint64(HALF), carried[0], tail_at(geometry, bucket, place)
-    there = load(table, at)
-    save(table, at, (there & ~LOW) | (remainder & LOW))
+    at, remainder, bit = (
+        bucket + position * uint64(HALF),
+        carried[0],
+        tail_at(geometry, bucket, position),
+    )
+    stored = load(table, at)
+    save(table, at, (stored & ~LOW) | (remainder & LOW))
     upper = swap_bits(table, bit, geometry[UPPER], remainder >> WORD)
-    carried[0] = (there & LOW) | (upper << WORD)
+    carried[0] = (stored & LOW) | (upper << WORD)
     for k in range(1, width):
         bit += geometry[UPPER + k - 1]
         carried[k] = swap_bits(table, bit, geometry[UPPER + k], carried[k])
 
 
 @inlined
-def read(table, geometry, bucket, place, entry, width):
-    """Read the entry at a place.
+def read_entry(table, geometry, bucket, position, entry, width):
+    """Read the entry at a position.
 
     table: uint8[bytes], the hash table.
     geometry: uint64[6 + width], its dimensions.
-    entry: uint64[width], receives the remainder (0 if the place is empty) and the further words.
+    entry: uint64[width], receives the remainder (0 if the position is empty) and the further words.
     """
-    bit = tail_at(geometry, bucket, place)
-    entry[0] = load(table, bucket + place * uint64(HALF)) & LOW
+    bit = tail_at(geometry, bucket, position)
+    entry[0] = load(table, bucket + position * uint64(HALF)) & LOW
     entry[0] |= read_bits(table, bit, geometry[UPPER]) << WORD
     for k in range(1, width):
         bit += geometry[UPPER + k - 1]
@@ -266,14 +274,14 @@ def insert_state(table, geometry, bucket, remainder, words, state, width, carrie
     carried: uint64[width], scratch; overwritten.
     """
     lanes = (ONE << geometry[PER_BUCKET]) - ONE
-    found = equal(table, bucket, remainder) & lanes
-    while found:
-        place = lowest(found)
-        if has_tail(
-            table, geometry, tail_at(geometry, bucket, place), remainder, words, state, width
+    matches = match_lanes(table, bucket, remainder) & lanes
+    while matches:
+        position = lowest_set_bit(matches)
+        if tail_matches(
+            table, geometry, tail_at(geometry, bucket, position), remainder, words, state, width
         ):
             return PRESENT
-        found &= found - ONE
+        matches &= matches - ONE
     return insert_new(table, geometry, bucket, remainder, words, state, width, carried)
 
 
@@ -286,13 +294,13 @@ def insert_new(table, geometry, bucket, remainder, words, state, width, carried)
     words: uint64[n], with the state in ``words[state : state + width]``.
     carried: uint64[width], scratch; overwritten.
     """
-    free = equal(table, bucket, ZERO) & ((ONE << geometry[PER_BUCKET]) - ONE)
+    free = match_lanes(table, bucket, ZERO) & ((ONE << geometry[PER_BUCKET]) - ONE)
     if not free:
         return insert_displaced(table, geometry, bucket, remainder, words, state, width, carried)
     carried[0] = remainder
     for k in range(1, width):
         carried[k] = words[state + uint64(k)]
-    swap_entry(table, geometry, bucket, lowest(free), carried, width)
+    swap_entry(table, geometry, bucket, lowest_set_bit(free), carried, width)
     return NEW
 
 
@@ -300,7 +308,7 @@ def insert_new(table, geometry, bucket, remainder, words, state, width, carried)
 def insert_displaced(table, geometry, bucket, remainder, words, state, width, carried):
     """Insert a state whose home bucket is full; return PRESENT, NEW or OVERFLOW.
 
-    The state takes the next empty place, or displaces an entry that is closer to its own home
+    The state takes the next empty position, or displaces an entry that is closer to its own home
     bucket (Celis, "Robin Hood Hashing", 1986). OVERFLOW means that the maximum distance was
     exceeded: an entry may then have been lost, and the table must be rebuilt.
 
@@ -315,22 +323,22 @@ def insert_displaced(table, geometry, bucket, remainder, words, state, width, ca
         bucket += geometry[STRIDE]
         if bucket == geometry[BUCKETS] * geometry[STRIDE]:
             bucket = ZERO
-        place, least = geometry[PER_BUCKET], remainder & DISTANCE_MASK
+        position, least = geometry[PER_BUCKET], remainder & DISTANCE_MASK
         for k in range(int64(geometry[PER_BUCKET])):
-            there = load(table, bucket + uint64(k * HALF)) & LOW
-            if not is_new and there == remainder & LOW:
+            stored = load(table, bucket + uint64(k * HALF)) & LOW
+            if not is_new and stored == remainder & LOW:
                 bit = tail_at(geometry, bucket, uint64(k))
-                if has_tail(table, geometry, bit, remainder, words, state, width):
+                if tail_matches(table, geometry, bit, remainder, words, state, width):
                     return PRESENT
-            if there & DISTANCE_MASK < least:
-                place, least = uint64(k), there & DISTANCE_MASK
-        if place < geometry[PER_BUCKET]:
+            if stored & DISTANCE_MASK < least:
+                position, least = uint64(k), stored & DISTANCE_MASK
+        if position < geometry[PER_BUCKET]:
             if not is_new:
                 for k in range(1, width):
                     carried[k] = words[state + uint64(k)]
                 is_new = True
             carried[0] = remainder
-            swap_entry(table, geometry, bucket, place, carried, width)
+            swap_entry(table, geometry, bucket, position, carried, width)
             remainder = carried[0]
             if remainder == ZERO:
                 return NEW
@@ -366,34 +374,34 @@ def insert(
     Insertion stops early at ``max_states`` or when the table overflows; the caller must then
     enlarge ``words`` or the table, and call again.
     """
-    wide = uint64(width)
+    unsigned_width = uint64(width)
     stride = uint64(out.shape[0]) // uint64(SHARDS * SHARDS)
     count, max_states, visible_count = uint64(count), uint64(max_states), uint64(visible_count)
     carried = scratch[2 * BATCH :]
     for origin in range(SHARDS):
         start = uint64(origin * SHARDS + target) * stride
-        stop = start + filled[origin, target] * wide
-        for begin in range(start, stop, uint64(BATCH) * wide):
-            end = min(begin + uint64(BATCH) * wide, stop)
-            place = ZERO
-            for at in range(begin, end, wide):
+        stop = start + filled[origin, target] * unsigned_width
+        for begin in range(start, stop, uint64(BATCH) * unsigned_width):
+            end = min(begin + uint64(BATCH) * unsigned_width, stop)
+            scratch_at = ZERO
+            for at in range(begin, end, unsigned_width):
                 bucket, remainder = locate(permuted_key(out, at, width, geometry[BITS]), geometry)
                 prefetch(table, bucket)
-                scratch[place], scratch[place + ONE] = bucket, remainder
-                place += uint64(2)
-            place = ZERO
-            for at in range(begin, end, wide):
-                bucket, remainder = scratch[place], scratch[place + ONE]
-                place += uint64(2)
+                scratch[scratch_at], scratch[scratch_at + ONE] = bucket, remainder
+                scratch_at += uint64(2)
+            scratch_at = ZERO
+            for at in range(begin, end, unsigned_width):
+                bucket, remainder = scratch[scratch_at], scratch[scratch_at + ONE]
+                scratch_at += uint64(2)
                 if count == max_states:
                     return int64(count), int64(visible_count), False
-                found = insert_state(table, geometry, bucket, remainder, out, at, width, carried)
-                if found == OVERFLOW:
+                status = insert_state(table, geometry, bucket, remainder, out, at, width, carried)
+                if status == OVERFLOW:
                     return int64(count), int64(visible_count), False
-                if found == NEW:
-                    words[count * wide] = out[at] & ~VISIBLE_BIT
+                if status == NEW:
+                    words[count * unsigned_width] = out[at] & ~VISIBLE_BIT
                     for k in range(1, width):
-                        words[count * wide + uint64(k)] = out[at + uint64(k)]
+                        words[count * unsigned_width + uint64(k)] = out[at + uint64(k)]
                     if out[at] & VISIBLE_BIT:
                         visible[visible_count] = count
                         visible_count += ONE
@@ -412,14 +420,14 @@ def rehash_states(words, width, count, table, geometry, carried):
     geometry: uint64[6 + width], its dimensions.
     carried: uint64[width], scratch; overwritten.
     """
-    wide = uint64(width)
+    unsigned_width = uint64(width)
     for begin in range(0, count, BATCH):
         end = min(begin + BATCH, count)
         for state in range(begin, end):
-            key = permuted_key(words, uint64(state) * wide, width, geometry[BITS])
+            key = permuted_key(words, uint64(state) * unsigned_width, width, geometry[BITS])
             prefetch(table, locate(key, geometry)[0])
         for state in range(begin, end):
-            at = uint64(state) * wide
+            at = uint64(state) * unsigned_width
             bucket, remainder = locate(permuted_key(words, at, width, geometry[BITS]), geometry)
             if (
                 insert_new(table, geometry, bucket, remainder, words, at, width, carried)
@@ -430,7 +438,7 @@ def rehash_states(words, width, count, table, geometry, carried):
 
 
 @entry(U8, U64, U8, U64, int, U64, U64, nogil=True)
-def copy_table(old, geometry, table, new_geometry, width, taken, carried):
+def copy_table(old, geometry, table, new_geometry, width, old_entry, carried):
     """Copy a table into a larger, empty table; return False if the new table overflows.
 
     Both tables are ordered by key, so memory is read and written sequentially.
@@ -438,17 +446,21 @@ def copy_table(old, geometry, table, new_geometry, width, taken, carried):
     old: uint8[bytes], the source.
     table: uint8[new bytes], the destination; mutated.
     geometry, new_geometry: uint64[6 + width], their dimensions.
-    taken, carried: uint64[width], scratch; overwritten.
+    old_entry, carried: uint64[width], scratch; overwritten.
     """
     for number in range(int64(geometry[BUCKETS])):
         bucket = uint64(number) * geometry[STRIDE]
-        for place in range(int64(geometry[PER_BUCKET])):
-            read(old, geometry, bucket, uint64(place), taken, width)
-            if taken[0] == ZERO:
+        for position in range(int64(geometry[PER_BUCKET])):
+            read_entry(old, geometry, bucket, uint64(position), old_entry, width)
+            if old_entry[0] == ZERO:
                 break
-            to, remainder = locate(key_of(uint64(number), taken[0], geometry), new_geometry)
+            new_bucket, remainder = locate(
+                key_of(uint64(number), old_entry[0], geometry), new_geometry
+            )
             if (
-                insert_new(table, new_geometry, to, remainder, taken, ZERO, width, carried)
+                insert_new(
+                    table, new_geometry, new_bucket, remainder, old_entry, ZERO, width, carried
+                )
                 == OVERFLOW
             ):
                 return False

@@ -11,8 +11,8 @@ low weight as a fault. Random numbers depend only on the walker's key and step c
 Python does not change a walk. Scaling a 32-bit random number to the total weight w changes each
 step's probability by a relative error of at most w / 2**32.
 
-``begin`` and ``end`` delimit the operation words of a record in ``c.outcomes``. ``place`` is the
-position of the delivered message in its inbox, or -1 for a local event.
+``begin`` and ``end`` delimit the operation words of a record in ``c.outcomes``. ``inbox_index`` is
+the position of the delivered message in its inbox, or -1 for a local event.
 """
 
 from numpy import int64, uint8, uint32, uint64
@@ -109,14 +109,14 @@ def is_over_budget(c, config, walkers, walker, begin, end, stats):
 
 
 @inner
-def overflows(c, config, walkers, walker, slot, place, begin, end):
+def overflows(c, config, walkers, walker, slot, inbox_index, begin, end):
     """Whether these operations would exceed the network's capacity for some inbox."""
     for at in range(begin, end):
         word = c.outcomes[at]
         target, operation = int64(operation_slot(word)), operation_number(word)
         if target >= config.slots - 2:
             continue
-        consumed = target == slot and place >= 0 and config.delivery != DUPLICATING
+        consumed = target == slot and inbox_index >= 0 and config.delivery != DUPLICATING
         count = walkers.inbox_size[walker, target] - int64(consumed)
         first, last = c.operation_at[operation], c.operation_at[operation + 1]
         for k in range(first, last):
@@ -148,10 +148,10 @@ def is_stuttering(c, config, walkers, walker, begin, end, stats):
                 return ZERO
             continue
         for k in range(c.operation_at[operation], c.operation_at[operation + 1]):
-            there = False
+            in_inbox = False
             for q in range(walkers.inbox_size[walker, target]):
-                there |= walkers.inboxes[walker, target, q] == c.operation_pool[k]
-            if not there or config.delivery != DUPLICATING:
+                in_inbox |= walkers.inboxes[walker, target, q] == c.operation_pool[k]
+            if not in_inbox or config.delivery != DUPLICATING:
                 return ZERO
     return ONE
 
@@ -170,7 +170,7 @@ def is_deliverable(c, config, inbox, at):
 
 
 @inner
-def weigh(c, config, data, walkers, walker, number, stats):
+def weigh_steps(c, config, data, walkers, walker, number, stats):
     """Return the total weight of the enabled steps, or -1 after reporting a miss in ``stats``.
 
     Stops at the first step at which the running total exceeds ``number``, and writes that step to
@@ -185,12 +185,12 @@ def weigh(c, config, data, walkers, walker, number, stats):
     max_misses = stats.io[IO_OUTCOMES] + MAX_MISSES
     for slot in range(config.slots - 2):
         local, inbox = walkers.ids[walker, slot], walkers.inboxes[walker, slot]
-        for place in range(-1, walkers.inbox_size[walker, slot]):
+        for inbox_index in range(-1, walkers.inbox_size[walker, slot]):
             event = LOCAL_EVENTS
-            if place >= 0:
-                if not is_deliverable(c, config, inbox, uint64(place)):
+            if inbox_index >= 0:
+                if not is_deliverable(c, config, inbox, uint64(inbox_index)):
                     continue
-                event = uint64(inbox[uint64(place)])
+                event = uint64(inbox[uint64(inbox_index)])
             first = find(c.outcome_map, make_key(local, event))
             if first == UNKNOWN:
                 if stats.io[IO_OUTCOMES] < max_misses:
@@ -212,32 +212,36 @@ def weigh(c, config, data, walkers, walker, number, stats):
                     pass
                 elif flags & uint64(PRUNED):
                     stats.pruned_here[c.outcomes[at]] += int64(listing)
-                elif overflows(c, config, walkers, walker, slot, place, begin, end):
+                elif overflows(c, config, walkers, walker, slot, inbox_index, begin, end):
                     stats.pruned_here[stats.pruned_here.shape[0] - 1] += int64(listing)
                 else:
                     weight = data.weights[action_of(info)]
-                    stays = c.outcomes[at] == walkers.ids[walker, slot]
-                    if weight > 1 and stays and (place < 0 or config.delivery == DUPLICATING):
+                    keeps_local = c.outcomes[at] == walkers.ids[walker, slot]
+                    if (
+                        weight > 1
+                        and keeps_local
+                        and (inbox_index < 0 or config.delivery == DUPLICATING)
+                    ):
                         stutters = is_stuttering(c, config, walkers, walker, begin, end, stats)
                         if stutters == UNKNOWN:
                             return int64(-1)
                         weight = int64(1) if stutters else weight
                     total += weight
                     if listing:
-                        list_option(stats, slot, place, int64(at), total)
+                        list_option(stats, slot, inbox_index, int64(at), total)
                     elif total > number:
-                        choose(stats, slot, place, int64(at))
+                        choose(stats, slot, inbox_index, int64(at))
                         return total
                 at = end
     return total if known else int64(-1)
 
 
 @inlined
-def list_option(stats, slot, place, outcome, total):
+def list_option(stats, slot, inbox_index, outcome, total):
     """Append an enabled step to ``stats.options``, unless the array is full."""
     at = stats.io[IO_OPTIONS]
     if at < stats.options.shape[0]:
-        stats.options[at, 0], stats.options[at, 1] = slot, place
+        stats.options[at, 0], stats.options[at, 1] = slot, inbox_index
         stats.options[at, 2], stats.options[at, 3] = outcome, total
         stats.io[IO_OPTIONS] += 1
 
@@ -246,19 +250,19 @@ def list_option(stats, slot, place, outcome, total):
 def pick(c, config, data, walkers, walker, number, stats):
     """Write the step at cumulative weight ``number`` to ``stats.chosen``.
 
-    If that step did not fit in ``stats.options``, calls :func:`weigh` again to find it.
+    If that step did not fit in ``stats.options``, calls :func:`weigh_steps` again to find it.
     """
     for at in range(stats.io[IO_OPTIONS]):
         if stats.options[at, 3] > number:
             choose(stats, stats.options[at, 0], stats.options[at, 1], stats.options[at, 2])
             return
-    weigh(c, config, data, walkers, walker, number, stats)
+    weigh_steps(c, config, data, walkers, walker, number, stats)
 
 
 @inlined
-def choose(stats, slot, place, outcome):
+def choose(stats, slot, inbox_index, outcome):
     """Write a step to ``stats.chosen``."""
-    stats.chosen[0], stats.chosen[1], stats.chosen[2] = slot, place, outcome
+    stats.chosen[0], stats.chosen[1], stats.chosen[2] = slot, inbox_index, outcome
 
 
 @inner
@@ -282,15 +286,15 @@ def is_ready(c, config, walkers, walker, begin, end, stats):
 
 
 @inner
-def remove_message(walkers, walker, slot, place):
+def remove_message(walkers, walker, slot, inbox_index):
     """Remove a message, mutating ``walkers.inboxes`` and ``walkers.inbox_size``."""
     walkers.inbox_size[walker, slot] -= 1
-    for at in range(place, walkers.inbox_size[walker, slot]):
+    for at in range(inbox_index, walkers.inbox_size[walker, slot]):
         walkers.inboxes[walker, slot, at] = walkers.inboxes[walker, slot, at + 1]
 
 
 @inner
-def operate(c, config, walkers, walker, word, stats):
+def apply_operation(c, config, walkers, walker, word, stats):
     """Apply an operation to a walker; return the flags of its result, which must be cached.
 
     Mutates ``walkers.ids``, or ``walkers.inboxes`` and ``walkers.inbox_size``.
@@ -314,7 +318,7 @@ def take(c, config, walkers, walker, stats):
 
     Mutates the walker's state in ``walkers``, and the counters in ``stats``.
     """
-    slot, place, at = stats.chosen[0], stats.chosen[1], uint64(stats.chosen[2])
+    slot, inbox_index, at = stats.chosen[0], stats.chosen[1], uint64(stats.chosen[2])
     info = uint64(c.outcomes[at + ONE])
     flags = flags_of(info)
     if flags & uint64(RAISED):
@@ -324,15 +328,15 @@ def take(c, config, walkers, walker, stats):
     if not is_ready(c, config, walkers, walker, begin, end, stats):
         return UNKNOWN
     walkers.ids[walker, slot] = c.outcomes[at]
-    if place >= 0 and (config.delivery != DUPLICATING or flags & uint64(LOST)):
-        remove_message(walkers, walker, slot, place)
+    if inbox_index >= 0 and (config.delivery != DUPLICATING or flags & uint64(LOST)):
+        remove_message(walkers, walker, slot, inbox_index)
     history = uint64(config.slots - 2)
-    past = uint64(walkers.ids[walker, history]) * uint64(config.slots) + history
-    idle_flags = uint64(c.idle_flags[c.local[past]])
+    history_g = uint64(walkers.ids[walker, history]) * uint64(config.slots) + history
+    idle_flags = uint64(c.idle_flags[c.local[history_g]])
     for k in range(begin, end):
         if operation_slot(c.outcomes[k]) == history:
             idle_flags = ZERO
-        flags |= operate(c, config, walkers, walker, c.outcomes[k], stats)
+        flags |= apply_operation(c, config, walkers, walker, c.outcomes[k], stats)
     flags |= idle_flags
     stats.actions[action_of(info)] += 1
     stats.io[IO_STEPS] += 1
@@ -372,7 +376,7 @@ def advance(c, config, data, layout, walkers, walker, limit, stats):
     while walkers.length[walker] < limit:
         if walkers.unchecked[walker] == MAX_UNCHECKED:
             return WALKING
-        total = weigh(c, config, data, walkers, walker, ALL_STEPS, stats)
+        total = weigh_steps(c, config, data, walkers, walker, ALL_STEPS, stats)
         if total < 0:
             return WALKING
         flags = ZERO

@@ -23,7 +23,7 @@ WALKING, ENDED, STUCK, FAILED = range(4)  # running, at the depth limit, deadloc
 MAX_UNCHECKED = 16  # saved states after which a walker waits for invariant checking
 MAX_MISSES = 32  # handler-cache misses that a walker reports at a time
 UNKNOWN, TWO = ~ZERO, uint64(2)
-ALL_STEPS = int64(1 << 62)  # exceeds every total weight, so that weigh() chooses no step
+ALL_STEPS = int64(1 << 62)  # exceeds every total weight, so that weigh_steps() chooses no step
 
 
 class WalkConfig(NamedTuple):
@@ -38,8 +38,8 @@ class WalkConfig(NamedTuple):
 class WalkData(NamedTuple):
     """Read-only lookup tables for random walks."""
 
-    local_prints: U64  # [local states] fingerprints
-    envelope_prints: U64  # [envelopes] fingerprints
+    local_fingerprints: U64  # [local states] fingerprints
+    envelope_fingerprints: U64  # [envelopes] fingerprints
     weights: I64  # [actions] relative probability of choosing the action
 
 
@@ -126,11 +126,11 @@ def fingerprint_of(c, config, data, walkers, walker):
     """Return the fingerprint of a walker's state, independent of how the tables number it."""
     total, ids, slots = ZERO, walkers.ids[walker], uint64(config.slots)
     for slot in range(slots - TWO):
-        part, inbox = data.local_prints[ids[slot]], walkers.inboxes[walker, slot]
+        part, inbox = data.local_fingerprints[ids[slot]], walkers.inboxes[walker, slot]
         for at in range(uint64(walkers.inbox_size[walker, slot])):
-            word = data.envelope_prints[inbox[at]]
+            word = data.envelope_fingerprints[inbox[at]]
             part = mix(part ^ word) if config.delivery == FIFO else part + word
         total += mix(part)
     for slot in range(slots - TWO, slots):
-        total += mix(data.local_prints[c.local[uint64(ids[slot]) * slots + slot]])
+        total += mix(data.local_fingerprints[c.local[uint64(ids[slot]) * slots + slot]])
     return mix(total)

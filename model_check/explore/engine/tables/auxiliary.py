@@ -17,7 +17,7 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
 from paxiom.model_check.explore.engine.tables.evaluations import Evaluations
 from paxiom.model_check.explore.engine.tables.interning import Interner
 from paxiom.model_check.explore.engine.tables.native import NativeTables
-from paxiom.model_check.explore.symmetry import walk
+from paxiom.model_check.explore.symmetry import walk_orbit
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import MonitorEvents
 from paxiom.model_check.semantics.global_state import extend_history
@@ -84,7 +84,7 @@ class AuxiliarySlots:
                 slot, extend_history(objects.model, objects.locals[key[0]][1], events)
             )
 
-        for generator, preimage, after, got in walk(
+        for generator, preimage, after, got in walk_orbit(
             (history, operation),
             records,
             extend,
@@ -99,9 +99,12 @@ class AuxiliarySlots:
             expected = objects.local_images.image(generator, after)
             if expected != got:
                 assert objects.symmetry
-                past, events = objects.locals[preimage[0]][1], objects.operations[preimage[1]]
+                preimage_history, events = (
+                    objects.locals[preimage[0]][1],
+                    objects.operations[preimage[1]],
+                )
                 objects.symmetry.reject(
-                    f"{type(monitor).__name__}.record({past!r}, {events!r})",
+                    f"{type(monitor).__name__}.record({preimage_history!r}, {events!r})",
                     objects.generators[generator],
                     expected=objects.locals[expected][1],
                     got=objects.locals[got][1],

@@ -34,8 +34,8 @@ class DeadMessages:
         self.misspeculated = False  # whether an eliminated message turned out to be live
         self.pending: list[int] = []  # keys of (local, message) to evaluate speculatively
         self._live = defaultdict[int, set[int]](set)  # local state -> live messages
-        self._dead = defaultdict[int, set[int]](set)  # -> messages not known to be live
-        self._successors = defaultdict[int, set[tuple[int, int]]](set)  # (next, consumed message)
+        self._dead = defaultdict[int, set[int]](set)  # local state -> messages presumed dead
+        self._successors = defaultdict[int, set[tuple[int, int]]](set)  # {(successor, consumed)}
         self._predecessors = defaultdict[int, set[int]](set)
 
     def restart(self) -> None:

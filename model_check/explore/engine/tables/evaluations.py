@@ -4,7 +4,7 @@ from typing import Any
 
 from paxiom.model_check.explore.engine.tables.interning import Interner, Observation
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
-from paxiom.model_check.explore.symmetry import walk
+from paxiom.model_check.explore.symmetry import walk_orbit
 from paxiom.model_check.semantics.global_state import evaluate_property
 from paxiom.model_check.semantics.purity import UserCodeError
 from paxiom.spec.property import Kind, Subject
@@ -37,7 +37,7 @@ class Evaluations:
         if arguments in cache:
             return cache[arguments]
         objects, orbit = self._objects, dict[tuple[Any, ...], bool]()
-        for generator, preimage, expected, got in walk(
+        for generator, preimage, expected, got in walk_orbit(
             arguments,
             orbit,
             lambda arguments: self._compute(rank, arguments),
@@ -78,13 +78,13 @@ class Evaluations:
             return True
         try:
             ranks = self.violated_by_step(subject, before, after)
-            violated = repr(self._properties[ranks[0]].name) if ranks else ""
+            violated_name = repr(self._properties[ranks[0]].name) if ranks else ""
         except UserCodeError:  # raised again if the step is ever taken
-            violated = "an action property that raises"
-        if violated and before == after and self._reduction.enabled:
-            self._reduction.unreduced_reason = f"an invisible step can violate {violated}"
+            violated_name = "an action property that raises"
+        if violated_name and before == after and self._reduction.enabled:
+            self._reduction.unreduced_reason = f"an invisible step can violate {violated_name}"
             self._reduction.misspeculated = True
-        return bool(violated)
+        return bool(violated_name)
 
     def _value(self, part: Any) -> Any:
         observations = self._objects.observations

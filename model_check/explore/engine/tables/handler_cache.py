@@ -110,7 +110,7 @@ class HandlerCache:
         self.log.append((key, HANDLER))
         results = {key: self._evaluate(key)}
         pairs = list[tuple[int, int, int]]()  # to compare: (generator, key, its image)
-        exact = True
+        all_fast_path = True
         for preimage in (queue := [key]):
             for generator in range(len(self._objects.generators)):
                 image_key = self._encoder.key_image(generator, preimage)
@@ -120,10 +120,10 @@ class HandlerCache:
                     results[image_key] = image or self._evaluate(image_key, once=True)
                     if image:
                         continue
-                    exact = False
+                    all_fast_path = False
                 pairs.append((generator, preimage, image_key))
         # No comparison is needed if the stabilizer is trivial and every call took the fast path.
-        if not exact or len(results) < self._group_order:
+        if not all_fast_path or len(results) < self._group_order:
             for generator, preimage, image_key in pairs:
                 renamed = self._encoder.outcomes_image(generator, results[preimage].words)
                 if normalized(renamed) != normalized(results[image_key].words):
@@ -186,12 +186,12 @@ class HandlerCache:
                 intern(interned, lambda: "a renamed effect", each)
                 for each in self._objects.generators[generator](effects)
             ]
-            same = all(
+            is_watched_alike = all(
                 is_watched(self.model, Emitted(source_node, old))
                 == is_watched(self.model, Emitted(node, new))
                 for old, new in zip(effects, renamed, strict=True)
             )
-            images[key] = sort_concurrent(self.model.nodes, renamed) if same else None
+            images[key] = sort_concurrent(self.model.nodes, renamed) if is_watched_alike else None
         return images[key]
 
     def _reject_asymmetry(self, generator: int, key: int) -> NoReturn:
@@ -207,7 +207,8 @@ class HandlerCache:
                 *call, Deliver(self._objects.envelopes[key_low(key)])
             )
         raise ModelError(
-            f"model {self.model.name!r}: handlers behave differently when called again at {local}"
+            f"model {self.model.name!r}: handlers behave differently when called again at "
+            f"{local}; make them deterministic"
         )
 
     # Calls.

@@ -16,7 +16,7 @@ from paxiom.model_check.explore.engine.kernel.maps import NONE
 from paxiom.model_check.explore.engine.kernel.symmetry import Group
 from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.renaming import key
-from paxiom.model_check.explore.symmetry import Symmetry, walk
+from paxiom.model_check.explore.symmetry import Symmetry, walk_orbit
 
 U32 = NDArray[np.uint32]
 SMALL_GROUP_THRESHOLD = 24  # up to this order, trying all elements is faster than colour refinement
@@ -50,14 +50,14 @@ def elements(symmetry: Symmetry) -> tuple[dict[tuple[int, ...], int], list[tuple
 
     Also returns a factorization (earlier element, generator) of every element but the identity.
     """
-    moves, numbers = label_permutations(symmetry), dict[tuple[int, ...], int]()
+    permutations, numbers = label_permutations(symmetry), dict[tuple[int, ...], int]()
     factors = list[tuple[int, int]]()
-    for generator, _, earlier, element in walk(
+    for generator, _, earlier, element in walk_orbit(
         tuple(range(len(symmetry.labels))),
         numbers,
         lambda _: len(numbers),
-        lambda generator, element: tuple(moves[generator][each] for each in element),
-        len(moves),
+        lambda generator, element: tuple(permutations[generator][each] for each in element),
+        len(permutations),
     ):
         if element > len(factors):
             factors.append((earlier, generator))
@@ -70,9 +70,9 @@ def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId]) -> Group:
     slot_images, products = [np.arange(slots)], [[0]]
     if symmetry and small:
         numbers, factors = elements(symmetry)
-        moves = np.array(slot_permutations(symmetry, nodes))
+        permutations = np.array(slot_permutations(symmetry, nodes))
         for earlier, generator in factors:
-            slot_images.append(moves[generator][slot_images[earlier]])
+            slot_images.append(permutations[generator][slot_images[earlier]])
         products = [
             [numbers[tuple(second[each] for each in first)] for second in numbers]
             for first in numbers
@@ -103,7 +103,9 @@ class Images:
     def __init__(self, symmetry: Symmetry) -> None:
         self._sets = [len(each) for each in symmetry.sets]
         self._labels = sum(self._sets)
-        self._moves = np.array(label_permutations(symmetry), np.int64).reshape(-1, self._labels)
+        self._permutations = np.array(label_permutations(symmetry), np.int64).reshape(
+            -1, self._labels
+        )
         self._factors = elements(symmetry)[1] if is_small(symmetry) else None
         self._images: list[list[int]] = [[] for _ in symmetry.generators]
         self._count, self._role_count = 0, 0
@@ -149,7 +151,7 @@ class Images:
         self.masks = _appended(self.masks, first, self._masks(transpositions))
         roles = np.full((count - first, self._labels), NONE, np.uint32)
         queue = np.empty((roles.size, 2), np.int64)
-        self._role_count = number_roles(new, self._moves, roles, queue, self._role_count)
+        self._role_count = number_roles(new, self._permutations, roles, queue, self._role_count)
         self.roles = _appended(self.roles, first, roles)
 
     def _transpositions(self, new: U32) -> U32:
@@ -171,8 +173,8 @@ class Images:
                     last = images[high - 1, high]
                     images[low, high] = last[images[low, high - 1][last]]
             at += size
-        above = np.triu_indices(self._labels, 1)
-        images[above[::-1]] = images[above]
+        upper_triangle = np.triu_indices(self._labels, 1)
+        images[upper_triangle[::-1]] = images[upper_triangle]
         return images
 
     def _masks(self, transpositions: U32) -> NDArray[np.uint64]:

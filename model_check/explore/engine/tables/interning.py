@@ -21,7 +21,7 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
 )
 from paxiom.model_check.explore.engine.tables.images import Images, slot_permutations
 from paxiom.model_check.explore.engine.tables.native import NativeTables, larger
-from paxiom.model_check.explore.symmetry import Symmetry, walk
+from paxiom.model_check.explore.symmetry import Symmetry, walk_orbit
 from paxiom.model_check.model.model import Delivery, Model, ModelError
 from paxiom.model_check.semantics.environment import (
     Envelope,
@@ -93,7 +93,7 @@ class Interner:
         if known is not None:
             return known
         first = len(self.locals)
-        for generator, _, number, image in walk(
+        for generator, _, number, image in walk_orbit(
             (slot, value),
             self._local_ids,
             self._new_local,
@@ -168,7 +168,7 @@ class Interner:
         if known is not None:
             return known
         first = len(self.envelopes)
-        for generator, _, _, image in walk(
+        for generator, _, _, image in walk_orbit(
             value, self._envelope_ids, self._new_envelope, self._renamed, len(self.generators)
         ):
             self.envelope_images.append(generator, image)
@@ -192,20 +192,25 @@ class Interner:
             if known >= MAX_ACTIONS:
                 raise ModelError(
                     f"model {self.model.name!r}: more than {MAX_ACTIONS:,} actions, such "
-                    f"as {name!r}: each string is its own action; use dataclasses as messages"
+                    f"as {name!r}: each distinct string message counts as an action; "
+                    "use dataclasses as messages"
                 )
             self.actions.append(name)
             self.kinds.append(kind)
         return known
 
     def operation(self, kind: str, content: tuple[Hashable, ...], slot: int) -> int:
-        """Return the word for applying ``content`` to the component of ``slot``."""
+        """Return the operation word that applies ``content`` to the component of ``slot``.
+
+        ``kind`` is "add" for messages, "record" for monitor events, or "cost" for budget costs.
+        """
         number = self._operation_ids.get((kind, content))
         if number is None:
             number = self._operation_ids[kind, content] = len(self.operations)
             if number >= MAX_INDICES:
                 raise ModelError(
-                    f"model {self.model.name!r}: more than {MAX_INDICES} distinct effects"
+                    f"model {self.model.name!r}: more than {MAX_INDICES} distinct effects, the "
+                    "most that the engine supports; use tighter bounds"
                 )
             self.operations.append(content)
             added = content if kind == "add" else ()
@@ -228,7 +233,7 @@ class Interner:
             yield self._addition(map(self.envelope, added), self.slot_of[node])
 
     def _addition(self, envelopes: Iterable[int], slot: int) -> int:
-        """Return the word for adding messages to the inbox of ``slot``."""
+        """Return the operation word that adds messages to the inbox of ``slot``."""
         content = envelopes if self.delivery == maps.FIFO else sorted(envelopes)
         return self.operation("add", tuple(content), slot)
 
@@ -242,6 +247,6 @@ class Interner:
             added = [self.envelope_images.image(generator, each) for each in content]
             images[word] = self._addition(added, self.slot_images[generator][slot])
         else:
-            kind = "see" if slot == self.history_slot else "cost"
+            kind = "record" if slot == self.history_slot else "cost"
             images[word] = self.operation(kind, self.generators[generator](content), slot)
         return images[word]

@@ -14,7 +14,7 @@ from paxiom.model_check.explore.engine.memory import grown, zeros
 
 INITIAL_SIZE = 1 << 10
 MAX_WORDS = 1 << 32  # per array: offsets into it have 32 bits
-# These do not refer to components, so they remain valid when the search restarts.
+# These arrays do not refer to components, so they remain valid when the search restarts.
 _RETAINED = ("outcome_map", "outcomes", "operation_at", "operation_pool", "source", "idle_flags")
 
 MemoryLimit = Callable[[int], str | None]  # bytes to allocate -> the reason to stop, or None
@@ -39,7 +39,7 @@ class NativeTables:
         self._limit: MemoryLimit | None = None
 
     @contextmanager
-    def limited(self, limit: MemoryLimit | None) -> Iterator[None]:
+    def memory_limited(self, limit: MemoryLimit | None) -> Iterator[None]:
         """Within the block, raise TablesFullError instead of growing beyond ``limit``."""
         self._limit = limit
         try:
@@ -104,7 +104,7 @@ class NativeTables:
             self.grow(full)
         return int(maps.intern_component(self.c, self.slots, slot, local, inbox))
 
-    def doubled(self, table: NDArray[np.uint64]) -> NDArray[np.uint64]:
+    def doubled_map(self, table: NDArray[np.uint64]) -> NDArray[np.uint64]:
         """Rehash a table into one of twice the size."""
         bigger = zeros(2 * table.shape[0], np.uint64)
         maps.copy_map(table, bigger)
@@ -138,7 +138,7 @@ class NativeTables:
                     order=larger(c.order, 0),
                     block=larger(c.block, 0),
                     block_fill=larger(c.block_fill, 0),
-                    component_map=self.doubled(c.component_map),
+                    component_map=self.doubled_map(c.component_map),
                 )
                 if self.labels:
                     c = c._replace(profiles=larger(c.profiles, 0), masks=larger(c.masks, 0))
@@ -168,7 +168,7 @@ class NativeTables:
         return [int(count) for count in self.c.sizes[maps.PER_SLOT :]]
 
     @property
-    def longest(self) -> int:
+    def max_macro_step_length(self) -> int:
         """The number of steps in the longest macro-step."""
         return max(int(self.c.sizes[maps.SIZE_LONGEST]), 1)
 

@@ -52,10 +52,10 @@ class OutcomeEncoder:
     def __init__(self, objects: Interner, evaluations: Evaluations) -> None:
         self.model, self._objects, self._evaluations = objects.model, objects, evaluations
         self.is_temporal = bool(self.model.temporal_properties)
-        # Only the liveness check needs these three.
+        # Only the liveness check needs the next three attributes.
         self.fairness: dict[int, Fairness] = {}  # by action
         self.progress = set[int]()  # actions that rule out a deadlock
-        self.targets: dict[int, int] = {}  # key of (local, action) -> next local, even if pruned
+        self.targets: dict[int, int] = {}  # (local state, action) -> successor, even if pruned
 
     def encode(self, before: int, event: Event, outcome: Outcome) -> list[int]:
         """Return the record of an outcome at the local state ``before``."""
@@ -73,7 +73,7 @@ class OutcomeEncoder:
             flags = int(encoding.LOST)
         if outcome.monitor_events and (self.is_temporal or not flags & NO_STATE):
             operations.append(
-                objects.operation("see", outcome.monitor_events, objects.history_slot)
+                objects.operation("record", outcome.monitor_events, objects.history_slot)
             )
         if not flags & NO_STATE:
             operations += objects.additions(sent)
@@ -93,9 +93,11 @@ class OutcomeEncoder:
             pair = int(objects.observation_of[before]), int(objects.observation_of[target])
             # A step that sends to the node's own bounded inbox is visible. Flag it even in an
             # unreduced search, so that records do not depend on whether the reduction is enabled.
-            limited = network.capacity is not None and not network.overwrites
-            fills = limited and any(operation_slot(word) == slot for word in operations)
-            flags |= int(encoding.VISIBLE) if fills or pair[0] != pair[1] else 0
+            is_bounded = network.capacity is not None and not network.overwrites
+            fills_own_inbox = is_bounded and any(
+                operation_slot(word) == slot for word in operations
+            )
+            flags |= int(encoding.VISIBLE) if fills_own_inbox or pair[0] != pair[1] else 0
             flags |= (
                 int(encoding.VIOLATION) if self._evaluations.violates(Subject.NODE, *pair) else 0
             )
@@ -175,7 +177,7 @@ class OutcomeTable:
         """Add the keys stored since the last call to the kernel's hash table."""
         native = self._native
         while 4 * len(self.starts) > native.c.outcome_map.shape[0]:
-            native.c = native.c._replace(outcome_map=native.doubled(native.c.outcome_map))
+            native.c = native.c._replace(outcome_map=native.doubled_map(native.c.outcome_map))
         maps.copy_map(np.array(self._unpublished, np.uint64), native.c.outcome_map)
         self._unpublished.clear()
 
@@ -229,15 +231,15 @@ class OutcomeTable:
             after, info = words[at], words[at + 1]
             flags, count = flags_of(info), operation_count(info)
             first, last = words[at + 2 * (count > 0)], words[at + 1 + count]  # operation words
-            costs = (count > 0) & (operation_slot(first) == objects.budget_slot)
-            costs[costs] = may_disable[operation_number(first[costs])]
+            is_budgeted = (count > 0) & (operation_slot(first) == objects.budget_slot)
+            is_budgeted[is_budgeted] = may_disable[operation_number(first[is_budgeted])]
             sends = (count > 0) & (operation_slot(last) < objects.history_slot)
             is_searched = (
                 flags & encoding.LOST == 0
                 if reduction.overwrites
                 else sends & reduction.fills_inboxes
             )
-            counted = ~(is_searched | costs)
+            counted = ~(is_searched | is_budgeted)
             is_pruned = counted & (flags & encoding.PRUNED > 0)
             np.add.at(pruned, after[is_pruned], 1)
             np.add.at(actions, action_of(info[counted & (flags & NO_STATE == 0)]), 1)

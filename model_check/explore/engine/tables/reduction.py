@@ -16,7 +16,7 @@ class Reduction:
 
     @property
     def overwrites(self) -> bool:
-        """Whether a message is lost only when the next one replaces it."""
+        """Whether message loss is modelled only as a new message overwriting a full inbox."""
         return self.enabled and self.network.overwrites
 
     @property

@@ -57,7 +57,7 @@ class Tables:
         if len(nodes) > MAX_NODES:
             raise ModelError(
                 f"model {model.name!r}: {len(nodes)} nodes, but the engine supports at most "
-                f"{MAX_NODES}; only the slow paxiom check --reference supports more"
+                f"{MAX_NODES}; use fewer nodes, or the much slower `paxiom check --reference`"
             )
         group = group_of(symmetry, nodes)
         self.model, self.symmetry, self.slots = model, symmetry, len(nodes) + 2
@@ -73,8 +73,8 @@ class Tables:
         self.history_slot, self.budget_slot = objects.history_slot, objects.budget_slot
         self.delivery, self.capacity = objects.delivery, model.network.capacity or MAX_WORDS
         # A dead message cannot be eliminated if it blocks a FIFO queue or occupies capacity.
-        self._exact = self.delivery == maps.FIFO or model.network.capacity is not None
-        if reduced and not self._exact:
+        self._keeps_dead_messages = self.delivery == maps.FIFO or model.network.capacity is not None
+        if reduced and not self._keeps_dead_messages:
             consuming = self.delivery == maps.ONCE
             self.handlers.dead_messages = DeadMessages(self.outcomes, consuming=consuming)
         self._lists = np.zeros((4, INITIAL_LIST_SIZE), np.int64)
@@ -91,14 +91,16 @@ class Tables:
         """
         self.native.c, idle_flags = c, c.idle_flags.copy()
         self.outcomes.restore()
-        same = self.initial().tolist() == initial
+        is_unchanged = self.initial().tolist() == initial
         self.handlers.log.clear()
-        same = same and all(self._is_unchanged(key, result) for key, result in calls)
+        is_unchanged = is_unchanged and all(
+            self._is_unchanged(key, result) for key, result in calls
+        )
         self.auxiliary.check_idle_steps()
         if self.handlers.dead_messages:
             self.handlers.dead_messages.restore()
-        same = same and np.array_equal(self.c.idle_flags, idle_flags)
-        if not same:
+        is_unchanged = is_unchanged and np.array_equal(self.c.idle_flags, idle_flags)
+        if not is_unchanged:
             raise ModelError(
                 f"model {self.model.name!r} has changed since the checkpoint was written: a "
                 "handler, the monitor, a bound, observe= or an action property returns a "
@@ -162,7 +164,13 @@ class Tables:
             at, missing = 0, np.zeros(1 << 12, np.int64)
             while at < len(components):
                 at, full = macro_steps.build_macro_steps(
-                    self.c, self.slots, int(self._exact), components, at, missing, *self._lists
+                    self.c,
+                    self.slots,
+                    int(self._keeps_dead_messages),
+                    components,
+                    at,
+                    missing,
+                    *self._lists,
                 )
                 if full == maps.FULL_LISTS:
                     self._lists = np.hstack([self._lists, self._lists])
@@ -216,7 +224,7 @@ class Tables:
         history = initial_history(self.model)
         boots = [boot_node(self.model, node) for node in self.model.nodes]
         for boot in boots:
-            observation(self.model, boot.local)  # an exception here is certainly reachable
+            observation(self.model, boot.local)  # raise now: the initial state is reachable
             history = extend_history(self.model, history, boot.monitor_events)
         sent = [envelope for boot in boots for envelope in boot.sent]
         budgets = initial_budgets(self.model)
