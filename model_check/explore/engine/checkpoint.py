@@ -171,7 +171,7 @@ class Checkpoint:
         if (self._packing, self._restarts) != (store.packing, search.restarts):
             self._packing, self._restarts = store.packing, search.restarts
             self._generation += 1
-        for number in search.communicator.own:
+        for number in search.communicator.owned_shards:
             shard = store.shards[number]
             path = self._path(number)
             start, checksum = self._files.get(path.name, (0, 0))
@@ -266,7 +266,7 @@ class Checkpoint:
             zip(store.shards, manifest["shards"], strict=True)
         ):
             count = counts["count"]
-            if number in search.communicator.own:
+            if number in search.communicator.owned_shards:
                 words = np.fromfile(self._path(number), np.uint64, count * store.width)
                 store.restore(shard, words)
             shard.count, shard.cursor, shard.stop = count, counts["cursor"], counts["stop"]

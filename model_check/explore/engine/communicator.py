@@ -26,7 +26,7 @@ class Communicator:
 
     def __init__(self, rank: int = 0, count: int = 1) -> None:
         self.rank, self.count = rank, count
-        self.own = self.shards(rank)
+        self.owned_shards = self.shards(rank)
         self.interrupted = False
 
     def shards(self, rank: int) -> range:
@@ -74,13 +74,17 @@ class Communicator:
             if rank == self.rank:
                 outgoing.append(None)
                 continue
-            states = [out[at][: int(filled[at]) * width] for at in product(self.own, remote)]
-            outgoing.append((filled[between(self.own, remote)].copy(), np.concatenate(states)))
-            filled[between(self.own, remote)] = 0
+            states = [
+                out[at][: int(filled[at]) * width] for at in product(self.owned_shards, remote)
+            ]
+            outgoing.append(
+                (filled[between(self.owned_shards, remote)].copy(), np.concatenate(states))
+            )
+            filled[between(self.owned_shards, remote)] = 0
         for rank, incoming in enumerate(self.all_to_all(outgoing)):
             if incoming:
-                filled[between(self.shards(rank), self.own)], successors = incoming
+                filled[between(self.shards(rank), self.owned_shards)], successors = incoming
                 end = 0
-                for at in product(self.shards(rank), self.own):
+                for at in product(self.shards(rank), self.owned_shards):
                     start, end = end, end + int(filled[at]) * width
                     out[at][: end - start] = successors[start:end]

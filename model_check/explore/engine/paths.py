@@ -59,7 +59,7 @@ def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
 
     for length in range(1, min(search.tables.native.max_macro_step_length, depth) + 1):
         search.length = length
-        search.run(task, [*search.communicator.own], store.count)
+        search.run(task, [*search.communicator.owned_shards], store.count)
         gathered = search.communicator.all_gather((bool(overflowed_shards), predecessors))
         if any(overflowed for overflowed, _ in gathered):
             # A state has more successors than were known when it was first expanded.

@@ -146,7 +146,7 @@ class Search:
             ids = self.tables.canonicalizer.representative(ids)
         self._fit_layout()
         target, words = self.store.pack(ids)
-        if target in self.communicator.own:
+        if target in self.communicator.owned_shards:
             words[0] |= VISIBLE_BIT
             self.out[target, target, : self.store.width] = words
             self.filled[target, target] = 1
@@ -160,7 +160,7 @@ class Search:
         self.restarts += 1
         self.tables.restart()
         self.store.close()
-        self.store = Store(self.tables.slots, self.communicator.own)
+        self.store = Store(self.tables.slots, self.communicator.owned_shards)
         self.depth, self.transitions, self.violations, self._digested_words = -1, 0, [], 0
         self.actions[:], self.pruned[:] = 0, 0
         self._deferred_lengths = [0] * packed.SHARDS
@@ -222,7 +222,7 @@ class Search:
         """Expand the rest of this level, or stop early if ``interrupted`` returns a reason."""
         while not self.level_is_done():
             busy_shards = [
-                shard for shard in self.communicator.own if not self._shard_is_done(shard)
+                shard for shard in self.communicator.owned_shards if not self._shard_is_done(shard)
             ]
             self.run(self.expand, busy_shards, self._backlog)
             self.communicator.exchange_successors(self.out, self.filled, self.store.width)
@@ -313,7 +313,7 @@ class Search:
         """
         saved_violations, self.violations = self.violations, []
         for depth, level in enumerate(self.store.levels()):
-            for shard in self.communicator.own:  # one at a time, to warm the verdict cache
+            for shard in self.communicator.owned_shards:  # one at a time, to warm the verdict cache
                 self._check([(shard, np.arange(level[shard].start, level[shard].stop))])
             self._gather_violations()
             if self.violations and depth <= self.depth:
@@ -399,7 +399,7 @@ class Search:
                     self.store.shards[each].cursor,
                     self._deferred_lengths[each],
                 )
-                for each in self.communicator.own
+                for each in self.communicator.owned_shards
             ],
             tables_digest=self._digest_of_tables(),
         )
@@ -460,8 +460,8 @@ class Search:
                 tables.c, store.slots, store.layout, store.width, words, count, unconditional, ids
             )
 
-        self.run(task, list(self.communicator.own), store.count)
-        local_results = [results[each] for each in self.communicator.own]
+        self.run(task, list(self.communicator.owned_shards), store.count)
+        local_results = [results[each] for each in self.communicator.owned_shards]
         all_results = [*chain.from_iterable(self.communicator.all_gather(local_results))]
         firsts = [
             first * packed.SHARDS + at for at, (_, first) in enumerate(all_results) if first >= 0
@@ -471,7 +471,7 @@ class Search:
 
     def ids(self, state: int) -> NDArray[np.uint32]:
         """Return the component indices of a state, from whichever partition owns it."""
-        is_local = state % packed.SHARDS in self.communicator.own
+        is_local = state % packed.SHARDS in self.communicator.owned_shards
         gathered = self.communicator.all_gather(self.store.ids(state) if is_local else None)
         return next(each for each in gathered if each is not None)
 
@@ -494,7 +494,7 @@ class Search:
     ) -> None:
         """Restore deferred items, counts and violating steps from a checkpoint."""
         for state, slot, record in violating:
-            if state % packed.SHARDS in self.communicator.own:
+            if state % packed.SHARDS in self.communicator.owned_shards:
                 self._new_violations += self._step_violations(state, slot, record)
         self._deferred_lengths = [len(items) for items in todo]
         while self.work[0].todo.shape[0] < 2 * max(
@@ -524,6 +524,6 @@ def new_search(
 ) -> Search:
     """Create a search, or one partition of it, with no states visited."""
     tables, communicator = Tables(model, symmetry, reduced=reduced), communicator or Communicator()
-    count = min(workers or os.cpu_count() or 1, len(communicator.own))
-    store = Store(tables.slots, communicator.own)
+    count = min(workers or os.cpu_count() or 1, len(communicator.owned_shards))
+    store = Store(tables.slots, communicator.owned_shards)
     return Search(model, tables, store, InvariantChecker(tables), count, communicator)
