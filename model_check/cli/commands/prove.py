@@ -11,7 +11,7 @@ from paxiom.model_check.analyses.chain.quorums import (
     prove_quorums,
     theorem_lines,
 )
-from paxiom.model_check.analyses.chain.records import ProofsRecord, ProofVerdict, SpecProofs, worst
+from paxiom.model_check.analyses.chain.records import ProofsRecord, SpecProofs, worst
 from paxiom.model_check.analyses.chain.specs import prove_spec
 from paxiom.model_check.cli.exit_codes import SUCCESS, exit_code
 from paxiom.model_check.cli.options import AsJson, Quiet
@@ -79,8 +79,6 @@ def prove(
     suites = [*map(suite_of_spec, specs), *([suite_of_quorums(quorums)] if quorums else [])]
     reports.publish(suites)
 
-    verdict = worst(each.verdict for each in (*specs, quorums) if each)
-
     def lines(width: int) -> Iterator[Text]:
         if specs:
             yield from specs_lines(specs, width)
@@ -88,12 +86,9 @@ def prove(
             yield Text()
         if quorums:
             yield from quorums_lines(quorums, width, details=not specs)
-        if verdict is ProofVerdict.PROVED:
-            yield Text()
-            yield Text.assemble(("PROVED", "bold green"), "  for any number of nodes")
 
     show_result(ProofsRecord(specs=specs, quorums=quorums), lines, as_json=as_json)
-    return exit_code(verdict)
+    return exit_code(worst(each.verdict for each in (*specs, quorums) if each))
 
 
 def _show(names: Sequence[str], systems: Mapping[str, System], *, as_json: bool) -> None:

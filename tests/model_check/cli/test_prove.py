@@ -102,7 +102,6 @@ def test_a_proved_spec_exits_with_0(paxiom: Run) -> None:
         ["replicated-log", "2", "2"],
     ]
     assert "Assumed: the axioms; induction over steps" in one_line(ran.out)
-    assert ran.out.splitlines()[-1] == "PROVED  for any number of nodes"
 
 
 def test_a_missing_guard_is_shown_by_a_counterexample_to_induction(paxiom: Run, lock: str) -> None:
