@@ -40,8 +40,8 @@ def cpu_seconds() -> float:
     return used
 
 
-def measured(search: Callable[[], Result]) -> tuple[Result, float, float]:
-    """Return the result of a search, its CPU time and its wall-clock time."""
+def measure(search: Callable[[], Result]) -> tuple[Result, float, float]:
+    """Run a search; return its result, its CPU time and its wall-clock time."""
     before, began = cpu_seconds(), time.monotonic()
     result = search()
     return result, cpu_seconds() - before, time.monotonic() - began
@@ -53,10 +53,10 @@ def main() -> None:
     rows: dict[str, list[str]] = {}
     for name, model in MODELS.items():
         explore(model, reduce=False, symmetry=False, workers=1, max_states=1_000)  # compile
-        alone, seconds, _ = measured(
+        single_process, seconds, _ = measure(
             lambda model=model: explore(model, reduce=False, symmetry=False, workers=1)
         )
-        rows[name] = [f"{alone.states:,}", f"{seconds:.1f}"]
+        rows[name] = [f"{single_process.states:,}", f"{seconds:.1f}"]
     for machines in (2, 4):
         resources = {"num_cpus": 1, "object_store_memory": 500_000_000}
         hosts = Cluster(
@@ -66,7 +66,7 @@ def main() -> None:
             hosts.add_node(**resources)
         ray.init(hosts.address, log_to_driver=False)
         for name, model in MODELS.items():
-            result, seconds, elapsed = measured(
+            result, seconds, elapsed = measure(
                 lambda model=model: on_ray.explore(model, reduce=False, symmetry=False, workers=1)
             )
             assert f"{result.states:,}" == rows[name][0]

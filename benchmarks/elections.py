@@ -1,6 +1,6 @@
 """Elections after the loss of a leader, for different timeouts.
 
-Cuts the power of the leader in simulated clusters, 200 per timeout range, and prints a table.
+For each range of timeouts, simulates 200 clusters whose leader loses power, and prints a table.
 """
 
 from dataclasses import replace
@@ -24,9 +24,9 @@ TIMEOUTS = {
 }
 
 
-def simulation(running: Cluster, seed: int) -> Simulation:
+def simulation(config: Cluster, seed: int) -> Simulation:
     """Return a cluster that has just elected its first leader."""
-    simulated = Simulation(running, seed, clients=0)
+    simulated = Simulation(config, seed, clients=0)
     simulated.delay = P99 / log(100)
     for machine in simulated.machines.values():
         machine.disk.seconds = SYNC
@@ -35,11 +35,11 @@ def simulation(running: Cluster, seed: int) -> Simulation:
 
 
 def measure(timeout: tuple[float, float], seed: int) -> tuple[int, float, int]:
-    """Return the elections and seconds until a new leader, and the earlier spurious elections."""
-    running = cluster(KeyValueStore(), "kv", node_ids(3))
-    timing = replace(running.timing, election_timeout=timeout, interval=timeout[0] / 3)
-    running = replace(running, timing=timing)
-    simulated = simulation(running, seed)
+    """Return the elections and seconds needed to replace a leader, and the spurious elections."""
+    config = cluster(KeyValueStore(), "kv", node_ids(3))
+    timing = replace(config.timing, election_timeout=timeout, interval=timeout[0] / 3)
+    config = replace(config, timing=timing)
+    simulated = simulation(config, seed)
     first = len(simulated.elections)
     simulated.world.run(FAULT_FREE)
     spurious = len(simulated.elections) - first

@@ -12,7 +12,7 @@ PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 DATA, HEADERS, SETTINGS, PING, WINDOW_UPDATE = 0, 1, 4, 6, 8
 ACK = END_STREAM = 1
 END_HEADERS = 4
-HEAD_SIZE = 9  # bytes in a frame header
+HEADER_SIZE = 9  # bytes in a frame header
 MAX_WINDOW = 2**31 - 1  # responses are short, so this flow-control window is never used up
 
 
@@ -26,12 +26,12 @@ def field(name: bytes, value: bytes) -> bytes:
     return b"\x00" + bytes([len(name)]) + name + bytes([len(value)]) + value
 
 
-def text(number: int, value: bytes) -> bytes:
+def bytes_field(number: int, value: bytes) -> bytes:
     """Return a length-delimited protobuf field of at most 127 bytes."""
     return bytes([number << 3 | 2, len(value)]) + value
 
 
-def head(method: bytes) -> bytes:
+def headers(method: bytes) -> bytes:
     """Return the header fields of a call."""
     return b"".join(
         (
@@ -45,7 +45,7 @@ def head(method: bytes) -> bytes:
     )
 
 
-PUT, RANGE = head(b"Put"), head(b"Range")
+PUT, RANGE = headers(b"Put"), headers(b"Range")
 
 
 class Etcd(asyncio.Protocol):
@@ -67,13 +67,13 @@ class Etcd(asyncio.Protocol):
 
     async def put(self, key: str, value: str) -> None:
         """Write a key."""
-        await self.call(PUT, text(1, key.encode()) + text(2, value.encode()))
+        await self.call(PUT, bytes_field(1, key.encode()) + bytes_field(2, value.encode()))
 
     async def get(self, key: str) -> None:
         """Read a key; the value is ignored."""
-        await self.call(RANGE, text(1, key.encode()))
+        await self.call(RANGE, bytes_field(1, key.encode()))
 
-    async def call(self, head: bytes, message: bytes) -> None:
+    async def call(self, headers: bytes, message: bytes) -> None:
         """Call a method, and wait for the response."""
         loop = asyncio.get_running_loop()
         self.stream += 2
@@ -81,7 +81,7 @@ class Etcd(asyncio.Protocol):
         if not self.outgoing:
             loop.call_soon(self.flush)
         self.outgoing += (
-            frame(HEADERS, END_HEADERS, self.stream, head),
+            frame(HEADERS, END_HEADERS, self.stream, headers),
             frame(DATA, END_STREAM, self.stream, struct.pack(">BI", 0, len(message)) + message),
         )
         await done
@@ -94,12 +94,12 @@ class Etcd(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         """Handle the frames that are complete."""
         self.incoming += data
-        while len(self.incoming) >= HEAD_SIZE:
+        while len(self.incoming) >= HEADER_SIZE:
             high, low, kind, flags, stream = struct.unpack_from(">BHBBI", self.incoming)
-            end = HEAD_SIZE + (high << 16 | low)
+            end = HEADER_SIZE + (high << 16 | low)
             if len(self.incoming) < end:
                 return
-            content = bytes(self.incoming[HEAD_SIZE:end])
+            content = bytes(self.incoming[HEADER_SIZE:end])
             del self.incoming[:end]
             if kind in (SETTINGS, PING) and not flags & ACK:
                 self.transport.write(frame(kind, ACK, 0, content if kind == PING else b""))

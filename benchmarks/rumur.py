@@ -26,6 +26,6 @@ def run(managers: int) -> tuple[int, int, float]:
         before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
         report = call((str(directory / "model"),), directory)
         seconds = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - before
-    found = re.search(r"No error found.*\s(\d+) states, (\d+) rules fired", report, re.DOTALL)
-    assert found, report
-    return int(found[1]), int(found[2]), seconds
+    counts = re.search(r"No error found.*\s(\d+) states, (\d+) rules fired", report, re.DOTALL)
+    assert counts, report
+    return int(counts[1]), int(counts[2]), seconds

@@ -83,7 +83,7 @@ def against_the_reference() -> None:
 
 
 def against_spin(value_count: int, *, peers: dict[str, tuple[Path, Build]], repeats: int) -> None:
-    """Compare with Spin on the same states: alternating runs, the fastest of each."""
+    """Compare with Spin on the same state space; report each checker's fastest run."""
     seconds: dict[str, list[float]] = {}
     for _ in range(repeats):
         for name, (promela, build) in peers.items():
@@ -162,7 +162,7 @@ def reduced_by_spin() -> None:
 
 
 def with_symmetry() -> None:
-    """Compare the time with symmetry to that without, for 2 to 10 interchangeable labels."""
+    """Time searches with and without symmetry reduction, for 2 to 10 interchangeable labels."""
     report = table(
         "Symmetry, CPU time on one core", "model", "states", "canonical", "without", "with", "ratio"
     )
@@ -214,7 +214,7 @@ def liveness() -> None:
 
 
 def scaling(*, large: bool) -> None:
-    """Show speed and memory from 10^5 to 10^8 states, both cores."""
+    """Show speed and memory from 10^5 to 10^8 states, using all cores."""
     report = table(
         "Scaling, all cores",
         "states",
@@ -238,7 +238,9 @@ def scaling(*, large: bool) -> None:
 def main() -> None:
     """Print all tables."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--large", action="store_true", help="148 million states too")
+    parser.add_argument(
+        "--large", action="store_true", help="also check a model of 148 million states"
+    )
     large = parser.parse_args().large
     explore(model(1, 1))  # compile
     reduced()

@@ -1,6 +1,6 @@
 """Throughput and latency of a replicated key-value store, compared with etcd and PySyncObj.
 
-    python benchmarks/service.py              durable writes; the others only if installed
+    python benchmarks/service.py              durable writes; etcd and PySyncObj if installed
     python benchmarks/service.py --reads      linearizable reads, by ReadIndex and with leases
     python benchmarks/service.py --groups     writes, with the keys in one group or in several
     python benchmarks/service.py --failover   write unavailability after the leader is killed
@@ -42,7 +42,7 @@ VALUE = "v" * 32
 PORT = 7201
 KILLS = 20
 
-Call = Callable[[str], Awaitable[object]]  # for a key
+Call = Callable[[str], Awaitable[object]]  # reads or writes the given key
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,7 @@ class Load:
     """The measurements for one number of clients."""
 
     clients: int
-    times: list[float]  # of each call
+    times: list[float]  # the latency of each call, in seconds
     seconds: float
     cpu: float  # seconds
 
@@ -124,7 +124,7 @@ async def measure_paxiom(
 
 async def failover() -> None:
     """Kill the leader repeatedly, and time the next successful write."""
-    found = []
+    outages = []
     async with paxiom() as (store, nodes):
         for number in range(KILLS):
             await asyncio.sleep(2)  # until the previous leader has restarted
@@ -133,12 +133,12 @@ async def failover() -> None:
             nodes.running[leader].kill()
             start = time.perf_counter()
             await store.call(Put("k", str(number)))
-            found.append(time.perf_counter() - start)
+            outages.append(time.perf_counter() - start)
             nodes.running[leader].wait()
             nodes.start(leader)
     print(
-        f"seconds of unavailability in {KILLS} failovers: median {median(found):.2f}, "
-        f"min {min(found):.2f}, max {max(found):.2f}"
+        f"seconds of unavailability in {KILLS} failovers: median {median(outages):.2f}, "
+        f"min {min(outages):.2f}, max {max(outages):.2f}"
     )
 
 
@@ -190,7 +190,7 @@ def metrics(port: int) -> bytes:
 
 # --- PySyncObj ----------------------------------------------------------------------------------
 
-# With a journal, which it never syncs. Clients run inside a node's process: here, the leader's.
+# PySyncObj writes a journal, but never syncs it. Its clients run inside the leader's process.
 NODE = """
 import sys
 from pysyncobj import SyncObj, SyncObjConf
@@ -208,8 +208,8 @@ def node(own, others, journal, timeout):
 async def measure_pysyncobj(seconds: float) -> list[Load]:
     """Measure PySyncObj."""
     names: dict[str, Any] = {}
-    exec(NODE, names)  # noqa: S102 - the same for all three
-    own, *others = addresses = [f"127.0.0.1:{PORT + 30 + at}" for at in range(3)]
+    exec(NODE, names)  # noqa: S102 - all three nodes run this code
+    local, *others = addresses = [f"127.0.0.1:{PORT + 30 + at}" for at in range(3)]
     loop = asyncio.get_running_loop()
     with TemporaryDirectory() as directory:
         nodes = []
@@ -218,7 +218,7 @@ async def measure_pysyncobj(seconds: float) -> list[Load]:
             code = f"{NODE}\nimport time\nrun = node({each!r}, {rest}, '{directory}/{at}', 5)\n"
             command = [sys.executable, "-c", f"{code}time.sleep(10**6)"]
             nodes.append(subprocess.Popen(command))  # noqa: ASYNC220, S603 - before the measurement
-        running, data = names["node"](own, others, f"{directory}/own", 0.5)
+        running, data = names["node"](local, others, f"{directory}/own", 0.5)
         try:
             while not (running.isReady() and running._isLeader()):  # noqa: ASYNC110, SLF001 - its API
                 await asyncio.sleep(0.1)
@@ -241,7 +241,7 @@ async def measure_pysyncobj(seconds: float) -> list[Load]:
 def main() -> None:
     """Measure, and print a table."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=float, default=3, help="for each number of clients")
+    parser.add_argument("--seconds", type=float, default=3, help="duration of each measurement")
     parser.add_argument("--failover", action="store_true")
     parser.add_argument("--reads", action="store_true")
     parser.add_argument("--groups", action="store_true")

@@ -45,7 +45,7 @@ def face_to_face(sides: tuple[str, str]) -> bool:
 
 
 @always_eventually(Subject.NODES)
-def they_can_try(sides: tuple[str, str]) -> bool:
+def apart_infinitely_often(sides: tuple[str, str]) -> bool:
     """They are on different sides infinitely often."""
     return not face_to_face(sides)
 
@@ -63,13 +63,13 @@ def they_pass(sides: tuple[str, str]) -> bool:
 
 
 @stays_reachable(Subject.NODES)
-def there_is_hope(sides: tuple[str, str]) -> bool:
+def passing_stays_possible(sides: tuple[str, str]) -> bool:
     """From every reachable state, they can still get to different sides."""
     return not face_to_face(sides)
 
 
 @at_terminal_states(Subject.NODES)
-def nobody_gives_up(sides: tuple[str, str]) -> bool:
+def no_deadlock(sides: tuple[str, str]) -> bool:
     """In every terminal state, they are on different sides."""
     return not face_to_face(sides)
 
@@ -79,7 +79,13 @@ def model(*, stubborn: bool = False, losses: int = 0) -> Model:
     return Model(
         name="corridor",
         protocol=Corridor(stubborn=stubborn),
-        properties=(they_can_try, somebody_moves, they_pass, there_is_hope, nobody_gives_up),
+        properties=(
+            apart_infinitely_often,
+            somebody_moves,
+            they_pass,
+            passing_stays_possible,
+            no_deadlock,
+        ),
         network=Network(lossy=losses > 0, drops=losses or None),
         observe=lambda side: side,
     )

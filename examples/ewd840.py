@@ -2,7 +2,8 @@
 
 E. W. Dijkstra, W. H. J. Feijen and A. J. M. van Gasteren, "Derivation of a termination detection
 algorithm for distributed computations", EWD 840, 1983. Its steps are those of the TLA+ module
-EWD840 in tlaplus/Examples. One step may change two nodes, so the ring is the state of one node.
+EWD840 in tlaplus/Examples. One step may change two nodes of the ring, so the whole ring is modelled
+as the state of a single paxiom node.
 """
 # ruff: noqa: D102 - handlers are documented in Protocol
 
@@ -26,7 +27,7 @@ class Ring:
 
 @dataclass(frozen=True)
 class Detection(Protocol[Ring, str]):
-    """The token travels down to node 0, and turns black if activity may have been missed."""
+    """The token travels towards node 0, and turns black if activity may have been missed."""
 
     size: int
     nodes: tuple[NodeId, ...] = node_ids(1)
@@ -45,9 +46,9 @@ class Detection(Protocol[Ring, str]):
         for node in state.active:
             yield "finish", node
             yield from (("activate", node, other) for other in everyone if other != node)
-        stained = state.token_is_black or state.token in state.black
-        if stained or (state.token and state.token not in state.active):
-            yield "pass", stained and state.token > 0
+        tainted = state.token_is_black or state.token in state.black
+        if tainted or (state.token and state.token not in state.active):
+            yield "pass", tainted and state.token > 0
 
     def fire(self, state: Ring, timer: Any) -> Step[Ring]:
         match timer:
@@ -59,13 +60,13 @@ class Detection(Protocol[Ring, str]):
                 black = state.black | {node} if other > node else state.black
                 return Step(replace(state, active=state.active | {other}, black=black))
             case _:
-                _, stained = timer
+                _, tainted = timer
                 black, token = state.black - {state.token}, (state.token - 1) % self.size
-                return Step(Ring(state.active, black, token, stained))
+                return Step(Ring(state.active, black, token, tainted))
 
 
 def subsets(numbers: range) -> list[frozenset[int]]:
-    """List all sets of ``numbers``."""
+    """List all subsets of ``numbers``."""
     sizes = range(len(numbers) + 1)
     return [frozenset(each) for each in chain(*(combinations(numbers, size) for size in sizes))]
 

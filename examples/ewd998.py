@@ -1,7 +1,7 @@
 """Safra's termination detection on a ring: paxiom check examples/ewd998.py.
 
 E. W. Dijkstra, "Shmuel Safra's version of termination detection", EWD 998, 1987. Its steps are
-those of the TLA+ module EWD998PCal in tlaplus/Examples: messages do not carry their senders there.
+those of the TLA+ module EWD998PCal in tlaplus/Examples, whose messages do not name their senders.
 """
 # ruff: noqa: D102 - handlers are documented in Protocol
 
@@ -45,7 +45,7 @@ class Token:
 
 @dataclass(frozen=True)
 class Ring(Protocol[Node, Token | str]):
-    """The token goes from the last node down to the first, which starts it again."""
+    """The token travels from the last node to the first, which then starts a new probe."""
 
     nodes: tuple[NodeId, ...]
 

@@ -23,7 +23,7 @@ class Server:
     other_is_off: bool = False
 
 
-State = Server | str | tuple[int, ...]  # a server, "off", or the store's tokens
+State = Server | str | tuple[int, ...]  # a server, "off", or the tokens of accepted writes
 
 
 @dataclass(frozen=True)
@@ -47,20 +47,20 @@ class Failover(Protocol[State, int | str]):
         """The standby waits a tick longer, since clocks differ (Gray and Cheriton 1989)."""
         return not self.leases or server.ticks > LEASE
 
-    def is_alone(self, server: Server) -> bool:
+    def primary_is_fenced(self, server: Server) -> bool:
         """The standby waits for confirmation that the primary is powered off (Pacemaker)."""
         return not self.stonith or server.other_is_off
 
     def start(self, node: NodeId) -> Step[State]:
-        shoots = node == NEW and self.stonith
+        fences_primary = node == NEW and self.stonith
         state = () if node == STORE else Server(token=int(node == OLD))
-        return Step(state, (Send(OLD, "switch off"),) if shoots else ())
+        return Step(state, (Send(OLD, "switch off"),) if fences_primary else ())
 
     def timers(self, state: State) -> tuple[str, ...]:
         return ("take over",) if isinstance(state, Server) and self.may_take_over(state) else ()
 
     def may_take_over(self, server: Server) -> bool:
-        return not server.token and self.lease_is_over(server) and self.is_alone(server)
+        return not server.token and self.lease_is_over(server) and self.primary_is_fenced(server)
 
     def fire(self, state: State, timer: object) -> Step[State]:
         return Step(Server(token=2))
@@ -128,7 +128,7 @@ def model(
     skew: int = 1,
     primaries: bool = False,
 ) -> Model:
-    """Each server writes once. With ``primaries``, check for two primaries, not lost writes."""
+    """Each server writes once. Check for lost writes or, with ``primaries``, for two primaries."""
     protocol = Failover(tokens=tokens, leases=leases, stonith=stonith)
     return Model(
         name="failover",

@@ -95,7 +95,7 @@ def mutual_exclusion(one: bool, other: bool) -> bool:  # noqa: FBT001 - observat
 
 
 @reachable(Subject.NODES)
-def last_one_enters(inside: tuple[bool, ...]) -> bool:
+def last_process_enters(inside: tuple[bool, ...]) -> bool:
     """The process that loses all ties enters the critical section."""
     return inside[-1]
 
@@ -105,7 +105,7 @@ def model(*, nodes: int = 3, clock: int = 6) -> Model:
     return Model(
         name="Lamport's mutual exclusion",
         protocol=Mutex(node_ids(nodes)),
-        properties=(mutual_exclusion, last_one_enters),
+        properties=(mutual_exclusion, last_process_enters),
         network=Network(delivery=Delivery.FIFO),
         observe=lambda state: state.inside,
         bounds=(Bound(f"clocks <= {clock}", lambda state: state.clock <= clock),),

@@ -23,7 +23,7 @@ from paxiom.impl.raft import Follower, Message, Raft, Server, Stable
 
 LOST, *_ = NODES = node_ids(3)
 RAFT = Raft(nodes=NODES, quorum=majority(NODES), noop=False)
-State = tuple[Server, ...]  # of each group
+State = tuple[Server, ...]  # a node's server in each group
 
 
 @dataclass(frozen=True)
@@ -65,14 +65,14 @@ def commits(state: State) -> tuple[int, ...]:
 
 
 @always(Subject.NODE)
-def lost_leader_is_missed(committed: tuple[int, ...]) -> bool:
+def leaderless_group_commits_nothing(committed: tuple[int, ...]) -> bool:
     """The group whose leader crashed commits nothing."""
     return committed[0] == 0
 
 
 @reachable(Subject.NODE)
 def some_group_writes(committed: tuple[int, ...]) -> bool:
-    """A group commits what a client writes."""
+    """Some group commits a client's write."""
     return any(committed)
 
 
@@ -81,7 +81,7 @@ def model(*, groups: int = 2) -> Model:
     return Model(
         name="many groups",
         protocol=Groups(NODES[:groups]),
-        properties=(lost_leader_is_missed, some_group_writes),
+        properties=(leaderless_group_commits_nothing, some_group_writes),
         requests=Requests(nodes=NODES, commands=tuple(range(groups))),
         observe=commits,
     )

@@ -129,11 +129,11 @@ class NaiveRaft(Protocol[Server, Message]):
         return 2 * len(server.votes) > len(self.nodes)
 
     def enter_term(self, server: Server, term: Round) -> Server:
-        """Start a term as a follower, without votes or acknowledgements (§5.1, Figure 2)."""
+        """Enter a term as a follower, without votes or acknowledgements (§5.1, Figure 2)."""
         return Server(server.id, term, log=server.log, commit=server.commit)
 
     def follower_commit(self, server: Server, index: int) -> int:
-        """The leader's commit index applies only to the leader's log (Figure 2)."""
+        """Adopt the leader's commit index only if the log matches the leader's (Figure 2)."""
         return index if server.log[-1:] == (server.term,) else server.commit
 
     def durable(self, server: Server) -> Server:
@@ -224,7 +224,7 @@ class AssumesVotes(NaiveRaft):
 
 
 class WinsWithHalf(NaiveRaft):
-    """Half of the votes elect a leader, because any half intersects any majority that commits."""
+    """Exactly half of the votes elect a leader, although two halves need not intersect."""
 
     def wins(self, server: Server) -> bool:
         return 2 * len(server.votes) >= len(self.nodes)

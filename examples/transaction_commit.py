@@ -26,7 +26,7 @@ from paxiom import (
 
 @dataclass(frozen=True)
 class Manager:
-    """The state of the transaction manager: who has prepared, and what it has decided."""
+    """The state of the transaction manager: the prepared resource managers, and its decision."""
 
     prepared: frozenset[NodeId] = frozenset()
     decision: str | None = None

@@ -23,7 +23,7 @@ State = str | frozenset[NodeId]  # a voter's stage, or the voters the coordinato
 
 @dataclass(frozen=True)
 class TwoPhaseCommit(Protocol[State, str]):
-    """A voter that times out in an ``impatient`` stage aborts; so does a waiting coordinator."""
+    """A timeout aborts the waiting coordinator, or a voter in one of the ``impatient`` stages."""
 
     nodes: tuple[NodeId, ...] = NODES
     impatient: tuple[str, ...] = ("working",)
@@ -58,7 +58,7 @@ def atomicity(one: State, other: State) -> bool:
 
 @step(Subject.NODE)
 def finality(before: State, after: State) -> bool:
-    """A node that has committed or aborted stays so."""
+    """A node never changes its decision to commit or abort."""
     return before not in ("committed", "aborted") or after == before
 
 

@@ -8,7 +8,7 @@ from paxiom.impl.names import NodeId, Round
 
 @dataclass(frozen=True, slots=True, order=True)
 class Ballot:
-    """A proposal number, ordered by round, then by proposer (PMS §2.2: disjoint sets)."""
+    """A proposal number, ordered by round, then by proposer (Paxos Made Simple, §2.2)."""
 
     round: Round
     proposer: NodeId

@@ -9,13 +9,13 @@ It then waits for N - t proposals. It adopts a value that at least one of them c
 the value if more than t do. If all are empty, it tosses a coin.
 
 Why it is safe: two majorities of reports share a node, so a round has only one proposed value. If
-more than t nodes propose it, it is among any N - t proposals: all nodes adopt it, and decide it in
-the next round at the latest.
+more than t nodes propose that value, every set of N - t proposals contains it. So all nodes adopt
+the value, and decide it in the next round at the latest.
 
 Why it terminates: under any schedule, all coins of a round may agree, and with probability 1 they
 eventually do. Every deterministic protocol has a fair execution that never decides: Fischer, Lynch
 and Paterson, "Impossibility of Distributed Consensus with One Faulty Process", JACM 1985 (cited as
-FLP). :class:`WithoutCoin` shows it.
+FLP). :class:`WithoutCoin` has such an execution.
 
 Departures. A node receives its own messages immediately. A message for a phase that its receiver
 has not reached stays in flight. The coin is modelled as two timers, one per outcome.
@@ -33,7 +33,7 @@ VALUES = ZERO, ONE = Value("0"), Value("1")
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """(1, r, x) to all: the value of the sender."""
+    """To all: the sender's current value. BO writes this message as (1, r, x)."""
 
     round: Round
     value: Value
@@ -41,7 +41,7 @@ class Report:
 
 @dataclass(frozen=True, slots=True)
 class Proposal:
-    """(2, r, v, D) to all: more than half reported ``value``; (2, r, ?) if it is None."""
+    """To all: the value that a majority reported, or None. In BO, (2, r, v, D) or (2, r, ?)."""
 
     round: Round
     value: Value | None
@@ -55,7 +55,7 @@ class Coin:
 
 
 class Awaited(Enum):
-    """The phase that a node is in."""
+    """What a node is waiting for, which determines its phase."""
 
     INPUT = "input"
     REPORTS = "reports"
@@ -109,7 +109,7 @@ class BenOr(Protocol[Node, Report | Proposal]):
         return proposals > self.stops
 
     def without_proposal(self, node: Node) -> Step[Node]:
-        """Otherwise toss a coin: 0 or 1, each with probability 1/2 (BO, step 3c)."""
+        """If no value was proposed, toss a fair coin to choose 0 or 1 (BO, step 3c)."""
         return Step(replace(node, awaits=Awaited.COIN, heard=frozenset()))
 
     # Steps.
@@ -175,5 +175,5 @@ class WithoutCoin(BenOr):
     """Ben-Or's protocol with 0 in place of the coin: deterministic, so FLP applies to it."""
 
     def without_proposal(self, node: Node) -> Step[Node]:
-        """Take 0."""
+        """If no value was proposed, adopt 0."""
         return self.report(node, ZERO)

@@ -19,8 +19,8 @@ V = TypeVar("V")
 
 FANOUT = 32
 
-# A leaf has sort keys and (key, value) pairs. A branch has lower bounds and nodes; the first bound
-# is never consulted. A node is not modified once a map refers to it.
+# A leaf has sort keys and (key, value) pairs. A branch has children and their lower bounds; the
+# first bound is never consulted. A node is not modified once a map refers to it.
 Node = tuple[list[Any], list[Any]]
 
 
@@ -144,7 +144,7 @@ def _pairs(root: Node, height: int) -> Iterator[Any]:
 
 
 def _replaced(node: Node, height: int, rank: Any, added: list[Any]) -> tuple[Node, list[Any]]:
-    """Return a copy of ``node`` with ``added`` (0 or 1 pairs) at ``rank``, and any removed pair."""
+    """Copy ``node``, replacing the pair at ``rank`` by ``added``; also return the old pair."""
     order, items = node[0].copy(), node[1].copy()
     if not height:
         start = bisect_left(order, rank)
@@ -197,4 +197,7 @@ def sort_key(key: Any) -> tuple[Any, ...]:
             compared = (getattr(key, each.name) for each in fields(key) if each.compare)
             return 8, type(key).__name__, *map(sort_key, compared)
         case _:
-            raise TypeError(f"{key!r} cannot be a key of a Map")
+            raise TypeError(
+                f"{key!r} cannot be a key of a Map: use None, a number other than NaN, a string, "
+                "bytes, a tuple, a frozenset, a mapping, an enum or a dataclass"
+            )

@@ -11,13 +11,14 @@ if there is none (accept, 2a); an *acceptor* that has promised no higher ballot 
 
 Why it is safe:
 - P2b: if a value is chosen, every proposal with a higher ballot has that value.
-- P2c: a proposal in ballot b has the value of the highest vote below b in some quorum, or no
-  node in that quorum has voted or will vote below b.
+- P2c: for each proposal in ballot b there is a quorum such that either none of its members ever
+  votes below b, or the proposal has the value of their highest vote below b.
 
 Departures. Ballots are ordered by round, then by the proposer's name, and a proposer picks its
-lowest ballot above all that it knows. An acceptor that votes raises its promise to the ballot of
-the vote, which PMS does not state but needs: see :meth:`Paxos.promise_after_vote`. A learner keeps
-only the last vote of each acceptor: it may miss a chosen value, but never decides wrongly.
+lowest ballot above every ballot it knows of. An acceptor that votes raises its promise to the
+ballot of the vote, which PMS does not state but needs: see :meth:`Paxos.promise_after_vote`. A
+learner keeps only the last vote of each acceptor: it may miss a chosen value, but never decides
+wrongly.
 
 Left out: leader election (any proposer may retry at any time), rejections (a stale request is
 ignored), spreading a decision among learners.
@@ -179,7 +180,7 @@ class Paxos(Protocol[Server, Message]):
         return self.phase2.is_quorum({node for node, cast in votes if cast == vote})
 
     def stable(self, server: Server) -> Stable:
-        """Persist promise, vote and own highest ballot before sending messages (PMS §2.5)."""
+        """Persist the promise, the vote and the highest ballot used before sending (PMS §2.5)."""
         return Stable(server.acceptor or Acceptor(), server.used)
 
     def acceptor_after_disk_loss(self) -> Acceptor | None:

@@ -180,7 +180,7 @@ class QuorumPair:
         return Joint(self.first, self.second).members
 
     def mismatch(self) -> tuple[frozenset[NodeId], frozenset[NodeId]] | None:
-        """Return the smallest pair of quorums that violates the intersection property, or None."""
+        """Return two minimal quorums that violate the intersection property, or None."""
         for ours, theirs in product(minimal_quorums(self.first), minimal_quorums(self.second)):
             if not self.shared.is_quorum(ours & theirs):
                 return ours, theirs
@@ -196,7 +196,7 @@ class QuorumPair:
             )
 
     def tolerates(self) -> int:
-        """Return the number of crash-stop faults that always leaves a quorum of each kind."""
+        """Return how many nodes may crash while a quorum of each system remains."""
         return min(tolerates(self.first), tolerates(self.second))
 
 
@@ -237,12 +237,15 @@ def flexible(members: Nodes, first: int, second: int) -> QuorumPair:
 
 
 def row_and_column(rows: tuple[Nodes, ...]) -> QuorumPair:
-    """Return rows for phase 1 and columns for phase 2, which cross (Howard et al. 2016)."""
+    """Return grid quorums: any row for phase 1, any column for phase 2 (Howard et al. 2016)."""
     return QuorumPair(FullLine(rows), FullLine(columns(rows)), Threshold(_all(rows), 1))
 
 
 def grid_protocol(rows: tuple[Nodes, ...]) -> QuorumPair:
-    """Return the grid protocol: read a node of each column; write also a column (Cheung 1990)."""
+    """Return the quorums of the grid protocol (Cheung et al. 1990).
+
+    A read quorum has one node of each column. A write quorum has that and one complete column.
+    """
     cover, column = EachLine(columns(rows)), FullLine(columns(rows))
     return QuorumPair(cover, Joint(cover, column), Threshold(_all(rows), 1))
 

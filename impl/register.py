@@ -47,12 +47,12 @@ Responses = frozenset[tuple[NodeId, Stamped]]
 
 
 def newer(one: Stamped, other: Stamped) -> bool:
-    """Return whether ``one`` has the higher stamp."""
+    """Return whether ``one`` has the higher timestamp."""
     return one.stamp is not None and (other.stamp is None or one.stamp > other.stamp)
 
 
 def newest(responses: Responses) -> Stamped:
-    """Return the value with the highest stamp."""
+    """Return the value with the highest timestamp."""
     latest = Stamped()
     for _, stamped in responses:
         latest = stamped if newer(stamped, latest) else latest
@@ -112,7 +112,7 @@ class Storing:
 
     stamped: Stamped
     result: Hashable
-    nodes: frozenset[NodeId] = frozenset()  # that have stored it
+    nodes: frozenset[NodeId] = frozenset()  # the replicas that have stored the value
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,7 +129,8 @@ class Server:
 class QuorumRegister(Protocol[Server, Message]):
     """A register among ``nodes``, of which ``writers`` (default: all) may write.
 
-    Every quorum of ``queried`` must intersect every quorum of ``stored``.
+    ``queried`` is the quorum system of the query phase (read quorums), and ``stored`` that of the
+    store phase (write quorums). Every read quorum must intersect every write quorum.
     """
 
     nodes: tuple[NodeId, ...]
@@ -140,11 +141,11 @@ class QuorumRegister(Protocol[Server, Message]):
     # Rules.
 
     def has_queried(self, call: Querying) -> bool:
-        """Wait for a quorum that intersects every quorum of ``stored``, for writes too (LS)."""
+        """Both reads and writes wait for the responses of a read quorum (LS)."""
         return self.queried.is_quorum({node for node, _ in call.responses})
 
     def next_stamp(self, server: Server, responses: Responses) -> Stamp:
-        """Write with the node's lowest stamp above all received (LS)."""
+        """Write with a timestamp whose number is one above the highest received (LS)."""
         highest = newest(responses).stamp
         return Stamp(highest.number + 1 if highest else 1, server.id)
 
@@ -153,7 +154,7 @@ class QuorumRegister(Protocol[Server, Message]):
         return True
 
     def value_to_keep(self, stored: Stamped, stamped: Stamped) -> Stamped:
-        """Never replace a value by one with a lower stamp (ABD)."""
+        """Never replace a value by one with a lower timestamp (ABD)."""
         return stamped if newer(stamped, stored) else stored
 
     # Start.

@@ -54,7 +54,7 @@ class ChainedHotStuff(HotStuff):
         return max(replica.locked, block, key=lambda each: each.view)
 
     def block_to_extend(self, leader: Replica, received: Received) -> Block:
-        """Extend the block of the last view if a quorum has voted for it (Algorithm 3)."""
+        """Extend the highest block for which a quorum has voted (Algorithm 3)."""
 
         def highest(block: Block) -> Block:
             voters = tuple(node for node, vote in received if vote == block)
@@ -94,7 +94,7 @@ class ChainedHotStuff(HotStuff):
         return replace(after, decided=chain[0]), effects
 
     def on_vote(self, leader: Replica, source: NodeId, vote: Vote) -> Step[Replica] | None:
-        """Next leader: a replica that votes in a view has entered the next one."""
+        """Next leader: treat a vote as the voter's NewView message for the following view."""
         return self.on_new_view(leader, source, vote.block.view + 1, vote.block)
 
     def messages_enabled_by(self, vote: Vote) -> Iterator[Message]:

@@ -51,9 +51,10 @@ def majority(orders: Iterable[Order]) -> Order:
 
 # --- signed messages ---------------------------------------------------------------------------
 
-Letter = tuple[Order, Generals]  # an order and who signed it, the commander first
-Post = list[tuple[NodeId, Letter]]
-Held = Mapping[NodeId, Collection[Order]]  # the orders that each loyal lieutenant has seen signed
+SignedOrder = tuple[Order, Generals]  # an order and its signers, the commander first
+Deliveries = list[tuple[NodeId, SignedOrder]]
+# The orders that each loyal lieutenant has received with valid signatures.
+KnownOrders = Mapping[NodeId, Collection[Order]]
 
 
 def signed(
@@ -61,7 +62,7 @@ def signed(
     generals: Generals,
     order: Order,
     traitors: Collection[NodeId],
-    forge: Callable[[int, Post, Held], Post],
+    forge: Callable[[int, Deliveries, KnownOrders], Deliveries],
 ) -> dict[NodeId, Order]:
     """Run SM(``rounds``), and return the order that each loyal lieutenant obeys (§4).
 
@@ -69,23 +70,25 @@ def signed(
     messages of the loyal generals.
     """
     commander, *lieutenants = generals
-    held = {each: set[Order]() for each in lieutenants if each not in traitors}
-    post: Post = [
+    known_orders = {each: set[Order]() for each in lieutenants if each not in traitors}
+    deliveries: Deliveries = [
         (each, (order, (commander,))) for each in lieutenants if commander not in traitors
     ]
     for signatures in range(1, rounds + 2):
-        relayed: Post = []
-        for to, letter in [*post, *forge(signatures, post, held)]:
-            if to in held and letter[0] not in held[to]:
-                held[to].add(letter[0])
-                relayed += sign(rounds, to, letter, lieutenants)
-        post = relayed
-    return {each: choice(orders) for each, orders in held.items()}
+        relayed: Deliveries = []
+        for to, signed_order in [*deliveries, *forge(signatures, deliveries, known_orders)]:
+            if to in known_orders and signed_order[0] not in known_orders[to]:
+                known_orders[to].add(signed_order[0])
+                relayed += sign(rounds, to, signed_order, lieutenants)
+        deliveries = relayed
+    return {each: choice(orders) for each, orders in known_orders.items()}
 
 
-def sign(rounds: int, signer: NodeId, letter: Letter, lieutenants: Iterable[NodeId]) -> Post:
-    """Relay a new order to all who have not signed it, up to m signatures (§4, step 2B)."""
-    order, signatures = letter
+def sign(
+    rounds: int, signer: NodeId, signed_order: SignedOrder, lieutenants: Iterable[NodeId]
+) -> Deliveries:
+    """Sign and relay an order, unless it has more than ``rounds`` signatures (§4, step 2B)."""
+    order, signatures = signed_order
     if len(signatures) > rounds:
         return []
     signers = (*signatures, signer)

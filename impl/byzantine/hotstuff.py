@@ -10,8 +10,9 @@ certificate*: the signatures of a quorum. Replicas lock on a block that a quorum
 decide a block, with its ancestors, once a quorum has committed it.
 
 Why it is safe: two quorums share a correct replica, which votes once in each phase of a view. So a
-view has at most one certificate for each phase. When a block is decided, a quorum is locked on it,
-and votes for a conflicting block only if that block's parent has a certificate from a later view.
+view has at most one certificate for each phase. When a block is decided, a quorum is locked on it.
+A locked replica votes for a conflicting block only if that block's parent has a certificate from a
+later view.
 
 Departures. A block names its view, so there is one certificate for each block and phase. A replica
 may change views at any time: see :meth:`HotStuff.next_view`. Signatures are the names of senders.
@@ -103,7 +104,7 @@ class Vote:
 
     @property
     def time(self) -> tuple[int, int]:
-        """The view and the phase, which order votes."""
+        """The vote's logical time: its view, then its phase."""
         return self.block.view, self.phase.value
 
 
@@ -198,7 +199,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         return vote.block.view == replica.view and (is_next or is_late)
 
     def is_safe(self, replica: Replica, block: Block) -> bool:
-        """Vote to prepare a block only if one of two conditions holds (Algorithm 1, safeNode)."""
+        """Vote for a block only under the safety or the liveness rule (Algorithm 1, safeNode)."""
         return self.extends_lock(replica, block) or self.is_above_lock(replica, block)
 
     def extends_lock(self, replica: Replica, block: Block) -> bool:
@@ -206,7 +207,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         return block.extends(replica.locked)
 
     def is_above_lock(self, replica: Replica, block: Block) -> bool:
-        """Liveness: a quorum has prepared its parent in a later view (Algorithm 1)."""
+        """Liveness: the block's parent was prepared in a later view than the lock (Algorithm 1)."""
         return block.parent is not None and block.parent.view > replica.locked.view
 
     def lock(self, replica: Replica, block: Block) -> Block:
@@ -347,9 +348,10 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         source: NodeId,
         vote: Vote,
     ) -> Step[Hashable] | None:
-        """Complete a certificate by signing it twice, which must not count as two signatures.
+        """Byzantine leader: collect a vote, and broadcast the certificate once it is complete.
 
-        It is enough to know the votes of one phase, since none depends on a later one.
+        The leader adds its own signature twice, to test that duplicates are counted only once. It
+        keeps only the votes of the latest phase, since no vote depends on a later one.
         """
         latest = max((each.time for _, each in votes), default=vote.time)
         signers = (*(each for each, signed in votes if signed == vote), node, node)

@@ -52,7 +52,7 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
 
     @property
     def tolerates(self) -> int:
-        """One traitor among more than three generals (LSP 2)."""
+        """Tolerate one traitor if there are at least four generals (LSP 2)."""
         return min(1, max_byzantine(len(self.nodes)))
 
     # Rules.
@@ -100,5 +100,5 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
         return Step(replace(after, obeys=True), (*effects, Decide(self.order_of(after))))
 
     def byzantine_messages(self, node: NodeId) -> Iterable[Command | Report]:
-        """Either order."""
+        """A traitor may command or report either order."""
         return [kind(order) for kind in (Command, Report) for order in Order]

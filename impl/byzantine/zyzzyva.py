@@ -6,13 +6,14 @@ Byzantine Fault Tolerance", arXiv 1712.01367, 2017 (cited as AGM), which shows t
 
 Of 3f+1 replicas, f may be Byzantine. The primary of a *view* orders a request; replicas execute it
 and respond to the client. The request *completes* if all 3f+1 responses match, or if the client
-sends 2f+1 matching responses, a *commit certificate*, to the replicas, and 2f+1 acknowledge it.
-Replicas that suspect the primary start the next view with what 2f+1 of them report.
+sends 2f+1 matching responses, a *commit certificate*, to the replicas, and 2f+1 acknowledge it. A
+replica that suspects the primary sends a ViewChange message, called its *report* here. The next
+view starts from 2f+1 reports.
 
-Why it is safe: of any 2f+1 reports, f+1 contain a request if it completed with all responses, and
-at least one contains its certificate if it completed with acknowledgements. Later views keep that
-request, so any conflicting order is either from an earlier view, or from the same view and without
-a certificate.
+Why it is safe: consider any 2f+1 reports. If a request completed with 3f+1 responses, f+1 of the
+reports contain it. If it completed with a commit certificate, at least one report contains that
+certificate. Later views keep that request, so any conflicting order is either from an earlier view,
+or from the same view and without a certificate.
 
 Departures. ZYZ prefers certificates to orders, and long histories to short ones, whatever their
 view: both preferences are unsafe (AGM 2). Clients are not nodes: responses go to all replicas,
@@ -94,28 +95,28 @@ class Timer(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Starting:
-    """Collects reports for its view."""
+    """Status: the replica is collecting the reports with which its view will start."""
 
     reports: Reports
 
 
 @dataclass(frozen=True, slots=True)
 class Ready:
-    """Waits for the primary to order ``request``, or any request if ``request`` is None."""
+    """Status: the replica waits for the primary to order ``request`` (if None, any request)."""
 
     request: Value | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Executed:
-    """Has executed the order of its view, and collects matching responses."""
+    """Status: the replica has executed its view's request, and collects matching responses."""
 
-    equal: frozenset[NodeId]
+    responders: frozenset[NodeId]
 
 
 @dataclass(frozen=True, slots=True)
 class Committed:
-    """Has the commit certificate of its view."""
+    """Status: the replica holds the commit certificate of its view."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +151,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
 
     @property
     def tolerates(self) -> int:
-        """Return f of 3f+1."""
+        """Tolerate f Byzantine replicas among 3f+1."""
         return max_byzantine(len(self.nodes))
 
     # Rules.
@@ -167,9 +168,9 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
             and replica.status.request in {None, order.request}
         )
 
-    def is_certificate(self, equal: frozenset[NodeId]) -> bool:
+    def is_certificate(self, responders: frozenset[NodeId]) -> bool:
         """A commit certificate consists of 2f+1 matching responses (ZYZ 3, agreement)."""
-        return self.quorum.is_quorum(equal)
+        return self.quorum.is_quorum(responders)
 
     def may_start_view(self, reports: Reports) -> bool:
         """Start a view with the reports of 2f+1 replicas (ZYZ 3, view changes)."""
@@ -196,7 +197,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         return None
 
     def is_outdated(self, certificate: Certificate, order: OrderRequest) -> bool:
-        """A common order of a later view overrides a certificate (AGM 2), unlike in ZYZ."""
+        """An order that f+1 replicas report overrides an older certificate (AGM 2), unlike ZYZ."""
         return certificate.view < order.view
 
     # Events.
@@ -264,13 +265,13 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         status = replica.status
         if (
             not isinstance(status, Executed)
-            or source in status.equal
+            or source in status.responders
             or replica.order != OrderRequest(response.view, response.request)
         ):
             return None
-        equal = status.equal | {source}
-        if not self.is_certificate(equal):
-            return Step(replace(replica, status=Executed(equal)))
+        responders = status.responders | {source}
+        if not self.is_certificate(responders):
+            return Step(replace(replica, status=Executed(responders)))
         certificate = Certificate(response.view, response.request)
         committed = replace(replica, status=Committed(), certificate=certificate)
         return Step(committed, (Reply(LocalCommit(certificate)),))
@@ -331,22 +332,24 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Report the orders of others, and certificates once there are enough responses."""
+        """Send reports with each order received, and with each certificate that can be built."""
         assert collected is None or isinstance(collected, frozenset)
-        equal: dict[SpecResponse, frozenset[NodeId]] = dict(collected or ())
+        responders: dict[SpecResponse, frozenset[NodeId]] = dict(collected or ())
         match message:
             case OrderRequest():
                 return Step(collected, self.send_all(node, *self.reports_with(message)))
             case SpecResponse(view, request) if view + 1 < self.views:
-                before = equal.get(message, frozenset({node}))
+                before = responders.get(message, frozenset({node}))
                 if self.is_certificate(before):
                     return None
-                equal[message] = before | {source}
-                if not self.is_certificate(equal[message]):
-                    return Step(frozenset(equal.items()))
-                equal[message] = frozenset(self.nodes)  # regardless of whose responses they were
+                responders[message] = before | {source}
+                if not self.is_certificate(responders[message]):
+                    return Step(frozenset(responders.items()))
+                responders[message] = frozenset(
+                    self.nodes
+                )  # regardless of whose responses they were
                 reports = self.reports_with(Certificate(view, request))
-                return Step(frozenset(equal.items()), self.send_all(node, *reports))
+                return Step(frozenset(responders.items()), self.send_all(node, *reports))
         return None
 
     def reports_with(self, proof: OrderRequest | Certificate) -> Iterator[ViewChange]:

@@ -125,12 +125,12 @@ class Stable:
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """Neither a leader nor a candidate."""
+    """The role of a node that is neither a leader nor a candidate."""
 
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """Runs phase 1 for ``ballot``, and for all slots from ``first`` on."""
+    """The role of a node that runs phase 1 in ``ballot``, for all slots from ``first`` on."""
 
     ballot: Ballot
     first: int
@@ -139,7 +139,7 @@ class Candidate:
 
 @dataclass(frozen=True, slots=True)
 class Leader:
-    """Leads in ``ballot``: its ``open`` proposals are undecided; ``next`` is the next free slot."""
+    """The leader of ``ballot``, with its undecided (``open``) proposals and ``next`` free slot."""
 
     ballot: Ballot
     next: int
@@ -148,7 +148,7 @@ class Leader:
 
 @dataclass(frozen=True, slots=True)
 class Retired:
-    """Has lost its disk, and with it its promises and votes; it no longer participates."""
+    """The role of a node that has lost its promises and votes with its disk: it stays silent."""
 
 
 Role = Follower | Candidate | Leader | Retired
@@ -167,7 +167,7 @@ class Server:
 
     @property
     def acceptor(self) -> Acceptor:
-        """The acceptor."""
+        """The node's state as an acceptor."""
         return self.stable.acceptor
 
     @property
@@ -253,7 +253,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return acceptor.promised is None or ballot >= acceptor.promised
 
     def promise_after_vote(self, acceptor: Acceptor, ballot: Ballot) -> Ballot | None:
-        """A vote is also a promise, for all slots: see :meth:`paxiom.impl.paxos.Paxos`."""
+        """A vote is also a promise, for all slots, as in :class:`paxiom.impl.paxos.Paxos`."""
         return ballot
 
     def votes_to_keep(self, acceptor: Acceptor, vote: Vote) -> Votes:
@@ -275,7 +275,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return isinstance(server.role, Candidate | Leader) and ballot > server.role.ballot
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
-        """Persist promise, votes and own highest ballot before sending messages (PMS §2.5)."""
+        """Persist the promise, the votes and the highest ballot used before sending (PMS §2.5)."""
         return (Persist(after),) if after != before else ()
 
     def after_disk_loss(self, node: NodeId) -> Server:
@@ -295,7 +295,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return Step(self.after_disk_loss(node))
 
     def timers(self, state: Server) -> Iterable[Hashable]:
-        """Any node that may lead may time out at any time."""
+        """A leader may retransmit, and any other eligible node may campaign, at any time."""
         match state.role:
             case Leader():
                 return (Timer.RETRANSMIT,)

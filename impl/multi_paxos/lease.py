@@ -10,15 +10,16 @@ ticks of its own clock it sends no promise to any other proposer. Once a quorum 
 leader *holds* the lease. It measures the lease from the time of its request, on its own clock, and
 ends the lease ``margin`` ticks early.
 
-Why it is safe: the granters are a quorum of phase 2, which intersects every quorum of phase 1, so
-nobody else is elected before the grant of one of them expires. Until then only the holder's
-proposals are decided, and once it has applied all earlier decisions, its state is the latest.
-Clocks that are at most ``skew`` ticks apart can gain ``2 * skew`` ticks on each other, so the
-margin must be at least that.
+Why it is safe: the acceptors that granted the lease are a phase 2 quorum, which intersects every
+phase 1 quorum. So no other leader is elected until one of their grants expires. Until then only the
+holder's proposals are decided, and once it has applied all earlier decisions, its state is the
+latest. Clocks that are at most ``skew`` ticks apart can gain ``2 * skew`` ticks on each other, so
+the margin must be at least that.
 
-Departures. In PML only votes grant, and an acceptor ignores all messages from others; here it only
-withholds promises from other proposers, which is enough, since no node can lead without promises. A
-restarted acceptor, which has forgotten its grants, makes no promise for one lease duration.
+Departures. In PML only votes grant a lease, and an acceptor ignores all messages from others; here
+it only withholds promises from other proposers, which is enough, since no node can lead without
+promises. A restarted acceptor, which has forgotten its grants, makes no promise for one lease
+duration.
 
 Left out: renewing a lease when there is nothing to write (PML proposes a dummy value); releasing a
 lease; concurrent clients: a node accepts one write at a time.
@@ -43,7 +44,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist, Reply, Step
 from paxiom.impl.requests import Read, Write
 
-PROMISES = 0  # stands for phase 1 among the slots, which are numbered from 1
+PROMISES = 0  # the pseudo-slot for the lease requested in phase 1; real slots start at 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,16 +59,20 @@ class Grant:
 class LeasedServer(Server):
     """One node, with its grant as an acceptor and its lease as a leader.
 
-    The lease is held for ``lease`` more ticks. ``requested`` has, for each open slot, the ticks of
-    lease that the slot's votes would grant if they arrived now. ``found`` is the last slot in use
-    when this leader was elected; ``call`` is the slot of the write that its client is waiting for.
+    Attributes:
+        grant: The lease that this node, as an acceptor, has granted.
+        requested: For each undecided slot, the ticks for which this leader would hold the lease if
+            a quorum of votes for that slot arrived now.
+        lease: The remaining ticks of the lease that this leader holds.
+        last_inherited_slot: The last slot in use when this leader was elected.
+        pending_write_slot: The slot of the write that the client is waiting for.
     """
 
     grant: Grant | None = None
     requested: frozenset[tuple[int, int]] = frozenset()
     lease: int = 0
-    found: int = 0
-    call: int | None = None
+    last_inherited_slot: int = 0
+    pending_write_slot: int | None = None
 
     @property
     def value(self) -> Hashable:
@@ -103,7 +108,7 @@ class LeasedMultiPaxos(MultiPaxos):
         return self.lease_ticks - self.margin
 
     def remaining_lease(self, server: LeasedServer, slot: int) -> int:
-        """Count a lease from the request, which precedes every grant."""
+        """Measure a lease from the time it was requested, which precedes every grant."""
         return dict(server.requested).get(slot, 0)
 
     def is_lease_quorum(self, granters: set[NodeId]) -> bool:
@@ -116,7 +121,7 @@ class LeasedMultiPaxos(MultiPaxos):
 
     def has_caught_up(self, server: LeasedServer) -> bool:
         """Read only after applying everything that earlier leaders may have decided."""
-        return server.applied >= server.found
+        return server.applied >= server.last_inherited_slot
 
     # Start, recovery and clock ticks.
 
@@ -166,7 +171,7 @@ class LeasedMultiPaxos(MultiPaxos):
             after,
             requested=frozenset((accept.slot, self.lease_duration()) for accept in leader.open),
             lease=self.remaining_lease(leased(server), PROMISES) if granted else 0,
-            found=leader.next - 1,
+            last_inherited_slot=leader.next - 1,
         )
         return Step(after, step.effects)
 
@@ -174,7 +179,7 @@ class LeasedMultiPaxos(MultiPaxos):
         """Serve a read under the lease or ignore it; propose a write unless one is pending."""
         server = leased(state)
         match command:
-            case Write(value) if server.call is None:
+            case Write(value) if server.pending_write_slot is None:
                 return self.propose(server, value)
             case Read() if isinstance(server.role, Leader):
                 may_read = self.holds_lease(server) and self.has_caught_up(server)
@@ -190,7 +195,9 @@ class LeasedMultiPaxos(MultiPaxos):
         assert isinstance(server.role, Leader)
         slot = server.role.next
         requested = server.requested | {(slot, self.lease_duration())}
-        return Step(replace(leased(step.state), requested=requested, call=slot), step.effects)
+        return Step(
+            replace(leased(step.state), requested=requested, pending_write_slot=slot), step.effects
+        )
 
     def on_accepted(self, server: Server, source: NodeId, vote: Vote) -> Step[Server] | None:
         """With votes from a quorum, hold the lease that they grant."""
@@ -208,12 +215,12 @@ class LeasedMultiPaxos(MultiPaxos):
         """Reply to the client once its write is applied, if this leader's proposal was decided."""
         after, effects = super().apply_decided(server)
         after, leader = leased(after), server.role
-        if after.call is None or after.applied < after.call:
+        if after.pending_write_slot is None or after.applied < after.pending_write_slot:
             return after, effects
         assert isinstance(leader, Leader)
         slots = {vote.slot for vote in after.decided if vote.ballot == leader.ballot}
-        reply = (Reply(None),) if after.call in slots else ()
-        return replace(after, call=None), (*effects, *reply)
+        reply = (Reply(None),) if after.pending_write_slot in slots else ()
+        return replace(after, pending_write_slot=None), (*effects, *reply)
 
     # Acceptors.
 

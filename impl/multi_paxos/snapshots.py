@@ -105,7 +105,7 @@ class CompactedServer(Server):
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class SnapshotPaxos(MultiPaxos):
-    """Multi-Paxos with snapshots, enabled after every ``snapshot_every`` applied slots."""
+    """Multi-Paxos with snapshots; one is due every ``snapshot_every`` applied slots."""
 
     snapshot_every: int = 1
 
@@ -206,7 +206,7 @@ class SnapshotPaxos(MultiPaxos):
     def on_progress(
         self, server: CompactedServer, source: NodeId, slot: int
     ) -> Step[Server] | None:
-        """Help a node that is behind, or report this node's progress to one that is ahead."""
+        """Send CatchUp to a node that is behind, or Progress to a node that is ahead."""
         if slot == server.applied:
             return None
         behind = slot < server.applied

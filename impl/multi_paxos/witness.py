@@ -59,7 +59,7 @@ class WitnessedMultiPaxos(MultiPaxos):
         return super().command_to_propose(frozenset(filter(has_command, votes)))
 
     def may_learn(self, server: Server) -> bool:
-        """A witness stores nothing: it ignores decisions."""
+        """A witness stores no commands, so it ignores decisions."""
         return server.id not in self.witnesses
 
     # Handlers.

@@ -21,7 +21,7 @@ should resend. The leader thus finds where the logs match in one round trip if t
 too short, and one more for each term with conflicting entries (RAFT §5.3, OD §3.5). Safety does not
 depend on the hint: the follower checks the next AppendEntries like any other.
 
-Departures. A server that denies its vote responds only if the candidate's term is old: other
+Departures. A server that denies its vote responds only if the candidate's term is stale: other
 denials carry no information. The conflict hint is an index without its term, so the leader may
 resend uncommitted entries of that term that the follower already has. A rejection never increases
 nextIndex and always leaves it above matchIndex, so late or repeated rejections do no harm. A leader
@@ -121,14 +121,14 @@ class Stable:
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """Follows ``leader``, which is None until the server hears from the leader of its term."""
+    """The follower role; ``leader`` is None until the server hears from its term's leader."""
 
     leader: NodeId | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """Collects votes in its own term, starting with its own."""
+    """The candidate role, with the servers that have voted for it, including itself."""
 
     votes: frozenset[NodeId]
 
@@ -151,7 +151,7 @@ class Leader:
 
 @dataclass(frozen=True, slots=True)
 class Retired:
-    """Has lost its disk, and with it its vote and log; it no longer participates."""
+    """The role of a server that has lost its vote and log with its disk: it stays silent."""
 
 
 Role = Follower | Candidate | Leader | Retired
@@ -287,8 +287,9 @@ class Raft(LogProtocol[Server, Message]):
         return term_at(log, append.prev_index) == append.prev_term
 
     def conflict_hint(self, server: Server, append: AppendEntries) -> int:
-        """Skip all missing entries, or all of the conflicting term (RAFT §5.3, OD §3.5).
+        """Return the index from which the leader should resend (RAFT §5.3, OD §3.5).
 
+        That is the first missing entry, or the first uncommitted entry of the conflicting term.
         The hint is at most ``prev_index``, so the leader always backs up. Committed entries match
         the leader's and are not searched; they include every entry that a snapshot has replaced.
         """
@@ -325,7 +326,7 @@ class Raft(LogProtocol[Server, Message]):
         return replace(peer, next=max(peer.match + 1, min(peer.next, index)))
 
     def may_commit(self, server: Server, peers: frozenset[Peer], index: int) -> bool:
-        """Count replicas only to commit entries of the current term (RAFT §5.4.2, Figure 8)."""
+        """Commit by counting replicas only if the entry is of this term (RAFT §5.4.2, Figure 8)."""
         return self.is_of_current_term(server, index) and self.is_stored(server, peers, index)
 
     def is_of_current_term(self, server: Server, index: int) -> bool:
@@ -476,7 +477,7 @@ class Raft(LogProtocol[Server, Message]):
     def on_request_vote(
         self, server: Server, source: NodeId, request: RequestVote
     ) -> Step[Server] | None:
-        """Grant the vote, or inform an old candidate of the current term (RAFT Figure 2)."""
+        """Grant the vote, or inform a stale candidate of the current term (RAFT Figure 2)."""
         if self.may_grant_vote(server, source, request):
             stable = replace(server.stable, vote=source)
             granted = replace(server, stable=stable)
@@ -566,7 +567,7 @@ class Raft(LogProtocol[Server, Message]):
     def advance_commit_index(self, server: Server) -> Server:
         """Advance the commit index to the last entry that may be committed (RAFT Figure 2).
 
-        Only the leader's last index and the peers' match indexes are candidates.
+        Only the leader's last index and the peers' match indexes need to be considered.
         """
         assert isinstance(server.role, Leader), f"{server.id} does not lead"
         peers = server.role.peers

@@ -1,8 +1,9 @@
 """Which extensions of Raft may be combined.
 
-Extensions are not orthogonal. A lease can outlive the configuration that granted it, or the
-transfer that deposes its holder; a witness can become a transferee, or campaign under the rules of
-membership changes. So only the combinations that this package defines and tests are supported:
+Extensions are not orthogonal. A lease can outlive the configuration that granted it, or remain in
+force after a leadership transfer has deposed its holder. A witness could be chosen as a transferee,
+or be allowed to campaign by the rules for membership changes. So only the combinations that this
+package defines and tests are supported:
 
 - ``TransferRaft`` includes ``PreVoteRaft``.
 - ``FollowerReadRaft`` and ``LeaseRaft`` each include ``ReadIndexRaft``.

@@ -54,7 +54,7 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
         """Limit the trailing entries by bytes too, because every snapshot writes them again."""
         if not self.size:
             return super().compact(state, machine)
-        index = self.compactible(state)
+        index = self.last_compactible_index(state)
         trailing = state.log[
             max(compacted(state.log).last_included_index, index - self.trailing_entries) : index
         ]

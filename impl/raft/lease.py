@@ -32,7 +32,8 @@ from paxiom.impl.raft.transfer import PermittedRequestVote, TransferRaft, Transf
 class LeaseServer(ReadServer):
     """One server; ``grant`` and ``lease`` are the remaining ticks of its grant and its lease.
 
-    ``requested`` holds, for each pending round, the lease that it would yield if confirmed now.
+    ``requested`` holds, for each pending ReadIndex round, the ticks for which the leader would hold
+    the lease if a quorum confirmed that round now.
     """
 
     grant: int = 0
@@ -89,7 +90,7 @@ class LeaseRaft(ReadIndexRaft):
         return Step(replace(server, grant=grant, requested=requested, lease=lease))
 
     def timers(self, state: Server) -> Iterable[Hashable]:
-        """Time out only when there is no grant."""
+        """Suspend the election timeout while this server's lease grant is in force."""
         timers = super().timers(state)
         if isinstance(state.role, Leader) or self.may_time_out(leased(state)):
             return timers
@@ -108,9 +109,9 @@ class LeaseRaft(ReadIndexRaft):
 
     # Rounds.
 
-    def begin(self, server: Server, command: Hashable, index: int) -> Step[Server]:
+    def start_round(self, server: Server, command: Hashable, index: int) -> Step[Server]:
         """Request a lease with each round."""
-        step = super().begin(server, command, index)
+        step = super().start_round(server, command, index)
         after = leased(step.state)
         requested = (after.rounds, self.lease_duration())
         return Step(replace(after, requested=after.requested | {requested}), step.effects)

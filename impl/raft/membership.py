@@ -51,7 +51,7 @@ class Configuration:
     """A cluster configuration, stored as the command of a log entry.
 
     During joint consensus, ``outgoing`` are the old voters. ``removed`` are former members that
-    have yet to learn of their removal. ``addresses`` locates the members that have joined or moved.
+    have yet to learn of their removal. ``addresses`` covers members that have joined or moved.
     """
 
     voters: Nodes
@@ -61,7 +61,7 @@ class Configuration:
     addresses: requests.Members = ()
 
     @property
-    def present(self) -> Nodes:
+    def all_members(self) -> Nodes:
         """All members: voters, outgoing voters and learners."""
         return self.voters | self.outgoing | self.learners
 
@@ -73,10 +73,10 @@ class Configuration:
         """Return the configuration after ``change``."""
         voters = (self.voters | change.add) - change.remove
         learners = (self.learners | change.learners) - change.remove - voters
-        removed = self.present - voters - learners
+        removed = self.all_members - voters - learners
         known = dict((*self.addresses, *change.addresses))
-        reached = voters | learners | removed
-        addresses = tuple((node, known[node]) for node in sorted(known) if node in reached)
+        reachable = voters | learners | removed
+        addresses = tuple((node, known[node]) for node in sorted(known) if node in reachable)
         return Configuration(voters, learners=learners, removed=removed, addresses=addresses)
 
 
@@ -102,16 +102,18 @@ class Membership(Raft):
 
     def members_of(self, server: Server) -> Configuration:
         """Use the latest configuration in the log, committed or not (RAFT §6)."""
-        return latest(server.log, server.applied, server.last_index) or self.settled_members(server)
+        return latest_configuration(
+            server.log, server.applied, server.last_index
+        ) or self.applied_configuration(server)
 
-    def settled_members(self, server: Server) -> Configuration:
+    def applied_configuration(self, server: Server) -> Configuration:
         """Return the last applied configuration."""
         assert isinstance(server, MemberServer)
         return server.members or self.initial_members
 
     def members_for_snapshot(self, server: Server) -> Configuration | None:
         """A snapshot stores the configuration as of its last entry (OD §5.1)."""
-        return self.settled_members(server)
+        return self.applied_configuration(server)
 
     def quorum_of(self, server: Server) -> QuorumSystem:
         """Joint consensus needs majorities of both the old and the new voters (RAFT §6)."""
@@ -120,24 +122,24 @@ class Membership(Raft):
     def peers_of(self, server: Server) -> tuple[NodeId, ...]:
         """Also replicate to removed servers, so that they learn of their removal."""
         members = self.members_of(server)
-        return tuple(sorted((members.present | members.removed) - {server.id}))
+        return tuple(sorted((members.all_members | members.removed) - {server.id}))
 
     def may_campaign(self, server: Server) -> bool:
-        """A removed server may be needed until its removal is committed (OD §4.2.2)."""
-        settled = self.settled_members(server)
+        """Voters may campaign, as may a removed voter until it applies its removal (OD §4.2.2)."""
+        settled = self.applied_configuration(server)
         return settled.has_voter(server.id) or self.members_of(server).has_voter(server.id)
 
     # Rules: changes.
 
-    def may_switch_at_once(self, old: Nodes, new: Nodes) -> bool:
+    def may_skip_joint_consensus(self, old: Nodes, new: Nodes) -> bool:
         """Skip joint consensus only if the voter sets differ by at most one server (OD §4.1)."""
         return len(old ^ new) <= 1
 
-    def is_settled(self, server: Server) -> bool:
-        """Begin a change only when the one before is committed (OD §4.1)."""
-        return latest(server.log, server.commit, server.last_index) is None
+    def is_configuration_committed(self, server: Server) -> bool:
+        """Begin a change only when the previous change is committed (OD §4.1)."""
+        return latest_configuration(server.log, server.commit, server.last_index) is None
 
-    def has_committed(self, server: Server) -> bool:
+    def has_committed_in_term(self, server: Server) -> bool:
         """Begin a change only after an entry of the leader's own term is committed (OB)."""
         return term_at(server.log, server.commit) == server.term
 
@@ -147,11 +149,15 @@ class Membership(Raft):
         Like any other change, this waits until an entry of the leader's own term is committed.
         """
         joint = bool(self.members_of(server).outgoing)
-        return joint and self.is_settled(server) and self.has_committed(server)
+        return (
+            joint and self.is_configuration_committed(server) and self.has_committed_in_term(server)
+        )
 
     def is_removed(self, server: Server) -> bool:
         """A removed leader steps down once its removal is committed (RAFT §6)."""
-        return server.id not in self.members_of(server).voters and self.is_settled(server)
+        return server.id not in self.members_of(server).voters and self.is_configuration_committed(
+            server
+        )
 
     # Events.
 
@@ -159,7 +165,7 @@ class Membership(Raft):
         """Return the members, with the addresses that the configuration records."""
         members = self.members_of(state)
         known = dict(members.addresses)
-        return tuple((node, known.get(node, "")) for node in sorted(members.present))
+        return tuple((node, known.get(node, "")) for node in sorted(members.all_members))
 
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Only voters campaign."""
@@ -185,12 +191,12 @@ class Membership(Raft):
         new = old.after(change)
         if not new.voters:
             return Rejection("the last voter cannot be removed: add another one first")
-        if not self.is_settled(state):
+        if not self.is_configuration_committed(state):
             return Rejection("another configuration change is not committed yet", retryable=True)
         has_moved = not {*change.addresses} <= {*old.addresses}
         if (new.voters, new.learners) == (old.voters, old.learners) and not has_moved:
             return DONE
-        if not self.has_committed(state):
+        if not self.has_committed_in_term(state):
             return Rejection(
                 "the leader has not committed anything in its term yet", retryable=True
             )
@@ -200,24 +206,25 @@ class Membership(Raft):
         """Return the next configuration, which is joint if necessary (RAFT §6)."""
         old = self.members_of(server)
         new = old.after(change)
-        if self.may_switch_at_once(old.voters, new.voters):
+        if self.may_skip_joint_consensus(old.voters, new.voters):
             return new
         return replace(new, outgoing=old.voters, removed=new.removed - old.voters)
 
     def force_new_cluster(self, node: NodeId, stable: Stable) -> Stable:
         """Return the persistent state with which a stopped server restarts as the only member.
 
-        This is for the permanent loss of a majority. If it is in fact alive, the logs diverge.
+        Use this only after the permanent loss of a majority. If that majority is in fact still
+        running, the logs of the two clusters diverge.
         """
         entry = Entry(stable.term + 1, Configuration(frozenset({node})))
         return replace(stable, term=entry.term, vote=None, log=extended(stable.log, entry))
 
     def append(self, server: Server, command: Hashable) -> Step[Server]:
-        """Track the progress of new members."""
+        """Append an entry; for a configuration, also start tracking its new members as peers."""
         if isinstance(command, Configuration):
             assert isinstance(server.role, Leader), f"{server.id} does not lead"
             known = {server.id, *(peer.node for peer in server.role.peers)}
-            new = (Peer(node, server.last_index + 1) for node in command.present - known)
+            new = (Peer(node, server.last_index + 1) for node in command.all_members - known)
             server = replace(server, role=Leader(server.role.peers.union(new)))
         return super().append(server, command)
 
@@ -233,7 +240,7 @@ class Membership(Raft):
             if self.is_removed(server):
                 step = replace(step, state=self.step_down(server))
         result = super().finish_step(before, step)
-        members = latest(result.state.log, before.applied, result.state.applied)
+        members = latest_configuration(result.state.log, before.applied, result.state.applied)
         return (
             replace(result, state=self.with_members(result.state, members)) if members else result
         )
@@ -252,7 +259,7 @@ def quorums(members: Configuration) -> QuorumSystem:
     return Joint(majority(tuple(members.outgoing)), voters) if members.outgoing else voters
 
 
-def latest(log: Log, after: int, until: int) -> Configuration | None:
+def latest_configuration(log: Log, after: int, until: int) -> Configuration | None:
     """Return the last configuration with an index above ``after`` and at most ``until``."""
     if after < until:
         for each in reversed(log[after:until]):

@@ -7,9 +7,10 @@ Liveness in the face of Network Faults", 2020 (HA).
 In plain Raft, a partitioned server keeps incrementing its term. When it reconnects, the others
 adopt that term and the leader steps down. With one broken link, this can repeat forever.
 
-- *Pre-vote*: a server first asks who would vote for it. It starts a term if a quorum would.
+- *Pre-vote*: a server starts a new term only after a quorum has said that it would grant its vote.
 - *Stickiness*: a server that hears from a leader ignores vote requests from others.
-- *Check-quorum*: a leader that hears from no quorum steps down, since stickiness would protect it.
+- *Check-quorum*: a leader that does not hear from a quorum steps down. Otherwise, stickiness could
+  keep its remaining followers from electing another leader.
 
 None of the three affects safety: the elections themselves are unchanged.
 
@@ -53,14 +54,14 @@ Message = core.Message | RequestPreVote | PreVote
 
 @dataclass(frozen=True, slots=True)
 class PreCandidate(Follower):
-    """Has no leader, and collects pre-votes, starting with its own."""
+    """A follower without a leader, with the pre-votes it has collected, including its own."""
 
     votes: frozenset[NodeId] = frozenset()
 
 
 @dataclass(frozen=True)
-class ContactServer(Server):
-    """One server; as a leader, it has ``heard`` from these peers since the last quorum check."""
+class CheckQuorumServer(Server):
+    """One server; ``heard`` holds the peers a leader has heard from since its last quorum check."""
 
     heard: frozenset[NodeId] = frozenset()
 
@@ -69,7 +70,7 @@ class ContactServer(Server):
 class PreVoteRaft(Raft):
     """Raft in which no server disrupts a leader that is connected to a quorum."""
 
-    state: ClassVar[type[Server]] = ContactServer
+    state: ClassVar[type[Server]] = CheckQuorumServer
 
     # Rules.
 
@@ -87,7 +88,7 @@ class PreVoteRaft(Raft):
 
     def hears_quorum(self, server: Server) -> bool:
         """Remain leader only while a quorum responds within an election timeout (OD §6.2)."""
-        assert isinstance(server, ContactServer)
+        assert isinstance(server, CheckQuorumServer)
         return self.quorum_of(server).is_quorum(server.heard | {server.id})
 
     # Events.
@@ -109,7 +110,7 @@ class PreVoteRaft(Raft):
             return None
         step = super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
         after = step.state if step else state
-        assert isinstance(after, ContactServer)
+        assert isinstance(after, CheckQuorumServer)
         if not isinstance(after.role, Leader) or source in after.heard:
             return step
         return Step(replace(after, heard=after.heard | {source}), step.effects if step else ())
@@ -161,7 +162,7 @@ class PreVoteRaft(Raft):
 
     def check_quorum(self, server: Server) -> Step[Server]:
         """Begin another round of heartbeats, or step down (OD §6.2)."""
-        assert isinstance(server, ContactServer)
+        assert isinstance(server, CheckQuorumServer)
         if not self.hears_quorum(server):
             return Step(self.step_down(server))
         return Step(replace(server, heard=frozenset()), self.replicate(server))

@@ -123,9 +123,9 @@ class ReadIndexRaft(Raft):
         """Leader: begin a round for a read; others ignore it."""
         if not isinstance(state.role, Leader):
             return None
-        return self.finish_step(state, self.begin(state, command, self.read_index(state)))
+        return self.finish_step(state, self.start_round(state, command, self.read_index(state)))
 
-    def begin(self, server: Server, command: Hashable, index: int) -> Step[Server]:
+    def start_round(self, server: Server, command: Hashable, index: int) -> Step[Server]:
         """Leader: start a confirmation round for a read."""
         server = with_read(server, command, index)
         return Step(server, self.request_confirmations(server))
@@ -226,7 +226,7 @@ class FollowerReadRaft(ReadIndexRaft):
         return Step(server, (Send(leader, ReadIndex(server.term, server.rounds)),))
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
-        """A follower's read is confirmed once it has a read index."""
+        """Only a leader needs confirmation; a follower just waits for its read index."""
         return not isinstance(server.role, Leader) or super().is_confirmed(server, read)
 
     def is_covered_by(self, read: PendingRead, response: ReadIndexResponse) -> bool:
@@ -249,7 +249,7 @@ class FollowerReadRaft(ReadIndexRaft):
             return None
         if isinstance(message, ReadIndex):
             request = ForwardedRead(source, message.number)
-            return self.begin(server, request, self.read_index(server))
+            return self.start_round(server, request, self.read_index(server))
         reads = tuple(
             replace(each, index=message.index) if self.is_covered_by(each, message) else each
             for each in as_read_server(server).reads

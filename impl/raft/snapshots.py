@@ -16,7 +16,7 @@ Departures. A snapshot is sent in *chunks*, and the leader does not keep track o
 the snapshot with every heartbeat, and the follower reports how many chunks it has, so an
 interrupted transfer resumes. The snapshot is persisted together with the rest of the log. A server
 may keep trailing entries for followers that are slightly behind, and a follower ignores a snapshot
-whose last index does not exceed the follower's commit index.
+whose last index does not exceed its own commit index.
 
 With membership changes (:mod:`paxiom.impl.raft.membership`), a snapshot also stores the
 configuration.
@@ -144,11 +144,11 @@ class SnapshotServer(Server):
     """One server, which may hold a partial snapshot."""
 
     stable: CompactedStable = CompactedStable()
-    part: PartialSnapshot | None = None
+    partial: PartialSnapshot | None = None
 
 
 def one_chunk(machine: Any) -> tuple[Any, ...]:
-    """Return the state of a machine as one chunk."""
+    """Return the state machine's state as a single chunk."""
     return (machine,)
 
 
@@ -177,7 +177,7 @@ class SnapshotRaft(Raft):
 
     # Rules: compaction.
 
-    def compactible(self, server: Server) -> int:
+    def last_compactible_index(self, server: Server) -> int:
         """Discard only entries that the state machine has applied (RAFT §7)."""
         return server.applied
 
@@ -204,12 +204,12 @@ class SnapshotRaft(Raft):
         return peer.next <= compacted(log).last_included_index
 
     def is_needed(self, server: Server, install: InstallSnapshot) -> bool:
-        """Install only a snapshot that exceeds the commit index (RAFT §7)."""
+        """Install a snapshot only if its last index exceeds the commit index (RAFT §7)."""
         return install.index > server.commit
 
-    def continues(self, part: PartialSnapshot, install: InstallSnapshot) -> bool:
+    def is_same_transfer(self, partial: PartialSnapshot, install: InstallSnapshot) -> bool:
         """Combine chunks only from one leader: another may split the state differently."""
-        return (part.term, part.index) == (install.term, install.index)
+        return (partial.term, partial.index) == (install.term, install.index)
 
     def log_after_install(self, log: Log, snapshot: Snapshot) -> CompactedLog:
         """Keep the entries after the snapshot if its last entry is in the log (RAFT Figure 13)."""
@@ -238,20 +238,23 @@ class SnapshotRaft(Raft):
     # Events.
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
-        """Restart from the persisted state, and restore the machine."""
+        """Restart from the persisted state, and restore the state machine from the snapshot."""
         step = super().recover(node, record)
         snapshot = compacted(step.state.log).snapshot
         return Step(step.state, (self.machine_after_restart(snapshot),) if snapshot.index else ())
 
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Take a snapshot whenever there is enough to discard."""
-        due = self.compactible(state) >= compacted(state.log).snapshot.index + self.snapshot_every
+        due = (
+            self.last_compactible_index(state)
+            >= compacted(state.log).snapshot.index + self.snapshot_every
+        )
         return (*super().timers(state), *((SNAPSHOT,) if due else ()))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
         """Replace the applied prefix of the log with a snapshot (RAFT §7)."""
         assert isinstance(state, SnapshotServer)
-        index, log = self.compactible(state), state.log
+        index, log = self.last_compactible_index(state), state.log
         members = self.members_for_snapshot(state)
         snapshot = Snapshot(index, core.term_at(log, index), machine, members)
         last_included_index = max(
@@ -326,28 +329,30 @@ class SnapshotRaft(Raft):
         if not self.is_needed(server, install):
             response = AppendEntriesResponse(server.term, success=True, index=server.commit)
             return Step(server, (Send(source, response),))
-        return self.take_chunk(server, source, install)
+        return self.receive_chunk(server, source, install)
 
-    def take_chunk(
+    def receive_chunk(
         self, server: SnapshotServer, source: NodeId, install: InstallSnapshot
     ) -> Step[Server]:
         """Store and acknowledge the next chunk; install the snapshot after the last one."""
-        part = self.part_of(server, install)
-        if install.number == len(part.chunks):
-            part = replace(part, chunks=(*part.chunks, install.chunk))
+        partial = self.partial_snapshot_for(server, install)
+        if install.number == len(partial.chunks):
+            partial = replace(partial, chunks=(*partial.chunks, install.chunk))
             if install.done:
-                machine, last_term = self.join(part.chunks), install.last_term
+                machine, last_term = self.join(partial.chunks), install.last_term
                 snapshot = Snapshot(install.index, last_term, machine, install.members)
                 return self.install(server, source, snapshot)
         elif install.number is not None:  # a duplicate, or sent before this server restarted
             return Step(server)
-        received = InstallSnapshotResponse(server.term, install.index, len(part.chunks))
-        return Step(replace(server, part=part), (Send(source, received),))
+        received = InstallSnapshotResponse(server.term, install.index, len(partial.chunks))
+        return Step(replace(server, partial=partial), (Send(source, received),))
 
-    def part_of(self, server: SnapshotServer, install: InstallSnapshot) -> PartialSnapshot:
+    def partial_snapshot_for(
+        self, server: SnapshotServer, install: InstallSnapshot
+    ) -> PartialSnapshot:
         """Return the partial snapshot that a chunk belongs to."""
-        if server.part and self.continues(server.part, install):
-            return server.part
+        if server.partial and self.is_same_transfer(server.partial, install):
+            return server.partial
         return PartialSnapshot(install.term, install.index)
 
     def install(self, server: SnapshotServer, source: NodeId, snapshot: Snapshot) -> Step[Server]:
@@ -356,7 +361,7 @@ class SnapshotRaft(Raft):
         stable = self.stable_after_install(
             server.stable, self.log_after_install(server.log, snapshot)
         )
-        server = replace(server, stable=stable, commit=index, applied=index, part=None)
+        server = replace(server, stable=stable, commit=index, applied=index, partial=None)
         response = AppendEntriesResponse(server.term, success=True, index=index)
         installed = self.with_members(server, snapshot.members)
         return Step(installed, (Restore(index, snapshot.machine), Send(source, response)))

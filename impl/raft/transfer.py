@@ -9,7 +9,8 @@ leader, because the vote request is marked as permitted (OD §4.2.3).
 
 Departure. In OD, a leader resumes if the transfer does not complete within an election timeout. But
 a delayed TimeoutNow could depose it at any later time, for example while it holds a lease
-(tikv/raft-rs#234). So it resumes only if it has sent no TimeoutNow; otherwise it steps down.
+(tikv/raft-rs#234). So here the leader resumes only if it has sent no TimeoutNow; otherwise it steps
+down.
 """
 
 from collections.abc import Hashable
@@ -20,7 +21,7 @@ from paxiom.impl.names import NodeId, Round
 from paxiom.impl.protocol import Send, Step
 from paxiom.impl.raft import pre_vote
 from paxiom.impl.raft.core import AppendEntriesResponse, Follower, Leader, Peer, RequestVote, Server
-from paxiom.impl.raft.pre_vote import ContactServer, PreVoteRaft
+from paxiom.impl.raft.pre_vote import CheckQuorumServer, PreVoteRaft
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,8 +45,8 @@ Message = pre_vote.Message | PermittedRequestVote | TimeoutNow
 
 
 @dataclass(frozen=True)
-class TransferServer(ContactServer):
-    """One server; as a leader, it may be ``leaving``, and may have chosen a transferee."""
+class TransferServer(CheckQuorumServer):
+    """One server; ``leaving`` is true while it is transferring its leadership."""
 
     leaving: bool = False
     transferee: NodeId | None = None
@@ -64,7 +65,7 @@ class TransferRaft(PreVoteRaft):
         return not server.leaving
 
     def may_transfer_to(self, server: TransferServer, peer: Peer) -> bool:
-        """Transfer to one voter whose log is complete: no other could win (OD §3.10)."""
+        """Choose a single transferee: a voter whose log matches the leader's (OD §3.10)."""
         is_voter = peer.node in self.quorum_of(server).members
         is_only_one = server.transferee in (None, peer.node)
         return is_voter and is_only_one and peer.match == server.last_index

@@ -79,11 +79,11 @@ class WitnessSnapshotRaft(SnapshotRaft, WitnessedRaft):
             return step
         return Step(step.state, tuple(each for each in step.effects if not isinstance(each, Apply)))
 
-    def take_chunk(
+    def receive_chunk(
         self, server: SnapshotServer, source: NodeId, install: InstallSnapshot
     ) -> Step[Server]:
         """A witness needs the index and term of a snapshot, which are in the leader's offer."""
         if server.id not in self.witnesses:
-            return super().take_chunk(server, source, install)
+            return super().receive_chunk(server, source, install)
         snapshot = Snapshot(install.index, install.last_term, None, install.members)
         return self.install(server, source, snapshot)

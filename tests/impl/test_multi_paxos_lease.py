@@ -119,7 +119,7 @@ def test_a_leader_that_steps_down_loses_its_lease() -> None:
 
     server = after(LEASED.receive(leader, N2, Prepare(SECOND, 1)))
 
-    assert (server.lease, server.requested, server.call) == (0, frozenset(), None)
+    assert (server.lease, server.requested, server.pending_write_slot) == (0, frozenset(), None)
 
 
 # --- reads and writes -----------------------------------------------------------------------------

@@ -47,7 +47,7 @@ class Pbft(ViewChanges):
     byzantine_node: NodeId | None = None
 
     def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
-        """Every message for every view and slot."""
+        """Yield every message that ``node`` can sign on its own, for every view and slot."""
         if self.byzantine_node not in (None, node):
             return
         for view, slot in product(range(self.views), range(1, self.slots + 1)):
@@ -68,7 +68,7 @@ class Pbft(ViewChanges):
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Build certificates from PREPAREs, and NEW-VIEW messages from reports."""
+        """Build certificates from PREPAREs, and NEW-VIEW messages from VIEW-CHANGE reports."""
         if self.byzantine_node not in (None, node):
             return None
         before = collected if isinstance(collected, Evidence) else Evidence()
@@ -130,7 +130,7 @@ class Pbft(ViewChanges):
                 yield report
 
     def _stable(self, node: NodeId, evidence: Evidence) -> Iterator[Stable]:
-        """Every checkpoint that the evidence and the node's own signature prove."""
+        """Yield every checkpoint that is provably stable, counting the node's own signature."""
         yield Stable()
         for checkpoint in self._checkpoints():
             senders = frozenset(

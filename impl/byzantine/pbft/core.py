@@ -10,8 +10,9 @@ prepared replica broadcasts COMMIT. With 2f+1 COMMITs the request is *committed*
 after all earlier slots. Of n = 3f+1 replicas f may be Byzantine; two quorums share f+1 replicas,
 and hence a correct replica.
 
-When they suspect the primary, the replicas move to the next view. Each reports what is prepared,
-and the new primary must propose again what the reports of 2f+1 replicas show.
+When they suspect the primary, the replicas move to the next view. Each sends a VIEW-CHANGE message,
+called its *report* here, which lists the requests that it has prepared. The new primary collects
+2f+1 reports, and must propose those requests again.
 
 Departures. A signature is the name of the sender, and a request or a state stands for its digest. A
 certificate records only whether its signatures are ``complete``; signatures cannot be forged. A
@@ -76,7 +77,7 @@ class Checkpoint:
 
 @dataclass(frozen=True, slots=True)
 class Stable:
-    """A checkpoint with the signatures of 2f+1 replicas, if they are ``complete``."""
+    """A stable checkpoint; ``complete`` says whether it has all 2f+1 required signatures."""
 
     slot: int = 0
     state: State = ()
@@ -85,7 +86,7 @@ class Stable:
 
 @dataclass(frozen=True, slots=True)
 class Prepared:
-    """A certificate: a PRE-PREPARE and 2f matching PREPAREs, if they are ``complete``."""
+    """A prepared certificate; ``complete`` if it has a PRE-PREPARE and 2f matching PREPAREs."""
 
     view: Round
     slot: int
@@ -136,7 +137,7 @@ class Phase(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A proposal that a replica has accepted, and who sent matching messages in this phase."""
+    """A proposal that a replica has accepted, with the senders of matching messages."""
 
     view: Round
     slot: int
@@ -161,7 +162,7 @@ class Replica:
     stable: Stable = Stable()
     checkpoints: frozenset[tuple[NodeId, Checkpoint]] = frozenset()
     reports: Reports = frozenset()  # for the view that this replica will start as primary
-    ahead: frozenset[tuple[NodeId, Round]] = frozenset()  # replicas that report for later views
+    ahead: frozenset[tuple[NodeId, Round]] = frozenset()  # senders of reports for later views
 
 
 def entry_at(replica: Replica, slot: int) -> Entry | None:
@@ -199,7 +200,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         return self.weak.is_quorum(senders)
 
     def is_new(self, replica: Replica, request: Request) -> bool:
-        """Execute a client's request only if it is later than that client's last (PBFT 4.1)."""
+        """Execute a request only if it is newer than its client's last executed one (PBFT 4.1)."""
         return request.number > last_number(replica.state, request.client)
 
     # Rules: agreement on a slot.
@@ -310,7 +311,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         self, replica: Replica, source: NodeId, prepare: Prepare
     ) -> Step[Replica] | None:
         """Count a PREPARE for a proposal that is not prepared yet."""
-        entry = self.open_entry(replica, prepare)
+        entry = self.entry_in_current_view(replica, prepare)
         if entry is None or entry.phase is not Phase.ACCEPTED or source in entry.prepares:
             return None
         if not self.counts_prepare(entry, prepare):
@@ -319,21 +320,21 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
 
     def on_commit(self, replica: Replica, source: NodeId, commit: Commit) -> Step[Replica] | None:
         """Count a COMMIT for a proposal that is not committed yet."""
-        entry = self.open_entry(replica, commit)
+        entry = self.entry_in_current_view(replica, commit)
         if entry is None or entry.phase is Phase.COMMITTED or source in entry.commits:
             return None
         if not self.counts_commit(entry, commit):
             return None
         return self.advance(replica, replace(entry, commits=entry.commits | {source}))
 
-    def open_entry(self, replica: Replica, message: Prepare | Commit) -> Entry | None:
+    def entry_in_current_view(self, replica: Replica, message: Prepare | Commit) -> Entry | None:
         """Return the log entry of a message, if the replica participates in its view."""
         entry = entry_at(replica, message.slot)
         same_view = entry is not None and entry.view == message.view
         return entry if same_view and self.takes_part_in(replica, message.view) else None
 
     def advance(self, replica: Replica, entry: Entry) -> Step[Replica]:
-        """Advance an entry through its completed phases, store it, and execute."""
+        """Move an entry past its completed phases, store it, and execute what is committed."""
         effects: tuple[Effect, ...] = ()
         if entry.phase is Phase.ACCEPTED and self.is_prepared(entry):
             commits = entry.commits | {replica.id}

@@ -38,7 +38,7 @@ class ViewChanges(NormalCase):
         return min(view for _, view in replica.ahead) if follows else None
 
     def report_prepared(self, replica: Replica) -> frozenset[Prepared]:
-        """Report all that is prepared above the stable checkpoint, in whatever view (PBFT 4.4)."""
+        """Report every request prepared above the stable checkpoint, in any view (PBFT 4.4)."""
         return replica.prepared
 
     # Rules: starting a view.
@@ -62,13 +62,13 @@ class ViewChanges(NormalCase):
         return frozenset((None,))
 
     def is_valid_new_view(self, message: NewView) -> bool:
-        """Check the reports, and compute the proposals again (PBFT 4.4)."""
+        """Accept a NEW-VIEW only if its proposals follow from its reports (PBFT 4.4)."""
         return message.proposals == self.proposals(message.reports)
 
     # Events.
 
     def timers(self, state: Replica) -> Iterable[Timer]:
-        """A replica that waits for an execution may time out at any time."""
+        """A replica that waits for a request to be executed may time out at any time."""
         return (Timer.SUSPECT,) if self.suspects(state) else ()
 
     def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
@@ -99,7 +99,7 @@ class ViewChanges(NormalCase):
     def on_view_change(
         self, replica: Replica, source: NodeId, report: ViewChange
     ) -> Step[Replica] | None:
-        """Count reports: to start a view as its primary, or to follow the others (PBFT 4.4)."""
+        """Count a report towards starting a view as primary, or joining a later one (PBFT 4.4)."""
         if not self.is_valid_report(report):
             return None
         if self.waits_for(replica, report.view) and self.primary(report.view) == replica.id:
@@ -128,7 +128,7 @@ class ViewChanges(NormalCase):
     # Starting a view.
 
     def start_view(self, replica: Replica) -> Step[Replica]:
-        """New primary: propose again what the reports show (PBFT 4.4)."""
+        """New primary: re-propose the requests that the reports list as prepared (PBFT 4.4)."""
         message = NewView(replica.view, replica.reports, self.proposals(replica.reports))
         step = self.enter_view(replica, message)
         return Step(step.state, (*self.send_to_others(replica, message), *step.effects))

@@ -11,7 +11,15 @@ from typing import Any
 
 from msgspec import Struct
 
-from paxiom.impl.byzantine.generals import Generals, Held, Letter, Order, Post, oral, signed
+from paxiom.impl.byzantine.generals import (
+    Deliveries,
+    Generals,
+    KnownOrders,
+    Order,
+    SignedOrder,
+    oral,
+    signed,
+)
 from paxiom.impl.names import NodeId, node_ids
 
 MAX_GENERALS = 10  # with three traitors, this takes half a minute
@@ -189,11 +197,11 @@ class _Forger:
     def __init__(self, generals: Generals, traitors: Generals, script: list[bool]) -> None:
         self.traitors, self.script, self.position = traitors, script, 0
         self.messages: list[Relay] = []
-        self.letters: set[Letter] = set()
+        self.letters: set[SignedOrder] = set()
         if generals[0] in traitors:
             self.letters = {(each, generals[:1]) for each in Order}
 
-    def forge(self, signatures: int, post: Post, held: Held) -> Post:
+    def forge(self, signatures: int, post: Deliveries, held: KnownOrders) -> Deliveries:
         """Send orders that carry ``signatures`` signatures to lieutenants who lack those orders."""
         self.letters.update(letter for to, letter in post if to in self.traitors)
         self.letters |= {

@@ -67,8 +67,8 @@ class ExecutesTwice(Zyzzyva):
 class SmallCertificates(Zyzzyva):
     """A commit certificate needs only f+1 responses."""
 
-    def is_certificate(self, equal: frozenset[NodeId]) -> bool:
-        return self.weak.is_quorum(equal)
+    def is_certificate(self, responders: frozenset[NodeId]) -> bool:
+        return self.weak.is_quorum(responders)
 
 
 @bugs.add("ZY3", length=13, random_miss="not found in 84 examples", **TWO_VIEWS)

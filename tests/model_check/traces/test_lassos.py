@@ -109,7 +109,7 @@ def test_a_replayed_lasso_still_violates(models: dict[str, Any], name: str) -> N
     assert replay(model, shown(model)) == explore(model).violation
 
 
-@pytest.mark.parametrize("name", ["they pass", "nobody gives up", "there is hope"])
+@pytest.mark.parametrize("name", ["they pass", "no deadlock", "passing stays possible"])
 def test_replay_of_each_temporal_operator(name: str) -> None:
     """Replay agrees with the search on <>[]P and terminal states; reachability needs a search."""
     make = run_path(str(SOURCE / "examples" / "corridor.py"))["model"]
@@ -117,7 +117,7 @@ def test_replay_of_each_temporal_operator(name: str) -> None:
     model = replace(model, properties=tuple(each for each in model.properties if each.name == name))
     found = explore(model).violation
 
-    if name == "there is hope":
+    if name == "passing stays possible":
         with pytest.raises(TraceMismatchError, match="use paxiom check"):
             replay(model, shown(model))
     else:

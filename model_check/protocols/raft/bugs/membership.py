@@ -45,7 +45,7 @@ bugs = Bugs(
 class ChangesMembersAtOnce(Membership):
     """A leader changes the configuration before it has committed an entry of its own term."""
 
-    def has_committed(self, server: Server) -> bool:
+    def has_committed_in_term(self, server: Server) -> bool:
         return True
 
 
@@ -60,7 +60,7 @@ class ChangesMembersAtOnce(Membership):
 class OverlapsChanges(Membership):
     """A leader begins a change while another is not committed."""
 
-    def is_settled(self, server: Server) -> bool:
+    def is_configuration_committed(self, server: Server) -> bool:
         return True
 
 
@@ -75,7 +75,7 @@ class OverlapsChanges(Membership):
 class SwitchesAtOnce(Membership):
     """A leader replaces several voters at once, without joint consensus."""
 
-    def may_switch_at_once(self, old: Nodes, new: Nodes) -> bool:
+    def may_skip_joint_consensus(self, old: Nodes, new: Nodes) -> bool:
         return True
 
 
@@ -124,7 +124,7 @@ class UsesAppliedConfiguration(Membership):
     """A server uses the last applied configuration, not the latest one in its log."""
 
     def members_of(self, server: Server) -> Configuration:
-        return self.settled_members(server)
+        return self.applied_configuration(server)
 
 
 @bugs.add(
@@ -193,7 +193,7 @@ class DropsRemovedPeers(Membership):
     """A leader stops replicating to a removed server at once, so that server keeps campaigning."""
 
     def peers_of(self, server: Server) -> tuple[NodeId, ...]:
-        return tuple(sorted(self.members_of(server).present - {server.id}))
+        return tuple(sorted(self.members_of(server).all_members - {server.id}))
 
 
 @bugs.add(

@@ -146,7 +146,7 @@ class TreatsCompactedAsConflict(SnapshotRaft):
 class CompactsUnappliedEntries(SnapshotRaft):
     """A server compacts its entire log, including entries that it has not applied."""
 
-    def compactible(self, server: Server) -> int:
+    def last_compactible_index(self, server: Server) -> int:
         return server.last_index
 
 
@@ -265,7 +265,7 @@ class InstallsOldSnapshot(SnapshotRaft):
 class MixesSnapshots(SnapshotRaft):
     """A server assembles chunks of different snapshots."""
 
-    def continues(self, part: PartialSnapshot, install: InstallSnapshot) -> bool:
+    def is_same_transfer(self, partial: PartialSnapshot, install: InstallSnapshot) -> bool:
         return True
 
 

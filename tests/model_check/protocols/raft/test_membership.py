@@ -15,7 +15,7 @@ from support.mutants import assert_holds
 def test_every_rule_has_a_mutant() -> None:
     ours, theirs = ({rule.name for rule in rules(of)} for of in (Membership, Raft))
 
-    assert ours - theirs <= {bug.rule for bug in bugs.listed} | {"settled_members"}
+    assert ours - theirs <= {bug.rule for bug in bugs.listed} | {"applied_configuration"}
 
 
 def test_engine_and_reference_agree() -> None:
