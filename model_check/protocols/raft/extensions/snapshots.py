@@ -92,7 +92,7 @@ class SnapshotMapping(Monitor):
             case Emitted(node, Persist(CompactedStable() as stable)):
                 return self.mapping.record(history, Emitted(node, Persist(uncompacted(stable))))
             case Emitted(node, Restore(machine=tuple(entries))):
-                seen = (fact.terms for fact in history if fact.relation == "seen")
+                seen = (fact.arguments for fact in history if fact.relation == "seen")
                 term = max(term for holder, term in seen if holder == node)
                 for index, entry in enumerate(entries, start=1):
                     applied = Emitted(node, Apply(index, entry, term))
