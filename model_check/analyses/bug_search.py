@@ -34,7 +34,7 @@ class BugRecord(Struct, frozen=True, kw_only=True):
     violates: str
     length: int
     source: str
-    wrong: Options
+    misconfiguration: Options
     found_at: Options
     missed_at: Options
     examples: int | None
@@ -86,7 +86,7 @@ def bug_record(bug: Bug) -> BugRecord:
     """Return the record of a bug."""
     values: dict[str, Any] = {"protocol": name_of(bug)}
     for name in BugRecord.__struct_fields__:
-        if name in {"wrong", "found_at", "missed_at"}:
+        if name in {"misconfiguration", "found_at", "missed_at"}:
             values[name] = options(bug, getattr(bug, name))
         elif name not in values:
             values[name] = getattr(bug, name)

@@ -91,14 +91,14 @@ def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
     values = dict(_values(bug))
 
     def make(values: Values) -> Model:
-        return bug.model(protocol=bug.protocol, **{**arguments(values), **bug.wrong})
+        return bug.model(protocol=bug.protocol, **{**arguments(values), **bug.misconfiguration})
 
-    return Family(values, make, frozenset(bug.wrong))
+    return Family(values, make, frozenset(bug.misconfiguration))
 
 
 def _values(bug: Bug) -> Iterator[tuple[Option, object]]:
     """Yield the option values at which a search finds ``bug``."""
-    overrides = {**bug.found_at, **bug.wrong}
+    overrides = {**bug.found_at, **bug.misconfiguration}
     for option in options_of(bug.model):
         value = overrides.get(option.parameter, option.record if option.field else option.default)
         yield option, getattr(value, option.field) if option.field else value

@@ -69,12 +69,12 @@ def find_mutant(name: str, protocol: str) -> tuple[str, type]:
 
     if "." in name:
         _, rule = rules.find(name)
-        bugs = [bug for bug in rule.related_bugs if not bug.wrong]
+        bugs = [bug for bug in rule.related_bugs if not bug.misconfiguration]
     else:
         bugs = [zoo.bug(name)]
         rule = rules.rule_of(bugs[0])
     if not (issubclass(PROTOCOLS[protocol].protocol, rule.protocol) or rule.protocol is Sessions):
         raise UserError(f"{name} is not a rule of {protocol}, which this cluster runs")
-    if not bugs or bugs[0].wrong:
+    if not bugs or bugs[0].misconfiguration:
         raise UserError(f"{protocol} has no mutant for {name}; paxiom bugs lists the mutants")
     return name, bugs[0].protocol

@@ -15,7 +15,13 @@ from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import INTERFACES, Model, Received
-from paxiom.model_check.model.source import RAW, Override, layers, map_layers, overrides
+from paxiom.model_check.model.source import (
+    FUNCTION_ATTRIBUTES,
+    Override,
+    layers,
+    map_layers,
+    overrides,
+)
 from paxiom.model_check.semantics.dependencies import identity
 from paxiom.model_check.semantics.environment import kind_name
 from paxiom.model_check.semantics.hidden_state import (
@@ -140,7 +146,7 @@ class _Coverage:
         method, it is not called and is assumed to differ.
         """
         override, original = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
-        attribute = RAW.get(type(override), "")
+        attribute = FUNCTION_ATTRIBUTES.get(type(override), "")
         overriding, inherited = (getattr(each, attribute, each) for each in (override, original))
 
         @wraps(overriding)

@@ -31,7 +31,7 @@ from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
 
-Images = tuple[tuple[int, int], ...]  # (round, its new number), in order
+Images = tuple[tuple[int, int], ...]  # pairs (old round, new round), sorted by old round
 
 
 class States:
@@ -54,11 +54,11 @@ class States:
         return renamed
 
     def renamed(self, state: GlobalState) -> GlobalState:
-        """Return the representative of ``state``; reject a model that distinguishes the two."""
+        """Return the representative of ``state``; raise ModelError if they behave differently."""
         renamed = self.normalized(state)
         if renamed != state and state not in self._compared:
             self._compared.add(state)
-            self._require_same(state, renamed)
+            self._require_equivalent(state, renamed)
         return renamed
 
     def probe(self, state: GlobalState) -> None:
@@ -72,8 +72,9 @@ class States:
                 and not self._rounds_in(local)
             ):
                 raise ModelError(
-                    f"model {self.model.name!r}: {local.state!r} has no field of type Round: keep "
-                    "the round in such a field of a dataclass or named tuple, or remove rounds="
+                    f"model {self.model.name!r}: {local.state!r} has no field of type Round: store "
+                    "the round in a dataclass or named tuple field that is annotated as Round, or "
+                    "remove rounds="
                 )
         self._probes.check(state, tuple(self.successors(state)), self._lowest(state))
 
@@ -90,7 +91,7 @@ class States:
         for step in successors(self.model, state):
             for each in step.outcome.monitor_events:
                 if self._rounds_in(each):
-                    raise self._error(f"the monitor records {each!r}, which has", state)
+                    raise self._error(f"the monitor records {each!r}, which distinguishes", state)
             if step.target and self._exceeds_max_gap(step.target):
                 step = replace(step, target=None, pruned_by=self.rounds.bound)  # noqa: PLW2901
             yield step
@@ -103,13 +104,13 @@ class States:
         state, taken = start, []
         for step in steps:
             position = self.model.nodes.index(step.node)
-            wanted = step.target and self.renamed(step.target)
+            representative = step.target and self.renamed(step.target)
             taken.append(
                 next(
                     each
                     for each in steps_at(self.model, state, position)
                     if each.outcome.action == step.outcome.action
-                    and (each.target and self.renamed(each.target)) == wanted
+                    and (each.target and self.renamed(each.target)) == representative
                 )
             )
             state = taken[-1].target or state
@@ -157,19 +158,19 @@ class States:
         """Close the gaps below the lowest current round, and shift all higher rounds down."""
         assert self.rounds
         lowest, images = self._lowest(state), []
-        before = after = 0
+        previous = image = 0
         for each in sorted(self._rounds(state) - {0}):
-            gap = each - before
-            is_below = lowest is None or each <= lowest
-            after += (gap - 1) % self.rounds.period + 1 if is_below else gap
-            before = each
-            images.append((each, after))
+            gap = each - previous
+            closes_gap = lowest is None or each <= lowest
+            image += (gap - 1) % self.rounds.period + 1 if closes_gap else gap
+            previous = each
+            images.append((each, image))
 
         def renamed(part: Any) -> Any:
             key = part, tuple(each for each in images if each[0] in self._rounds_in(part))
             if key not in self._renamed:
-                image = with_rounds(part, dict(((0, 0), *images)).__getitem__)
-                self._renamed[key] = canonical(self.model, image)
+                renumbered = with_rounds(part, dict(((0, 0), *images)).__getitem__)
+                self._renamed[key] = canonical(self.model, renumbered)
             return self._renamed[key]
 
         return replace(
@@ -182,7 +183,7 @@ class States:
 
     # Checking the assumption.
 
-    def _require_same(self, state: GlobalState, renamed: GlobalState) -> None:
+    def _require_equivalent(self, state: GlobalState, renamed: GlobalState) -> None:
         """Reject a model in which ``state`` and its representative behave differently."""
         for prop in self.model.properties:
             if prop.kind is Kind.STEP:
@@ -201,8 +202,8 @@ class States:
             )
             for each in (state, renamed)
         )
-        if different := (original_steps - renamed_steps) + (renamed_steps - original_steps):
-            node, action, *_ = next(iter(different))
+        if mismatches := (original_steps - renamed_steps) + (renamed_steps - original_steps):
+            node, action, *_ = next(iter(mismatches))
             for step in self.successors(state):
                 if (step.node, step.outcome.action) == (node, action):
                     self._require_monotonic(state, step)

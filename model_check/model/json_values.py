@@ -25,10 +25,11 @@ Json = Any  # None, bool, int, float, str, list of Json or dict from str to Json
 
 
 class Change(TypedDict):
-    """A difference between two JSON forms, at the innermost field that describes it well.
+    """A difference between two JSON forms, located at the innermost field that differs.
 
-    ``before`` or ``after`` is missing if a map key was added or deleted. ``added`` and ``removed``
-    hold set members, or the items appended to a list.
+    A small dataclass may be reported as one value instead. ``before`` is missing if a map key was
+    added, and ``after`` if one was deleted. ``added`` and ``removed`` hold set members, or the
+    items appended to a list.
     """
 
     path: str
@@ -38,11 +39,13 @@ class Change(TypedDict):
     removed: NotRequired[list[Json]]
 
 
-MAX_NESTING = 200  # levels; well below Python's limit
+MAX_NESTING = 200  # levels; well below Python's recursion limit
 LARGEST_INT = 2**53  # larger integers lose precision in other JSON parsers
-POSITIONAL = 3  # a dataclass with at most this many fields is printed without their names
+MAX_POSITIONAL_FIELDS = (
+    3  # a dataclass with at most this many fields is printed without their names
+)
 MAX_INLINE = 40  # characters; a longer value is compared field by field
-BARE = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
+UNQUOTED_STRING = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
 
 
@@ -77,9 +80,9 @@ def to_json(value: object) -> Json:
 
 
 def _class_header(value: object) -> dict[str, Json]:
-    kind = type(value)
-    text = None if kind.__str__ is object.__str__ else text_or_none(str, value)
-    return {"$": kind.__name__} if text is None else {"$": kind.__name__, "$text": text}
+    cls = type(value)
+    text = None if cls.__str__ is object.__str__ else text_or_none(str, value)
+    return {"$": cls.__name__} if text is None else {"$": cls.__name__, "$text": text}
 
 
 def text_or_none(text_of: Callable[[Any], str], value: object) -> str | None:
@@ -135,9 +138,9 @@ def read_json(content: bytes) -> Json:
     try:
         document = json.loads(
             content.decode("utf-8-sig"),
-            parse_constant=_finite,
-            parse_float=_finite,
-            object_pairs_hook=_unique,
+            parse_constant=_parse_finite,
+            parse_float=_parse_finite,
+            object_pairs_hook=_object_with_unique_keys,
         )
     except UnicodeDecodeError as error:
         raise ValueError(f"not UTF-8 text: {error}") from None
@@ -151,15 +154,15 @@ def read_json(content: bytes) -> Json:
     raise ValueError(too_deep)
 
 
-def _finite(text: str) -> float:
+def _parse_finite(text: str) -> float:
     """Reject NaN and Infinity, which Python accepts but JSON does not."""
     if math.isfinite(number := float(text)):
         return number
     raise ValueError(f"{text[:20]} is not a JSON number, or too large")
 
 
-def _unique(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
-    """Reject duplicate keys, which a bad merge can leave: the last one would silently win."""
+def _object_with_unique_keys(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
+    """Build a JSON object; reject duplicate keys, of which json would silently keep the last."""
     members = dict(pairs)
     if len(members) < len(pairs):
         names = [name for name, _ in pairs]
@@ -178,7 +181,7 @@ def _members(value: Json) -> Iterable[Json]:
 
 
 def plain(text: str) -> str:
-    """Escape characters that a terminal might interpret: control, direction and invisible ones."""
+    """Escape characters that a terminal might interpret: control, bidi and invisible ones."""
     if text.isprintable():
         return text
     return "".join(
@@ -195,7 +198,9 @@ def short(value: Json) -> str:
     """Return a JSON form as short, readable text on one line; accepts any JSON."""
     match value:
         case str():
-            return value if BARE.fullmatch(value) and value.isprintable() else repr(value)
+            return (
+                value if UNQUOTED_STRING.fullmatch(value) and value.isprintable() else repr(value)
+            )
         case list():
             return "(" + _comma_separated(value) + (",)" if len(value) == 1 else ")")
         case {"$set": list(members)}:
@@ -232,8 +237,13 @@ def _pair(pair: Json) -> str:
 
 
 def _arguments(parts: dict[str, Json]) -> str:
-    """Format a few non-boolean fields by position; otherwise format nonempty fields by name."""
-    if len(parts) <= POSITIONAL and not any(isinstance(each, bool) for each in parts.values()):
+    """Format fields by position if they are few and none is a boolean, otherwise by name.
+
+    Empty fields are omitted from the named form.
+    """
+    if len(parts) <= MAX_POSITIONAL_FIELDS and not any(
+        isinstance(each, bool) for each in parts.values()
+    ):
         return _comma_separated(list(parts.values()))
     nonempty = {name: each for name, each in parts.items() if not _is_empty(each)}
     return ", ".join(f"{plain(name)}={short(each)}" for name, each in nonempty.items())
@@ -256,7 +266,7 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
         ):
             return [
                 change
-                for field in _names(after)
+                for field in _field_names(after)
                 for change in changes(before[field], after[field], f"{path}.{field}".lstrip("."))
             ]
         case {"$set": list(old)}, {"$set": list(new)}:
@@ -278,20 +288,20 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
 
 
 def _same_class(before: dict[str, Json], after: dict[str, Json]) -> bool:
-    return bool(before["$"] == after["$"]) and _names(before) == _names(after)
+    return bool(before["$"] == after["$"]) and _field_names(before) == _field_names(after)
 
 
 def _is_atomic(before: dict[str, Json], after: dict[str, Json]) -> bool:
     """Whether to report a change as one value: ballot 1.n1 -> 1.n2, not proposer n1 -> n2."""
-    names = _names(after)
-    if len(names) > POSITIONAL or len(short(after)) > MAX_INLINE:
+    names = _field_names(after)
+    if len(names) > MAX_POSITIONAL_FIELDS or len(short(after)) > MAX_INLINE:
         return False
-    atoms = all(isinstance(after[name], str | int | float) for name in names)
+    all_scalars = all(isinstance(after[name], str | int | float) for name in names)
     all_changed = all(sort_key(before[name]) != sort_key(after[name]) for name in names)
-    return "$text" in after or atoms or all_changed
+    return "$text" in after or all_scalars or all_changed
 
 
-def _names(value: dict[str, Json]) -> list[str]:
+def _field_names(value: dict[str, Json]) -> list[str]:
     return [name for name in value if not name.startswith("$")]
 
 
@@ -299,11 +309,11 @@ def _map_changes(old: list[Json], new: list[Json], path: str) -> list[Change]:
     result: list[Change] = []
     before, after = ({short(key): each for key, each in pairs} for pairs in (old, new))
     for key in [*before, *(key for key in after if key not in before)]:
-        where = f"{path}[{key}]"
+        key_path = f"{path}[{key}]"
         if key not in after:
-            result.append({"path": where, "before": before[key]})
+            result.append({"path": key_path, "before": before[key]})
         elif key not in before:
-            result.append({"path": where, "after": after[key]})
+            result.append({"path": key_path, "after": after[key]})
         else:
-            result += changes(before[key], after[key], where)
+            result += changes(before[key], after[key], key_path)
     return result

@@ -118,13 +118,15 @@ class Network:
         require_counts("Network", 1, capacity=self.capacity)
         if not isinstance(self.delivery, Delivery):
             raise ModelError(
-                f"Network: delivery is one of Delivery, such as Delivery.FIFO, not {self.delivery}"
+                "Network: delivery must be a member of Delivery, such as Delivery.FIFO, "
+                f"not {self.delivery}"
             )
         if self.drops is not None and not self.lossy:
             raise ModelError(f"Network(drops={self.drops}) requires lossy=True")
         if self.delivery is Delivery.FIFO and not self.senders:
             raise ModelError(
-                "Network(senders=False) cannot be FIFO: messages are ordered by their sender"
+                "Network(senders=False) cannot be FIFO: FIFO order is per sender, so "
+                "set senders=True"
             )
 
     @property
@@ -134,7 +136,7 @@ class Network:
 
     @property
     def can_defer_delivery(self) -> bool:
-        """Whether leaving a message undelivered can never make ``capacity`` prune a step."""
+        """Whether delivery can be postponed without causing ``capacity`` to prune a step."""
         never_frees_capacity = self.delivery is Delivery.DUPLICATING and not self.lossy
         return self.capacity is None or self.overwrites or never_frees_capacity
 
@@ -145,7 +147,10 @@ class Network:
 
 
 class Ignored(Enum):
-    """What happens after GST to an unordered message whose receiver is down or ignores it."""
+    """What an unordered network does after GST with a message that its receiver does not handle.
+
+    The receiver is either down or ignores the message.
+    """
 
     DISCARDED = "discarded"
     MERGED = "merged"  # one copy stays in flight
@@ -283,7 +288,7 @@ class Bound:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UnboundedRounds:
-    """Allow unbounded ballots, terms or views by identifying states that renumbering makes equal.
+    """Allow unbounded ballots, terms or views by merging states that are equal up to renumbering.
 
     Annotate the fields that hold rounds as :data:`~paxiom.Round`. To keep the network finite too, a
     new message replaces any message in flight that differs from it only in its rounds, and messages
@@ -293,7 +298,7 @@ class UnboundedRounds:
     Attributes:
         current: Maps a node's state to its current round; any round that the node starts must be
             higher. Returns None for a node that never starts a round.
-        max_gap: A bound: how far a round may exceed the lowest ``current``.
+        max_gap: Steps are pruned if a round exceeds the lowest current round by more than this.
         period: If the round determines the leader, the number of rounds after which leaders repeat.
         is_stale: ``is_stale(state, message)`` returns whether a node that ignores the message now
             will ignore it forever. If given, only such stale messages are dropped.
@@ -430,7 +435,7 @@ class Monitor(ABC):
 
     @abstractmethod
     def watches(self, event: MonitorEvent) -> bool:
-        """Return whether ``event`` can change the history. Other events cost nothing."""
+        """Return whether ``event`` can change the history. Only such events reach ``record``."""
 
     @abstractmethod
     def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
@@ -579,7 +584,7 @@ class Model:
 
     @property
     def election_timers(self) -> tuple[Hashable, ...]:
-        """After GST, the timers that heartbeats reset."""
+        """The timers that heartbeats keep resetting after GST, such as election timeouts."""
         return self.synchrony.election_timers if self.synchrony else ()
 
     @property
@@ -619,7 +624,7 @@ class Model:
         return not isinstance(self.monitor, NoMonitor)
 
     @property
-    def keeps_newest(self) -> bool:
+    def replaces_older_rounds(self) -> bool:
         """Whether a new message replaces any message in flight that differs only in its rounds."""
         return bool(self.rounds and not self.rounds.is_stale) and self.synchrony is None
 
@@ -634,7 +639,7 @@ class Model:
             return False
         return bool(
             self.temporal_properties
-            or (self.after_gst and not (self.empty_at_gst or self.after_gst.keeps_all))
+            or (self.after_gst and not (self.empty_at_gst or self.after_gst.drops_only_stale))
         )
 
     @property
@@ -644,7 +649,7 @@ class Model:
         return self.empty_at_gst and reliable
 
     @property
-    def keeps_all(self) -> bool:
+    def drops_only_stale(self) -> bool:
         """Whether rounds are unbounded and only stale messages are dropped."""
         return bool(self.rounds and self.rounds.is_stale)
 
@@ -721,11 +726,11 @@ def after_gst(
         model = replace(model, monitor=changes.get("monitor", model.monitor))
     unchecked: tuple[object, ...] = properties  # Model rejects what is not a property
     reads_history = any(p.subject.reads_history for p in unchecked if isinstance(p, Property))
-    in_order = model.network.delivery is Delivery.FIFO
+    is_fifo = model.network.delivery is Delivery.FIFO
     defaults: dict[str, Any] = {
         "properties": properties,
         "network": Network(
-            delivery=Delivery.FIFO if in_order else Delivery.ONCE, senders=model.network.senders
+            delivery=Delivery.FIFO if is_fifo else Delivery.ONCE, senders=model.network.senders
         ),
         "faults": Faults(),
         "fair_restarts": True,
@@ -743,11 +748,16 @@ def after_gst(
     return replace(model, after_gst=replace(model, **defaults | changes))
 
 
-def extended(model: Model, protocol: Callable[..., Protocol[Any, Any]], **parts: object) -> Model:
-    """Return ``model`` with a subclass of its protocol, whose extra fields are ``parts``."""
+def extended(
+    model: Model, protocol: Callable[..., Protocol[Any, Any]], **extra_fields: object
+) -> Model:
+    """Return ``model`` with its protocol rebuilt as the subclass ``protocol``.
+
+    The subclass inherits the field values, and ``extra_fields`` supplies its additional fields.
+    """
     base: Any = model.protocol
-    inherited = {part.name: getattr(base, part.name) for part in fields(base)}
-    return replace(model, protocol=protocol(**inherited, **parts))
+    inherited = {each.name: getattr(base, each.name) for each in fields(base)}
+    return replace(model, protocol=protocol(**inherited, **extra_fields))
 
 
 TUPLE_FIELDS = {  # field -> (the type of its items, the remedy for another type)
@@ -778,14 +788,14 @@ def _type_errors(model: Model) -> list[str]:
         elif invalid := [each for each in value if not isinstance(each, kind)]:
             label = getattr(invalid[0], "__name__", repr(invalid[0]))
             errors.append(f"{label} is not a {kind.__name__.lower()}: {remedy}")
-    singles = (
+    expected_types = (
         ("network", Network),
         ("faults", Faults),
         ("requests", Requests | None),
         ("rounds", UnboundedRounds | None),
     )
-    for name, single in singles:
-        if not isinstance(value := getattr(model, name), single):
+    for name, expected_type in expected_types:
+        if not isinstance(value := getattr(model, name), expected_type):
             errors.append(f"{name}= takes {name.capitalize()}(...), not {value!r}")
     return errors
 
@@ -815,7 +825,7 @@ def _errors(model: Model) -> list[str]:
     ):
         errors.append(f"the partition names unknown nodes: {sorted(invalid)}")
     if model.rounds and model.network != Network() and model.synchrony is None:
-        errors.append("UnboundedRounds requires the default Network()")
+        errors.append("UnboundedRounds requires the default Network(): remove network= or rounds=")
     if model.requests and type(protocol).request is Protocol.request:
         errors.append(f"it has client requests, but {kind} does not define request(state, command)")
     if model.requests and (invalid := set(model.requests.nodes) - set(protocol.nodes)):
@@ -908,5 +918,8 @@ def _byzantine_errors(model: Model) -> list[str]:
             "Byzantine nodes send all their messages at once: remove Network(capacity=...)"
         )
     if not network.senders:
-        errors.append("Byzantine nodes need Network(senders=True): signatures are senders' names")
+        errors.append(
+            "Byzantine nodes need Network(senders=True): a message's sender stands for its "
+            "signature"
+        )
     return errors

@@ -106,7 +106,7 @@ class LogMonitor(Monitor):
 
 
 class LoggedCallMonitor(Monitor):
-    """Extends the monitor ``calls`` to record the first entry that is applied out of order."""
+    """Wraps the monitor ``calls``, and also records the first entry applied out of order."""
 
     checks_apply_order = True
 
@@ -187,8 +187,8 @@ def _idle_client(calls: linearizability.Calls, node: NodeId) -> Hashable:
 
 
 def _pending_client(calls: linearizability.Calls, node: NodeId) -> Hashable:
-    waiting = [*takewhile(partial(_has_pending_call, calls), _clients(node))]
-    return waiting[-1] if waiting else node
+    pending_clients = [*takewhile(partial(_has_pending_call, calls), _clients(node))]
+    return pending_clients[-1] if pending_clients else node
 
 
 class RequestMonitor(Monitor):

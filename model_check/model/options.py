@@ -18,14 +18,14 @@ from paxiom.model_check.model.model import UserError
 # Options whose name differs from that of their field or parameter.
 SPELLINGS = {"delivery": "network", "value_count": "values", "view": "views"}
 BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
-KINDS = {int: "an integer", float: "a number", bool: "true or false", str: "text"}
+TYPE_DESCRIPTIONS = {int: "an integer", float: "a number", bool: "true or false", str: "text"}
 REQUIRED = inspect.Parameter.empty
 
 
 def suggestion(name: str, known: Iterable[str]) -> str:
     """Suggest the closest of the ``known`` names, if any is close."""
-    close = get_close_matches(name, list(known), n=1)
-    return f" (did you mean {close[0]}?)" if close else ""
+    matches = get_close_matches(name, list(known), n=1)
+    return f" (did you mean {matches[0]}?)" if matches else ""
 
 
 class UnknownOptionError(UserError):
@@ -38,16 +38,20 @@ class UnknownOptionError(UserError):
     def __str__(self) -> str:
         return self.describe(())
 
-    def describe(self, others: Iterable[str]) -> str:
-        """Return the error message, which may suggest one of ``others``, the command's options."""
-        hint = suggestion(self.name, [*self.known, *others])
+    def describe(self, command_options: Iterable[str]) -> str:
+        """Return the error message; it may suggest one of the command's own options."""
+        hint = suggestion(self.name, [*self.known, *command_options])
         available = ", ".join(self.known) or "none of its own"
         return f"{self.owner} has no option {self.name}{hint}; it has {available}"
 
 
 @dataclass(frozen=True, slots=True)
 class Option:
-    """An option that sets a parameter, or one ``field`` of a dataclass parameter ``record``."""
+    """A command-line option that sets one parameter of a model's factory function.
+
+    If the parameter is a dataclass, the option sets only its field ``field``, and ``record`` is the
+    parameter's default value.
+    """
 
     name: str
     parameter: str
@@ -80,11 +84,11 @@ class Option:
             members = {str(member.value).lower(): member for member in self.kind}
             if text.lower() in members:
                 return members[text.lower()]
-            raise UserError(f"{self} is one of {', '.join(members)}, not {text!r}")
+            raise UserError(f"{self} must be one of {', '.join(members)}, not {text!r}")
         try:
             return BOOLEANS[text.lower()] if self.kind is bool else self.kind(text)
         except (KeyError, ValueError):
-            raise UserError(f"{self} takes {KINDS[self.kind]}, not {text!r}") from None
+            raise UserError(f"{self} takes {TYPE_DESCRIPTIONS[self.kind]}, not {text!r}") from None
 
 
 # --- from a signature --------------------------------------------------------------------------
@@ -108,7 +112,8 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
             options.append(Option(spelling(name), name, kind, nullable, default))
         elif default is REQUIRED:
             raise UserError(
-                f"its parameter {name!r} has no default, and no type that an option can have"
+                f"its parameter {name!r} has no default, and its type cannot be set from the "
+                "command line: give it a default, or make it an int, float, bool, str or Enum"
             )
     return tuple(options)
 
@@ -143,8 +148,8 @@ def _option_type(hint: object, default: object) -> tuple[type | None, bool]:
     hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
     if not isinstance(hint, type) or get_origin(hint):
         return None, nullable
-    usable = hint in KINDS or issubclass(hint, Enum) or is_dataclass(hint)
-    return (hint if usable else None), nullable
+    is_supported = hint in TYPE_DESCRIPTIONS or issubclass(hint, Enum) or is_dataclass(hint)
+    return (hint if is_supported else None), nullable
 
 
 # --- from the command line ---------------------------------------------------------------------
@@ -178,7 +183,7 @@ def parse_options(
 
 
 def _find_option(owner: str, options: Sequence[Option], name: str) -> tuple[Option, bool | None]:
-    """Find an option, and the value implied by its bare name if it is a boolean."""
+    """Return the named option, and True for a flag --x, False for --no-x, or else None."""
     spelled = name.replace("_", "-")
     for option in options:
         if spelled == option.name:

@@ -1,4 +1,7 @@
-"""Where classes and methods are defined, and which methods a class overrides."""
+"""Where classes and methods are defined, and which methods a class overrides.
+
+A *rule* is a method or field of a protocol that a mutant can override.
+"""
 
 import inspect
 import re
@@ -14,9 +17,9 @@ from paxiom.impl.service import Service
 from paxiom.model_check.model.model import INTERFACES
 
 # The attribute that holds the underlying function of each descriptor type.
-RAW = {property: "fget", staticmethod: "__func__", classmethod: "__func__"}
-ROOT = Path(__file__).resolve().parents[2]  # of paxiom's own files
-SENTENCE = re.compile(r"(?<=\.)\s+")
+FUNCTION_ATTRIBUTES = {property: "fget", staticmethod: "__func__", classmethod: "__func__"}
+ROOT = Path(__file__).resolve().parents[2]  # the root directory of paxiom's own files
+SENTENCE_BREAK = re.compile(r"(?<=\.)\s+")
 
 
 class SourceLocation(NamedTuple):
@@ -50,12 +53,15 @@ def overrides(kind: type) -> Iterator[Override]:
 
     Overrides within :mod:`paxiom.impl` are omitted.
     """
-    kinds = [each for each in kind.__mro__ if each not in {*INTERFACES, *Protocol.__mro__}]
-    external = [each for each in kinds if not each.__module__.startswith("paxiom.impl.")]
+    classes = [each for each in kind.__mro__ if each not in {*INTERFACES, *Protocol.__mro__}]
+    external = [each for each in classes if not each.__module__.startswith("paxiom.impl.")]
     for name in dict.fromkeys(name for each in external for name in vars(each)):
-        owners = [each for each in kinds if name in vars(each)]
-        methods = {type(vars(each)[name]) for each in owners}
-        is_method = len(methods) == 1 and methods <= {FunctionType, *RAW}
+        owners = [each for each in classes if name in vars(each)]
+        attribute_types = {type(vars(each)[name]) for each in owners}
+        is_method = len(attribute_types) == 1 and attribute_types <= {
+            FunctionType,
+            *FUNCTION_ATTRIBUTES,
+        }
         if len(owners) > 1 and is_method and not name.startswith("__"):
             yield Override(name, *owners[:2])
 
@@ -66,7 +72,7 @@ def rule_description(protocol: type, name: str) -> str:
     if inspect.isfunction(rule):
         text = inspect.getdoc(rule) or ""
     else:
-        docs = (SENTENCE.split(inspect.getdoc(kind) or "") for kind in protocol.__mro__)
+        docs = (SENTENCE_BREAK.split(inspect.getdoc(kind) or "") for kind in protocol.__mro__)
         texts = (" ".join(each for each in doc if f"``{name}``" in each) for doc in docs)
         text = next(filter(None, texts), "")
     return text.replace("``", "")
@@ -103,16 +109,19 @@ def map_layers(protocol: Any, change: Callable[[Any], Any]) -> Any:
 
 
 def with_rules(protocol: Any, kind: type) -> Any:
-    """Rebuild as a ``kind`` each layer whose class is a base class or a subclass of ``kind``.
+    """Return a copy of ``protocol`` whose matching layers are rebuilt as instances of ``kind``.
 
-    Fields that the layer lacks take their defaults.
+    A layer matches if its class is a base class or a subclass of ``kind``. Fields that the layer
+    lacks take their defaults.
     """
 
     def change(layer: Any) -> Any:
         if not (issubclass(kind, type(layer)) or isinstance(layer, kind)):
             return layer
-        known = (each.name for each in fields(kind) if each.init and hasattr(layer, each.name))
-        return kind(**{name: getattr(layer, name) for name in known})
+        shared_fields = (
+            each.name for each in fields(kind) if each.init and hasattr(layer, each.name)
+        )
+        return kind(**{name: getattr(layer, name) for name in shared_fields})
 
     return map_layers(protocol, change)
 

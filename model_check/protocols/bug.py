@@ -1,4 +1,4 @@
-"""Mutants: protocols with one rule removed, and the bounds at which the checker finds them."""
+"""Mutants: protocols with one rule broken, and the bounds at which the checker finds the bug."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
@@ -16,7 +16,7 @@ class UnknownNameError(UserError):
 
 @dataclass(frozen=True, kw_only=True)
 class Bug:
-    """A mutant: a subclass of a protocol that overrides exactly one rule.
+    """A mutant: a subclass of a protocol that overrides exactly one rule (a method).
 
     Attributes:
         number: The identifier, such as "R05".
@@ -27,13 +27,14 @@ class Bug:
         violates: The property violated at ``found_at``. Empty for a surviving mutant.
         length: The number of steps of a shortest counterexample.
         source: A report of the same bug, or the paper that states the rule.
-        wrong: For a misconfiguration, the argument of ``model`` that causes the bug. The mutant
-            class then overrides nothing.
+        misconfiguration: The argument of ``model`` that causes the bug, if any. The mutant class
+            then overrides nothing.
         note: An outline of the counterexample.
         slow: Whether the search at ``found_at`` takes more than ten seconds on one core.
         examples: The number of Hypothesis examples within which random testing with seed 1 finds
-            the bug. It is at least three times the most that any of three seeds needed, whether or
-            not Hypothesis draws on the constants that it collects from local source code.
+            the bug. It is at least three times the largest number needed in trials with three
+            seeds. The trials ran both with and without Hypothesis's use of constants from local
+            source code.
         random_miss: For a bug that random testing misses: the number of examples tried and, if
             known, the reason for the miss.
     """
@@ -46,7 +47,7 @@ class Bug:
     violates: str
     length: int
     source: str = "no known report"
-    wrong: Mapping[str, Any] = field(default_factory=dict)
+    misconfiguration: Mapping[str, Any] = field(default_factory=dict)
     note: str = ""
     slow: bool = False
     examples: int | None = None
@@ -71,13 +72,13 @@ class Bug:
 
     @property
     def rule(self) -> str:
-        """The name of the overridden method or, for a misconfiguration, of the wrong argument."""
-        (name,) = [*overridden(self.protocol), *self.wrong]
+        """The name of the overridden method or, for a misconfiguration, of the faulty argument."""
+        (name,) = [*overridden(self.protocol), *self.misconfiguration]
         return name
 
     def mutant_model(self) -> Model:
         """Return the model of the mutant at the bounds ``found_at``."""
-        model = self.model(protocol=self.protocol, **self.wrong, **self.found_at)
+        model = self.model(protocol=self.protocol, **self.misconfiguration, **self.found_at)
         return replace(model, _origin={"bug": self.summary()})
 
     def summary(self) -> dict[str, str]:
@@ -95,7 +96,7 @@ class Bug:
 
     def undersized_model(self) -> Model:
         """Return the model of the mutant at the bounds ``missed_at``."""
-        return self.model(protocol=self.protocol, **self.wrong, **self.missed_at)
+        return self.model(protocol=self.protocol, **self.misconfiguration, **self.missed_at)
 
     def correct_model(self) -> Model:
         """Return the model of the unmutated protocol at the bounds ``found_at``."""
@@ -115,7 +116,7 @@ class Bugs:
         self, model: Callable[..., Model], omitted: Mapping[str, str] = {}, **defaults: Any
     ) -> None:
         self.model, self.omitted, self.defaults = model, omitted, defaults
-        self.listed: list[Bug] = []
+        self.listed: list[Bug] = []  # mutants that violate a property
         self.survivors: list[Bug] = []  # mutants that violate no property
 
     def add(self, number: str, **fields: Any) -> Callable[[Mutant], Mutant]:

@@ -122,7 +122,7 @@ def _after_gst(model: Model) -> Iterator[str]:
 def _delivery_after_gst(after: Model) -> Iterator[str]:
     if after.network.delivery is Delivery.ONCE:
         yield "messages are delivered in synchronous rounds, to one node at a time"
-        if after.ignored is Ignored.DISCARDED and not after.keeps_all:
+        if after.ignored is Ignored.DISCARDED and not after.drops_only_stale:
             yield "a message that its receiver ignores is discarded"
         elif after.ignored is Ignored.KEPT and after.backlog:
             yield (

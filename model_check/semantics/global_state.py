@@ -217,7 +217,7 @@ def _release_deferred(model: Model, state: GlobalState) -> GlobalState:
     for each, copies in state.flight:
         arriving[each.envelope if isinstance(each, DeferredEnvelope) else each] += copies
     state = replace(state, flight=canonical(model, frozenset(arriving.items())))
-    if model.keeps_all or _next_receiver(model, state) is not None:
+    if model.drops_only_stale or _next_receiver(model, state) is not None:
         return state
     waiting = (
         (each, 1 if model.ignored is Ignored.MERGED else copies)
@@ -295,7 +295,7 @@ def _message_key(envelope: Envelope) -> tuple[str, str, bool]:
 def add_messages(model: Model, flight: Flight, envelopes: tuple[Any, ...]) -> Flight:
     """Return the messages in flight after ``envelopes`` were sent."""
     match model.network.delivery:
-        case _ if model.keeps_newest:
+        case _ if model.replaces_older_rounds:
             newest = {
                 round_free_key(each): each for each in (*(old for old, _ in flight), *envelopes)
             }
@@ -411,7 +411,7 @@ def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
     must_arrive = (each for each in state.flight if not isinstance(each[0], OptionalEnvelope))
     flight = frozenset(() if model.empty_at_gst else must_arrive)
     at_gst = GlobalState(state.locals, flight, history, replace(state.budgets, left=left))
-    if model.after_gst.keeps_all:
+    if model.after_gst.drops_only_stale:
         return replace(at_gst, flight=_without_discarded(model.after_gst, at_gst))
     return at_gst
 

@@ -143,7 +143,7 @@ def summary_of(model: Model) -> ModelSummary:
         protocol=type(model.protocol).__name__,
         nodes=to_json(model.nodes),
         network=msgspec.structs.replace(
-            network, newest=model.keeps_newest, partitioned=partitioned
+            network, newest=model.replaces_older_rounds, partitioned=partitioned
         ),
         faults=asdict(model.faults),
         skew=model.skew,

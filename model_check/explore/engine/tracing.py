@@ -106,7 +106,7 @@ def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
             tables.objects.envelopes[each] for each in c.pool[c.inbox_at[at] : c.inbox_at[at + 1]]
         ]
         local = tables.objects.locals[number][1]
-        if after_gst.keeps_all and isinstance(local, LocalState):
+        if after_gst.drops_only_stale and isinstance(local, LocalState):
             inbox = [each for each in inbox if not is_discarded(after_gst, local, each)]
         required_messages = tuple(each for each in inbox if not isinstance(each, OptionalEnvelope))
         classes[index] = numbers.setdefault((number, required_messages), len(numbers))

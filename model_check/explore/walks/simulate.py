@@ -40,10 +40,10 @@ from paxiom.model_check.semantics.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import replay
 
 INITIAL_BATCH, MAX_BATCH = 64, 4096  # walks per batch; start small while the cache is cold
-BATCH_STEPS = 1 << 20  # the approximate limit of steps per batch
-MAX_TABLE_BYTES = 1 << 28  # bytes: larger tables are reset between batches
+BATCH_STEPS = 1 << 20  # the approximate maximum number of steps in a batch
+MAX_TABLE_BYTES = 1 << 28  # larger tables are reset between batches
 MAX_FAULT_ONE_IN = 1_000  # larger weights would need more than 32 random bits per choice
-STRIDE = np.uint64(0xD1342543DE82EF95)  # spacing of the walks' keys; odd, and not GOLDEN
+STRIDE = np.uint64(0xD1342543DE82EF95)  # between the walks' seeds; odd, and differs from GOLDEN
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,7 +51,7 @@ class WalkLimits:
     """The parameters of a simulation; if ``seconds`` is None, there is no time limit."""
 
     walks: int
-    depth: int  # steps of one walk
+    depth: int  # the maximum number of steps in a walk
     seed: int
     fault_one_in: int = 1
     seconds: float | None = None
@@ -141,21 +141,21 @@ class Simulator:
             workers,
             on_progress,
         )
-        self.start_time, self._reported = time.monotonic(), 0.0
+        self.start_time, self._last_report_seconds = time.monotonic(), 0.0
         self.interrupted = False
         self.pool = ThreadPoolExecutor(workers)
         self.shared, self.coverage = (
             WalkTables(model, limits.fault_one_in),
             WalkCoverage(model, workers),
         )
-        self.completed = self.terminal_walks = self.max_length = 0
-        self.stopped: str | None = None
+        self.completed_walks = self.terminal_walks = self.max_length = 0
+        self.stop_reason: str | None = None
         self.violation: Violation | None = None
         self._key = mix(np.uint64(limits.seed) + GOLDEN)
 
     @property
     def seconds(self) -> float:
-        """The elapsed time."""
+        """The seconds elapsed since the simulation started."""
         return time.monotonic() - self.start_time
 
     def run(self) -> None:
@@ -165,7 +165,7 @@ class Simulator:
                 ViolatingWalk(0, is_step_violation=False, property_index=min(violated), key=0)
             )
         walks, depth, started, size = self.limits.walks, self.limits.depth, 0, INITIAL_BATCH
-        while started < walks and not (self.violation or self.stopped):
+        while started < walks and not (self.violation or self.stop_reason):
             if self.shared.tables.memory > MAX_TABLE_BYTES:
                 self.shared = self.shared.reset()
             size = min(size, walks - started, max(1, BATCH_STEPS // depth))
@@ -176,14 +176,14 @@ class Simulator:
     def _walk(self, batch: WalkBatch) -> None:
         """Complete one batch, and turn its shortest violation into a trace."""
         try:
-            while not (batch.is_over or self.stopped):
+            while not (batch.is_over or self.stop_reason):
                 batch.superstep(self.pool, self.workers, lambda: self._reason_to_stop() is not None)
-                self.stopped = self._reason_to_stop()
+                self.stop_reason = self._reason_to_stop()
                 self._report(batch)
         except TablesFullError as error:
-            self.stopped = str(error)
-        self.completed, self.terminal_walks = (
-            self.completed + batch.completed,
+            self.stop_reason = str(error)
+        self.completed_walks, self.terminal_walks = (
+            self.completed_walks + batch.completed,
             self.terminal_walks + batch.terminal_walks,
         )
         self.max_length = max(self.max_length, batch.max_length)
@@ -200,12 +200,12 @@ class Simulator:
     def _report(self, batch: WalkBatch) -> None:
         """Report progress if it is due."""
         seconds = self.seconds
-        if self.on_progress and seconds - self._reported > POLL_SECONDS:
-            self._reported = seconds
+        if self.on_progress and seconds - self._last_report_seconds > POLL_SECONDS:
+            self._last_report_seconds = seconds
             self.on_progress(
                 SearchProgress(
                     "walking",
-                    walks=self.completed + batch.completed,
+                    walks=self.completed_walks + batch.completed,
                     steps=self.coverage.steps,
                     depth=max(self.max_length, batch.max_length),
                     memory=psutil.Process().memory_info().rss,
@@ -232,28 +232,28 @@ class Simulator:
         return shrink_violation(model, Violation.of(prop, trace))
 
     def _incomplete_reason(self) -> str | None:
-        if self.completed < self.limits.walks:
-            return self.stopped
-        missed = [repr(name) for name, seen in self.shared.checker.examples.items() if not seen]
-        return f"no walk reached {', '.join(missed)}" if missed else None
+        if self.completed_walks < self.limits.walks:
+            return self.stop_reason
+        unreached = [repr(name) for name, seen in self.shared.checker.examples.items() if not seen]
+        return f"no walk reached {', '.join(unreached)}" if unreached else None
 
     def result(self, compile_seconds: float) -> RandomWalkResult:
-        """Return the result."""
+        """Return the verdict and the statistics of the simulation."""
         limits, tables = self.limits, self.shared.tables
         states, exact = self.coverage.distinct()
-        stopped = self._incomplete_reason()
-        verdict = Verdict.INCOMPLETE if stopped else Verdict.PASSED
+        reason = self._incomplete_reason()
+        verdict = Verdict.INCOMPLETE if reason else Verdict.PASSED
         return RandomWalkResult(
             model=self.model.name,
             explorer="simulation",
             verdict=Verdict.VIOLATED if self.violation else verdict,
             violation=self.violation,
-            stopped=None if self.violation else stopped,
+            stopped=None if self.violation else reason,
             states=max(states, 1),
             exact=exact,
             transitions=self.coverage.steps,
             depth=self.max_length,
-            walks=self.completed,
+            walks=self.completed_walks,
             terminal_walks=self.terminal_walks,
             limit=limits.depth,
             seed=limits.seed,

@@ -1,8 +1,9 @@
 """Batches of random walks.
 
-A batch proceeds in supersteps: advance the walkers, check the invariants on their states, then
-resolve their cache misses. Walkers are independent, and misses are resolved in sorted order between
-supersteps, so the result does not depend on how walkers are assigned to workers.
+A *walker* holds the current state of one walk. A batch proceeds in supersteps: advance the walkers,
+check the invariants on their states, then resolve their cache misses. Walkers are independent, and
+misses are resolved in sorted order between supersteps, so the result does not depend on how walkers
+are assigned to workers.
 """
 
 from collections import Counter
@@ -29,14 +30,14 @@ from paxiom.model_check.semantics.global_state import GlobalState
 MAX_OPTIONS = 1 << 10  # enabled steps that a walker can list before it must rescan
 INITIAL_INBOX_SIZE = 16  # messages
 SAMPLE_SIZE = 1 << 18  # entries in the hash table of sampled states
-MAX_EXACT = SAMPLE_SIZE // 2  # more distinct states are estimated from a sample
+MAX_EXACT = SAMPLE_SIZE // 2  # above this, the number of distinct states is an estimate
 
 
 Stop = Callable[[], bool]
 
 
 def never() -> bool:
-    """Never stop."""
+    """Return False: the default stop condition, which never ends a superstep early."""
     return False
 
 
@@ -51,18 +52,18 @@ class Fingerprints:
     """Fingerprints of local states or messages, independent of the current tables."""
 
     def __init__(self, known: dict[Hashable, int], parity: int) -> None:
-        """Continue the numbering in ``known``; ``parity`` separates states from messages."""
+        """Continue the numbering in ``known``; ``parity`` is 0 for states, 1 for messages."""
         self.known, self.parity = known, parity
-        self.prints = np.zeros(256, np.uint64)
+        self.fingerprints = np.zeros(256, np.uint64)
         self.count = 0
 
     def extend(self, values: Sequence[Hashable]) -> None:
-        """Number the new values."""
+        """Compute fingerprints for the values added to ``values`` since the last call."""
         for value in values[self.count :]:
-            if self.count == self.prints.shape[0]:
-                self.prints = larger(self.prints, 0)
+            if self.count == self.fingerprints.shape[0]:
+                self.fingerprints = larger(self.fingerprints, 0)
             number = self.known.setdefault(value, len(self.known))
-            self.prints[self.count] = maps.mix(np.uint64(2 * number + 1 + self.parity))
+            self.fingerprints[self.count] = maps.mix(np.uint64(2 * number + 1 + self.parity))
             self.count += 1
 
 
@@ -87,11 +88,11 @@ class WalkTables:
         self.locals = Fingerprints({} if locals_ is None else locals_, 0)
         self._envelopes = Fingerprints({} if envelopes is None else envelopes, 1)
         self._weights = np.zeros(256, np.int64)
-        self._weighted = 0
+        self._weight_count = 0
         self._register_new()
 
     def reset(self) -> "WalkTables":
-        """Return empty tables that keep the fingerprints, examples and call count."""
+        """Return empty tables that keep the fingerprints, examples and handler call count."""
         fresh = WalkTables(
             self.tables.model, self.fault_one_in, self.locals.known, self._envelopes.known
         )
@@ -101,8 +102,10 @@ class WalkTables:
 
     @property
     def data(self) -> kernel.WalkData:
-        """The data that walkers look up by number."""
-        return kernel.WalkData(self.locals.prints, self._envelopes.prints, self._weights)
+        """The fingerprints of local states and messages, and the weights of actions."""
+        return kernel.WalkData(
+            self.locals.fingerprints, self._envelopes.fingerprints, self._weights
+        )
 
     @property
     def config(self) -> kernel.WalkConfig:
@@ -140,11 +143,11 @@ class WalkTables:
             self.store.relayout([2 * each for each in tables.native.component_counts])
         if len(tables.objects.actions) > self._weights.shape[0]:
             self._weights = larger(self._weights, len(tables.objects.actions))
-        for number in range(self._weighted, len(tables.objects.actions)):
+        for number in range(self._weight_count, len(tables.objects.actions)):
             self._weights[number] = (
                 1 if is_fault(tables.objects.actions[number]) else self.fault_one_in
             )
-        self._weighted = len(tables.objects.actions)
+        self._weight_count = len(tables.objects.actions)
 
     def violated_at_start(self) -> list[int]:
         """Return the indexes of the properties that the initial state violates."""
@@ -209,10 +212,10 @@ class WalkCoverage:
 
     def collect(self, actions: list[str]) -> None:
         """Add up the counts by action name, because a reset renumbers the actions."""
-        for taken in self._actions:
-            for number in np.flatnonzero(taken):
-                self.actions[actions[number]] += int(taken[number])
-            taken[:] = 0
+        for counts in self._actions:
+            for number in np.flatnonzero(counts):
+                self.actions[actions[number]] += int(counts[number])
+            counts[:] = 0
 
     @property
     def steps(self) -> int:
@@ -243,7 +246,7 @@ class WalkCoverage:
 
 
 def walkers_at(shared: WalkTables, keys: NDArray[np.uint64]) -> kernel.Walkers:
-    """Place a walker with each of ``keys`` at the initial state."""
+    """Create one walker at the initial state for each random seed in ``keys``."""
     c, size, slots = shared.tables.c, len(keys), shared.tables.slots
     ids, inboxes, sizes = (
         shared.start.copy(),
@@ -272,7 +275,7 @@ def walkers_at(shared: WalkTables, keys: NDArray[np.uint64]) -> kernel.Walkers:
 
 
 class WalkBatch:
-    """Walkers that start together."""
+    """A batch of random walks that advance together, in supersteps."""
 
     def __init__(
         self, shared: WalkTables, coverage: WalkCoverage, keys: NDArray[np.uint64], depth: int
@@ -307,9 +310,11 @@ class WalkBatch:
         If ``stop`` returns True, the remaining misses are skipped, and the batch must be abandoned.
         """
         size = len(self.walkers.key)
-        share = -(-size // workers)
+        walkers_per_worker = -(-size // workers)
         self.coverage.reserve(len(self.shared.tables.objects.actions))
-        worker_stats = [self.coverage.stats(worker, share) for worker in range(workers)]
+        worker_stats = [
+            self.coverage.stats(worker, walkers_per_worker) for worker in range(workers)
+        ]
         config, data = self.shared.config, self.shared.data
         needed = size * kernel.MAX_UNCHECKED * config.width
         if self.walkers.words.shape[0] < needed:
@@ -322,8 +327,8 @@ class WalkBatch:
                 data,
                 self.shared.store.layout,
                 self.walkers,
-                min(worker * share, size),
-                min((worker + 1) * share, size),
+                min(worker * walkers_per_worker, size),
+                min((worker + 1) * walkers_per_worker, size),
                 self.limit,
                 worker_stats[worker],
             )

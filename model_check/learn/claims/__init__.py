@@ -34,7 +34,7 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     statement: str
     verdict: ClaimVerdict
     why: str
-    """The reason. For "true if" it starts with the condition; for "false" it corrects the claim."""
+    """The reason, which starts with the condition ("true if") or corrects the claim ("false")."""
     tutorial: str = ""
     """Where the tutorial makes the claim, if it does."""
     source: str = ""
@@ -44,7 +44,7 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     shows: str
     """A substring of the output of ``run``."""
     control: str = ""
-    """The control experiment; empty if the output of ``run`` includes it."""
+    """The command of the control experiment; empty if ``run`` also performs the control."""
     control_output: str
     """A substring of the control's output."""
 
@@ -53,13 +53,13 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         """The cases that the evidence covers."""
         if self.shows.startswith(("HOLDS", "UNREACHED")):
             return EXHAUSTIVE
-        return SCOPES.get(self.run.removeprefix("learn ").split()[0], "a run")
+        return SCOPES.get(self.run.removeprefix("learn ").split()[0], "one behaviour")
 
     @property
     def answer(self) -> str:
         """The verdict and the reason, as sentences."""
-        end = " " if self.verdict is ClaimVerdict.TRUE_IF else ". "
-        return f"{self.verdict.capitalize()}{end}{self.why}"
+        separator = " " if self.verdict is ClaimVerdict.TRUE_IF else ". "
+        return f"{self.verdict.capitalize()}{separator}{self.why}"
 
 
 class Topic(Struct, frozen=True, forbid_unknown_fields=True):
@@ -99,7 +99,8 @@ def find(query: str) -> tuple[Topic, ...]:
             matches.append(Topic(topic.title, claims))
     if not matches:
         raise ClaimError(
-            f"no claim mentions {query!r}: try another word; paxiom learn claims lists all"
+            f"no claim mentions {query!r}: try another word, or list all claims with "
+            "`paxiom learn claims`"
         )
     return tuple(matches)
 
@@ -110,4 +111,4 @@ def claim(number: int) -> Claim:
         for each in topic.claims:
             if each.number == number:
                 return each
-    raise ClaimError(f"there is no claim {number}: paxiom learn claims lists them")
+    raise ClaimError(f"there is no claim {number}: list the claims with `paxiom learn claims`")

@@ -33,14 +33,14 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.targets.search import SearchOptions, search
 from paxiom.spec.property import Property, Subject, always
 
-TURNS = 2  # per node, since a node may need its first turn just to catch up
+TURNS = 2  # attempts to lead, per node: a node may need its first attempt just to catch up
 MAX_STATES = 20_000  # limit of the search that confirms that a state is stuck
 
 
 class ToleranceRecord(Struct, frozen=True, kw_only=True):
-    """Whether the correct nodes can always decide, within bounds.
+    """The result of checking, within bounds, that the correct nodes can always decide.
 
-    For Byzantine faults: whether the protocol's safety properties hold.
+    For Byzantine faults, the protocol's safety properties are checked instead.
     """
 
     nodes: int
@@ -48,7 +48,7 @@ class ToleranceRecord(Struct, frozen=True, kw_only=True):
     is_byzantine: bool
     bounds: list[str]
     verdict: Verdict
-    expected: Verdict  # measured with the faulty nodes down from the start
+    expected: Verdict  # predicted by a lockstep run with the faulty nodes down from the start
     stopped: str | None
     states: int
     symmetry: int
@@ -60,7 +60,7 @@ def explore_tolerance(
     faults: int,
     rounds: int,
     options: SearchOptions,
-    watch: ProgressCallback,
+    on_progress: ProgressCallback,
 ) -> dict[str, list[ToleranceRecord]]:
     """Check each protocol's tolerance of 1 to ``faults`` failures; stop early on Ctrl-C.
 
@@ -68,7 +68,7 @@ def explore_tolerance(
     """
     records: dict[str, list[ToleranceRecord]] = {}
     for name, model in _models(protocols, faults, rounds):
-        record = check_tolerance(PROTOCOLS[name], model, options, watch)
+        record = check_tolerance(PROTOCOLS[name], model, options, on_progress)
         records.setdefault(name, []).append(record)
         if record.stopped == INTERRUPTED:
             break
@@ -78,7 +78,7 @@ def explore_tolerance(
 def _models(
     protocols: Sequence[ProtocolRecord], faults: int, rounds: int
 ) -> Iterator[tuple[str, Model]]:
-    """Yield three models per f: the minimal cluster, then with an extra fault or a node removed."""
+    """For each f, yield the minimal cluster, then one with f + 1 faults, then one a node short."""
     for protocol in protocols:
         make = PROTOCOLS[protocol.name].model
         for tolerated, min_nodes in enumerate(protocol.nodes_for_faults[:faults], 1):
@@ -95,33 +95,35 @@ def _models(
 
 
 def check_tolerance(
-    entry: ComparedProtocol,
+    compared: ComparedProtocol,
     model: Model,
     options: SearchOptions = SearchOptions(),
-    watch: ProgressCallback = lambda _: None,
+    on_progress: ProgressCallback = lambda _: None,
 ) -> ToleranceRecord:
     """Search ``model`` for a state from which the running nodes cannot decide.
 
     If nodes may be Byzantine, search instead for a violation of the model's own properties.
     """
     nodes, failures = len(model.nodes), model.faults.crash_stops or model.faults.byzantine
-    if not entry.is_byzantine:
-        model = _with_decision_property(entry, model)
-    result = search(model, options, watch)
+    if not compared.is_byzantine:
+        model = _with_decision_property(compared, model)
+    result = search(model, options, on_progress)
     verdict, stopped = result.verdict, result.stopped
     if (
         result.violation
-        and not entry.is_byzantine
-        and not _is_stuck(entry, model, result.violation.trace)
+        and not compared.is_byzantine
+        and not _is_stuck(compared, model, result.violation.trace)
     ):
         verdict, stopped = Verdict.INCOMPLETE, "a deciding execution was neither found nor excluded"
     return ToleranceRecord(
         nodes=nodes,
         faults=failures,
-        is_byzantine=entry.is_byzantine,
+        is_byzantine=compared.is_byzantine,
         bounds=[bound.name for bound in model.bounds],
         verdict=verdict,
-        expected=Verdict.HOLDS if failures <= entry.tolerated_faults(nodes) else Verdict.VIOLATED,
+        expected=Verdict.HOLDS
+        if failures <= compared.tolerated_faults(nodes)
+        else Verdict.VIOLATED,
         stopped=stopped,
         states=result.states,
         symmetry=result.symmetry,
@@ -129,22 +131,22 @@ def check_tolerance(
     )
 
 
-def _with_decision_property(entry: ComparedProtocol, model: Model) -> Model:
+def _with_decision_property(compared: ComparedProtocol, model: Model) -> Model:
     """Return a model whose only property is that the running nodes can decide."""
     return replace(
         model,
         observe=lambda state: state,
         monitor=NoMonitor(),
-        properties=(_can_decide(entry, model.nodes),),
+        properties=(_can_decide(compared, model.nodes),),
     )
 
 
-def _is_stuck(entry: ComparedProtocol, model: Model, trace: Trace) -> bool:
+def _is_stuck(compared: ComparedProtocol, model: Model, trace: Trace) -> bool:
     """Whether no decision is reachable from the end of ``trace``, within bounds."""
     last = trace.steps[-1].target if trace.steps else trace.initial
     assert last is not None, "an invariant is violated in a state"
     undecided = replace(
-        model, monitor=Decisions(entry.decision_effect), properties=(nothing_is_decided,)
+        model, monitor=Decisions(compared.decision_effect), properties=(nothing_is_decided,)
     )
     start = replace(last, history=False)
     return explore(undecided, start=start, max_states=MAX_STATES).verdict is Verdict.HOLDS
@@ -175,37 +177,42 @@ def nothing_is_decided(decided: bool) -> bool:  # noqa: FBT001
     return not decided
 
 
-def _can_decide(entry: ComparedProtocol, nodes: Nodes) -> Property:
+def _can_decide(compared: ComparedProtocol, nodes: Nodes) -> Property:
     """Return the property that the running nodes can decide a value."""
-    protocol = entry.make(nodes)
+    protocol = compared.make(nodes)
 
     @always(Subject.NODES)
     def a_decision_can_follow(states: tuple[Any, ...]) -> bool:
         """The running nodes can decide a value."""
         up = {node: state for node, state in zip(nodes, states, strict=True) if state is not None}
         decided = any(getattr(state, "decided", None) for state in up.values())
-        return decided or _decides(entry, Lockstep(protocol, up))
+        return decided or _decides(compared, Lockstep(protocol, up))
 
     return a_decision_can_follow
 
 
-def _decides(entry: ComparedProtocol, rounds: Lockstep) -> bool:
+def _decides(compared: ComparedProtocol, execution: Lockstep) -> bool:
     """Try to reach a decision: submit requests, retrying after each campaign or timeout."""
-    up = tuple(rounds.states)
+    up = tuple(execution.states)
 
     def request() -> bool:
         return any(
-            rounds.request(node, entry.command(1), entry.decision_effect).delays is not None
+            execution.request(node, compared.command(1), compared.decision_effect).delays
+            is not None
             for node in up
         )
 
     def fire(timers: Timers) -> bool:
-        running = {n: t for n, t in timers.items() if t in rounds.protocol.timers(rounds.states[n])}
-        return rounds.fire(running, None, entry.decision_effect).delays is not None or request()
+        running = {
+            n: t for n, t in timers.items() if t in execution.protocol.timers(execution.states[n])
+        }
+        return (
+            execution.fire(running, None, compared.decision_effect).delays is not None or request()
+        )
 
     return request() or any(
-        (entry.election_timers is not None and fire(entry.election_timers(node, up)))
-        or any(fire({node: timer}) for timer in rounds.protocol.timers(rounds.states[node]))
+        (compared.election_timers is not None and fire(compared.election_timers(node, up)))
+        or any(fire({node: timer}) for timer in execution.protocol.timers(execution.states[node]))
         for _ in range(TURNS)
         for node in up
     )

@@ -14,7 +14,7 @@ MAX_FAULTS = 3
 
 
 class MeasuredCost(Struct, frozen=True):
-    """All delays that were measured, and the number of messages as a polynomial in n."""
+    """The distinct message delay counts over all sizes n, and the message count as a polynomial."""
 
     delays: list[int | None]
     messages: str
@@ -26,7 +26,7 @@ class ProtocolRecord(Struct, frozen=True, kw_only=True):
     name: str
     fault: str
     nodes_for_faults: list[int | None]  # the fewest nodes for 1, 2 and 3 faults
-    value: MeasuredCost
+    value: MeasuredCost  # deciding one value
     leader: MeasuredCost | None  # an election, if the protocol has leaders
     change: MeasuredCost | None  # failover: from a leader's crash to the next decision
     concepts: Mapping[str, str]

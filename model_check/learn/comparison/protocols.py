@@ -40,7 +40,7 @@ BYZANTINE = "Byzantine"
 
 @dataclass(frozen=True, kw_only=True)
 class ComparedProtocol:
-    """A protocol to be measured, and to be explored if it has a ``model``.
+    """A protocol whose costs are measured. If it has a ``model``, it is also model-checked.
 
     ``election_timers`` returns the timers that running nodes must fire to elect a given node.
     ``starts_with_leader`` is set if the first node leads from the start, and ``proposes_itself`` if
@@ -60,17 +60,17 @@ class ComparedProtocol:
     def elect(self, count: int, stopped: int = 0) -> tuple[Lockstep, Measurement]:
         """Elect the first of ``count`` nodes, with the last ``stopped`` nodes down."""
         names = node_ids(count)
-        rounds = Lockstep.booted(self.make(names), names[count - stopped :])
+        execution = Lockstep.booted(self.make(names), names[count - stopped :])
         if self.election_timers is None or self.starts_with_leader:
-            return rounds, Measurement(0, 0)
-        return rounds, rounds.fire(self.election_timers(names[0], names), names[0], Lead)
+            return execution, Measurement(0, 0)
+        return execution, execution.fire(self.election_timers(names[0], names), names[0], Lead)
 
     def decide(self, count: int, stopped: int = 0) -> Measurement:
         """Decide one value, under a leader if the protocol has one."""
-        rounds, _ = self.elect(count, stopped)
+        execution, _ = self.elect(count, stopped)
         if self.proposes_itself:
-            return rounds.boot(node_ids(count)[0], self.decision_effect)
-        return rounds.request(node_ids(count)[0], self.command(1), self.decision_effect)
+            return execution.boot(node_ids(count)[0], self.decision_effect)
+        return execution.request(node_ids(count)[0], self.command(1), self.decision_effect)
 
     def failover(self, count: int) -> Measurement:
         """Measure failover: crash the leader, elect the second node, and decide another value.
@@ -80,16 +80,16 @@ class ComparedProtocol:
         """
         assert self.election_timers is not None, "the protocol has no leader"
         old_leader, new_leader, *_ = names = node_ids(count)
-        rounds, _ = self.elect(count)
-        rounds.request(old_leader, self.command(1), self.decision_effect)
-        rounds.stop(old_leader)
-        election = rounds.fire(self.election_timers(new_leader, names), new_leader, Lead)
-        return election + rounds.request(new_leader, self.command(2), self.decision_effect)
+        execution, _ = self.elect(count)
+        execution.request(old_leader, self.command(1), self.decision_effect)
+        execution.stop(old_leader)
+        election = execution.fire(self.election_timers(new_leader, names), new_leader, Lead)
+        return election + execution.request(new_leader, self.command(2), self.decision_effect)
 
     def tolerated_faults(self, count: int) -> int:
         """Return the largest number of nodes that may be down while the others still decide.
 
-        For a Byzantine protocol, the result is at most the number of faults it is designed for.
+        For a Byzantine protocol, the result is capped at the f that the protocol is designed for.
         """
         decided = [self.decide(count, down).delays is not None for down in range(count)]
         tolerated = decided.index(False) - 1 if False in decided else count - 1
@@ -109,7 +109,7 @@ class ComparedProtocol:
 
 
 def _flexible(nodes: Nodes) -> MultiPaxos:
-    """Use phase 2 quorums of two nodes, and so phase 1 quorums of all nodes but one."""
+    """Return Flexible Multi-Paxos with phase 1 quorums of n - 1 nodes and phase 2 quorums of 2."""
     phase1, phase2 = Threshold(nodes, len(nodes) - 1), Threshold(nodes, 2)
     return MultiPaxos(nodes=nodes, phase1=phase1, phase2=phase2)
 

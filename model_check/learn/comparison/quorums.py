@@ -59,7 +59,7 @@ SYSTEMS: Mapping[str, Callable[[Nodes], QuorumPair | None]] = {
 
 
 class QuorumRecord(Struct, frozen=True):
-    """A quorum system for some number of nodes."""
+    """The fault tolerance and intersection of a quorum system at one cluster size."""
 
     read_tolerance: int  # crashes tolerated in the worst case
     write_tolerance: int

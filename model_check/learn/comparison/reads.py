@@ -21,34 +21,34 @@ READ = "read"
 
 @dataclass(frozen=True, kw_only=True)
 class ReadMethod:
-    """A way to serve reads; ``at`` is the index of the serving node, and node 0 leads."""
+    """A way to serve reads; ``server_index`` selects the serving node, and node 0 leads."""
 
     make: Callable[..., Raft]
     response_effect: type[Effect] = Reply
-    at: int = 0
+    server_index: int = 0
 
     def measure(self, count: int) -> tuple[Measurement, int]:
         """Return the cost of the second of two reads, and how many nodes write to disk."""
         names = node_ids(count)
-        rounds = Lockstep.booted(self.make(nodes=names, quorum=majority(names)))
-        rounds.fire({names[0]: Timer.ELECTION}, names[0], Lead)
-        rounds.read(names[self.at], READ, self.response_effect)
-        rounds.fire({names[0]: Timer.HEARTBEAT}, None, Apply)  # spreads the commit index
-        before = _disks(rounds)
-        measurement = rounds.read(names[self.at], READ, self.response_effect)
-        return measurement, sum(before[node] != disk for node, disk in _disks(rounds).items())
+        execution = Lockstep.booted(self.make(nodes=names, quorum=majority(names)))
+        execution.fire({names[0]: Timer.ELECTION}, names[0], Lead)
+        execution.read(names[self.server_index], READ, self.response_effect)
+        execution.fire({names[0]: Timer.HEARTBEAT}, None, Apply)  # followers learn the commit index
+        before = _disks(execution)
+        measurement = execution.read(names[self.server_index], READ, self.response_effect)
+        return measurement, sum(before[node] != disk for node, disk in _disks(execution).items())
 
 
 READ_METHODS = {
     "through the log": ReadMethod(make=Raft, response_effect=Apply),
     "ReadIndex, from the leader": ReadMethod(make=ReadIndexRaft),
-    "ReadIndex, from a follower": ReadMethod(make=FollowerReadRaft, at=1),
+    "ReadIndex, from a follower": ReadMethod(make=FollowerReadRaft, server_index=1),
     "from the leader, under a lease": ReadMethod(make=partial(LeaseRaft, lease_ticks=10, margin=2)),
 }
 
 
 class ReadRecord(Struct, frozen=True, kw_only=True):
-    """The measured cost of a read method; ``disks`` is a polynomial in n."""
+    """The measured cost of a read method; ``disks`` counts the nodes that write to disk."""
 
     name: str
     read: MeasuredCost
@@ -69,5 +69,5 @@ def measure_reads() -> list[ReadRecord]:
     return records
 
 
-def _disks(rounds: Lockstep) -> dict[NodeId, Any]:
-    return {node: state.stable for node, state in rounds.states.items()}
+def _disks(execution: Lockstep) -> dict[NodeId, Any]:
+    return {node: state.stable for node, state in execution.states.items()}

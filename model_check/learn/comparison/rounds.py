@@ -1,7 +1,8 @@
 """Measure message delays and message counts by running a protocol in synchronous rounds.
 
 Every message arrives in the round after it was sent, and none is lost. A node's messages to itself
-arrive at once and are not counted. Timers fire only on request, so results are deterministic.
+arrive at once and are not counted. Timers fire only when the caller fires them, so results are
+deterministic.
 """
 
 from collections.abc import Collection, Hashable, Mapping
@@ -90,7 +91,7 @@ class Lockstep:
         for node, step in steps:
             sent, new_effects = self._execute(node, step)
             in_flight, effects = in_flight + sent, effects + new_effects
-        delays = 0 if self._includes(effects, at, awaited) else None
+        delays = 0 if self._has_awaited_effect(effects, at, awaited) else None
         rounds = messages = 0
         while in_flight:
             rounds, messages, arriving, in_flight = (
@@ -103,7 +104,7 @@ class Lockstep:
                 result = self._receive(source, to, message)
                 sent, effects = self._execute(to, result) if result else ([], [])
                 in_flight += sent
-                if delays is None and self._includes(effects, at, awaited):
+                if delays is None and self._has_awaited_effect(effects, at, awaited):
                     delays = rounds
         return Measurement(delays, messages)
 
@@ -130,7 +131,7 @@ class Lockstep:
         return in_flight, effects
 
     @staticmethod
-    def _includes(
+    def _has_awaited_effect(
         effects: list[tuple[NodeId, Effect]], at: NodeId | None, awaited: type[Effect]
     ) -> bool:
         return any(at in (None, node) and isinstance(effect, awaited) for node, effect in effects)

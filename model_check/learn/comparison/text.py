@@ -108,7 +108,7 @@ def _outcome(search: ToleranceRecord) -> str:
     if search.verdict is Verdict.INCOMPLETE:
         return f"unknown: {search.stopped} ({visited})"
     if search.steps is None:
-        verdict = "safe in" if search.is_byzantine else "a decision can follow from"
+        verdict = "safe in" if search.is_byzantine else "a decision is reachable from"
         return f"{verdict} each of {visited}"
     verdict = "unsafe" if search.is_byzantine else "no deciding execution was found"
     return f"{verdict} after {count(search.steps, 'step')}"

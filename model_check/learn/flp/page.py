@@ -40,8 +40,8 @@ def map_data(valency: ValencyMap) -> dict[str, Json]:
                 for each in valency.global_states[state].locals
             ],
             "steps": [
-                {"to": indices[to], "text": description(valency, state, kind, to)}
-                for to, kind in valency.graph.steps[state]
+                {"to": indices[to], "text": description(valency, state, action, to)}
+                for to, action in valency.graph.steps[state]
             ],
             "next": suggested[state],
         }
@@ -54,8 +54,8 @@ def map_data(valency: ValencyMap) -> dict[str, Json]:
 def _suggested_steps(valency: ValencyMap) -> dict[int, int]:
     """Return the index of the suggested next step in each state."""
     steps, lasso = valency.graph.steps, valency.nondeciding_lasso()
-    loop = lasso.cycle if lasso and lasso.cycle else ()
-    suggested = {state: [each for _, each in steps[state]].index(kind) for state, kind in loop}
+    cycle = lasso.cycle if lasso and lasso.cycle else ()
+    suggested = {state: [each for _, each in steps[state]].index(action) for state, action in cycle}
     for region, goal in (
         (valency.bivalent, suggested.keys()),
         (valency.undecided, valency.decided),

@@ -20,22 +20,22 @@ def last_sent(node: Node) -> str:
     return f"{VERBS[node.awaits]} {sent_value or 'nothing'}"
 
 
-def description(valency: ValencyMap, state: int, kind: Any, to: int) -> str:
+def description(valency: ValencyMap, state: int, action: Any, to: int) -> str:
     """Describe the delivery that leads from one state to another."""
     messages = [
         each.message
         for each, _ in valency.global_states[state].flight
-        if round_free_key(each) == kind
+        if round_free_key(each) == action
     ]
     message: Report | Proposal = min(messages, key=lambda each: each.round)
     verb = VERBS[Awaited.REPORTS if isinstance(message, Report) else Awaited.PROPOSALS]
     (node,) = (
         each.state
         for each in valency.global_states[to].locals
-        if each.state.id == acting_node(kind)
+        if each.state.id == acting_node(action)
     )
     response = f"decides {node.decided}" if node.decided else last_sent(node)
-    return f"{node.id} hears that {kind[0]} {verb} {message.value or 'nothing'}, and {response}"
+    return f"{node.id} hears that {action[0]} {verb} {message.value or 'nothing'}, and {response}"
 
 
 def flp_lines(maps: list[ValencyMap], with_coin: ValencyMap, width: int) -> Iterator[Text]:
@@ -73,8 +73,8 @@ def _lasso_lines(valency: ValencyMap, lasso: Behaviour, width: int) -> Iterator[
         f"{each.state.id} {last_sent(each.state)}" for each in valency.global_states[0].locals
     )
     yield from row("start", ", ".join(initial), width)
-    for number, ((state, kind), to) in enumerate(zip(steps, targets, strict=True), start=1):
-        yield from row(str(number), description(valency, state, kind, to), width)
+    for number, ((state, action), to) in enumerate(zip(steps, targets, strict=True), start=1):
+        yield from row(str(number), description(valency, state, action, to), width)
     yield from row("cycle", f"from step {len(lasso.stem) + 1} on, a round later", width)
     yield Text()
     yield Text("Why such a behaviour always exists", HEAD)
@@ -82,9 +82,9 @@ def _lasso_lines(valency: ValencyMap, lasso: Behaviour, width: int) -> Iterator[
     stuck = frozenset[int]().union(*map(valency.stuck_without, valency.nodes))
     fields = {
         "two suffice": f"in {len(valency.undecided - stuck):,} of {len(valency.undecided):,} "
-        "states: if one node is silent, the others can decide, so no node may wait for all",
+        "states: if one node is silent, the other two can decide, so no node waits for all three",
         "bivalent": f"{len(valency.bivalent):,} states, from which either value can be decided",
-        "stay bivalent": f"{len(preserved):,} of them: whichever node must move next, others can "
-        "go first, so that either value can still be decided after its step",
+        "stay bivalent": f"{len(preserved):,} of them: for any given node, the other nodes can "
+        "take steps first, so that the state after the given node's step is still bivalent",
     }
     yield from rows(fields.items(), width)

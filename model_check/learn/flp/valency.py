@@ -97,12 +97,12 @@ class ValencyMap:
         Other nodes may move first. This covers every message that ``node`` could receive (FLP,
         lemma 3): either the message triggers the step, or it arrives later and has no effect.
         """
-        before = {
+        predecessors = {
             state
             for state, steps in enumerate(self.graph.steps)
-            if any(acting_node(kind) == node and to in self.bivalent for to, kind in steps)
+            if any(acting_node(action) == node and to in self.bivalent for to, action in steps)
         }
-        return self.bivalent & graphs.states_reaching(self._without(node), before)
+        return self.bivalent & graphs.states_reaching(self._without(node), predecessors)
 
     def stuck_without(self, node: NodeId) -> frozenset[int]:
         """Return the states from which the other nodes can never decide if ``node`` is silent."""
@@ -131,9 +131,9 @@ class ValencyMap:
         return self.undecided - graphs.states_reaching(self.graph, trapped)
 
 
-def acting_node(kind: Any) -> NodeId:
-    """Return the node that acts in ``kind``, which is (source, node, message) or (node, event)."""
-    node: NodeId = kind[1] if isinstance(kind[1], NodeId) else kind[0]
+def acting_node(action: Any) -> NodeId:
+    """Return the node that takes an action, given as (source, node, message) or (node, event)."""
+    node: NodeId = action[1] if isinstance(action[1], NodeId) else action[0]
     return node
 
 
@@ -151,22 +151,22 @@ def fair_end_components(graph: Graph, region: AbstractSet[int]) -> list[set[int]
         steps = list(graph.steps)
         for state, number in scc_of.items():
             escaping = {
-                acting_node(kind)
-                for to, kind in steps[state]
-                if is_toss(kind) and scc_of.get(to) != number
+                acting_node(action)
+                for to, action in steps[state]
+                if is_toss(action) and scc_of.get(to) != number
             }
             steps[state] = [
-                (outside if is_toss(kind) and acting_node(kind) in escaping else to, kind)
-                for to, kind in steps[state]
+                (outside if is_toss(action) and acting_node(action) in escaping else to, action)
+                for to, action in steps[state]
             ]
         if steps == graph.steps:
             return sccs
         graph, region = replace(graph, steps=steps), scc_of.keys()
 
 
-def is_toss(kind: Any) -> bool:
-    """Whether a step of this kind is a coin toss."""
-    return isinstance(kind[1], Fire)
+def is_toss(action: Any) -> bool:
+    """Whether ``action`` is a coin toss."""
+    return isinstance(action[1], Fire)
 
 
 # --- exploring ---------------------------------------------------------------------------------

@@ -1,8 +1,9 @@
 """Exhaustive search of the traitors' strategies in the Byzantine generals problem.
 
 With oral messages there are too many strategies to enumerate: 2^30 for two traitors among seven
-generals. But each lieutenant relays the order in an independent recursive instance of OM, so the
-possible outcomes of each instance are computed separately and then combined.
+generals. But each lieutenant relays the order in an independent recursive instance of the oral
+messages algorithm (OM), so the possible outcomes of each instance are computed separately and then
+combined.
 """
 
 from collections.abc import Iterator
@@ -22,7 +23,7 @@ from paxiom.impl.byzantine.generals import (
 )
 from paxiom.impl.names import NodeId, node_ids
 
-MAX_GENERALS = 10  # with three traitors, this takes half a minute
+MAX_GENERALS = 10  # searching ten generals with three traitors takes half a minute
 Relay = tuple[Generals, NodeId, Order]  # relay chain, recipient, order
 Outcome = tuple[Order, ...]  # the order that each loyal lieutenant obeys
 MessageTree = tuple[Any, ...]  # a tree of Relay, flattened only for a counterexample
@@ -71,8 +72,8 @@ def winning_strategy(
         if not loyal:
             continue
         for order in [Order.RETREAT] if traitorous_commander else Order:
-            find = _signed_outcomes if signed_messages else _oral_outcomes
-            for outcome, messages in find(rounds, generals, order, faulty):
+            outcomes_of = _signed_outcomes if signed_messages else _oral_outcomes
+            for outcome, messages in outcomes_of(rounds, generals, order, faulty):
                 if set(outcome) - {outcome[0] if traitorous_commander else order}:
                     return TraitorStrategy(
                         traitors=[str(each) for each in faulty],
@@ -152,7 +153,7 @@ def _add_votes(
     attack_votes: dict[tuple[int, ...], MessageTree],
     relayed: dict[Outcome, MessageTree],
     loyal: list[NodeId],
-    by: NodeId,
+    relayer: NodeId,
 ) -> dict[tuple[int, ...], MessageTree]:
     """Add the orders that one lieutenant relays to the vote counts, in every combination."""
     totals: dict[tuple[int, ...], MessageTree] = {}
@@ -160,7 +161,7 @@ def _add_votes(
         for outcome, relayed_messages in relayed.items():
             orders = iter(outcome)
             total = tuple(
-                count + (each != by and next(orders) is Order.ATTACK)
+                count + (each != relayer and next(orders) is Order.ATTACK)
                 for count, each in zip(counts, loyal, strict=True)
             )
             totals.setdefault(total, (messages, relayed_messages))
@@ -178,7 +179,7 @@ def _flatten(messages: MessageTree) -> Iterator[Relay]:
 def _signed_outcomes(
     rounds: int, generals: Generals, order: Order, traitors: Generals
 ) -> Iterator[tuple[Outcome, tuple[Relay, ...]]]:
-    """Yield the outcome of SM for every choice of signed messages that the traitors send."""
+    """Yield the outcome of the signed messages algorithm (SM) for every traitor strategy."""
     script: list[bool] = []
     while True:
         forger = _Forger(generals, traitors, script)
@@ -210,17 +211,19 @@ class _Forger:
             for by in self.traitors
             if len(names) == signatures - 1 and by not in names
         }
-        ready = {
+        sendable = {
             order: names
             for order, names in sorted(self.letters, key=str)
             if len(names) == signatures and names[-1] in self.traitors
         }
-        new = [(to, each) for to in held for each in ready.items() if each[0] not in held[to]]
-        sent = [each for each in new if self._decide()]
+        candidates = [
+            (to, each) for to in held for each in sendable.items() if each[0] not in held[to]
+        ]
+        sent = [each for each in candidates if self._next_choice()]
         self.messages += [(names, to, order) for to, (order, names) in sent]
         return sent
 
-    def _decide(self) -> bool:
+    def _next_choice(self) -> bool:
         """Return the script's next choice, extending the script with False if needed."""
         if self.position == len(self.script):
             self.script.append(False)
@@ -232,9 +235,10 @@ class _Forger:
 
 
 def indistinguishable() -> tuple[list[Relay], list[Relay]]:
-    """Return the messages of two executions that are indistinguishable to n2 (LSP §2).
+    """Return the messages of two executions that are indistinguishable to n2.
 
     In the first, n3 misreports n1's order. In the second, n1 equivocates and n3 relays faithfully.
+    See Lamport, Shostak and Pease (1982), section 2.
     """
     n1, n2, n3 = node_ids(3)
     faulty_hops = ((n1, n3), n2), ((n1,), n3)

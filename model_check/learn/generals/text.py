@@ -14,8 +14,9 @@ from paxiom.model_check.view.text.layout import BAD, HEAD, hang, rows, table
 
 IMPOSSIBILITY = (
     "No algorithm works for three generals. n2 receives the same messages in both executions. In "
-    "the first he must attack, since n1 is loyal, so he attacks in the second, too. There n3 was "
-    "ordered to retreat, and by the same argument he retreats."
+    "the first, n2 must attack because n1 is loyal, so n2 also attacks in the second. In the "
+    "second, n3 is ordered to retreat, and by the same argument must retreat. The two loyal "
+    "lieutenants therefore disagree."
 )
 
 

@@ -15,7 +15,7 @@ bugs = Bugs(
 )
 
 
-@bugs.add("B01", length=4, examples=20, wrong={"nodes": 3})
+@bugs.add("B01", length=4, examples=20, misconfiguration={"nodes": 3})
 class ThreeGenerals(OralMessages):
     """Three generals try to tolerate one traitor."""
 

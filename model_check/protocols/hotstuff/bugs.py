@@ -47,7 +47,7 @@ class IgnoresLock(HotStuff):
     missed_at={"value_count": 1},
     random_miss="not found in 82 examples",
 )
-class CountsSignatures(HotStuff):
+class CountsDuplicateSignatures(HotStuff):
     """A certificate may contain two signatures from the same replica."""
 
     def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
@@ -57,7 +57,7 @@ class CountsSignatures(HotStuff):
 @bugs.add(
     "HS1",
     length=15,
-    wrong={"quorum": 2},
+    misconfiguration={"quorum": 2},
     found_at=TWO_BLOCKS,
     missed_at={"value_count": 1},
     random_miss="not found in 100 examples",

@@ -98,18 +98,19 @@ class ChainedViews(Protocol[ChainedState, Never]):
         return Step(ChainedState(1, frozenset({GENESIS}), (replica,) * honest))
 
     def receive(self, state: ChainedState, source: NodeId, message: Never) -> None:
-        """There are no messages."""
+        """Do nothing: the single node receives no messages."""
 
     def timers(self, state: ChainedState) -> Iterator[ProposeTo | Skip]:
         """Enumerate the leader's choices in this view."""
         if state.view > self.views:
             return
         yield Skip()
-        present = [index for index, each in enumerate(state.states) if each.view == state.view]
+        in_this_view = [index for index, each in enumerate(state.states) if each.view == state.view]
         for parent in state.certified:
             block = Block(state.view, parent=parent)
             steps = {
-                index: on_proposal(self.protocol, state.states[index], block) for index in present
+                index: on_proposal(self.protocol, state.states[index], block)
+                for index in in_this_view
             }
             voters = [index for index, step in steps.items() if has_voted(step)]
             recipients = [
@@ -123,7 +124,7 @@ class ChainedViews(Protocol[ChainedState, Never]):
             yield from (ProposeTo(block, indexes) for indexes in distinct.values())
 
     def fire(self, state: ChainedState, timer: Hashable) -> Step[ChainedState]:
-        """Deliver a proposal to some replicas. The view ends with a certificate, or is skipped."""
+        """Deliver a proposal to some replicas. End the view on a certificate or on ``Skip``."""
         if not isinstance(timer, ProposeTo):
             return Step(self.next_view(state))
         steps = [
@@ -162,7 +163,7 @@ def on_proposal(protocol: ChainedHotStuff, replica: Replica, block: Block) -> St
     """Return a replica's step on receiving a proposal."""
     step = protocol.receive(replica, protocol.leader(block.view), Proposal(block))
     assert step is not None
-    # Reset ``prepared``: only honest leaders read it.
+    # Reset ``prepared`` to merge states: only an honest leader reads it, and no leader is honest.
     return Step(replace(step.state, prepared=GENESIS), step.effects)
 
 

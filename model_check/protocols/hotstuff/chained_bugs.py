@@ -59,7 +59,7 @@ class IgnoresEarlierGap(ChainedHotStuff):
     note=ALTERNATING_BRANCHES,
     random_miss="found after 44 examples with one seed, not in 261 with another",
 )
-class IgnoresOnlyGap(TwoPhaseHotStuff):
+class IgnoresGapInTwoChain(TwoPhaseHotStuff):
     """With two phases, two certificates decide a block even if their views are not consecutive."""
 
     def may_commit(self, chain: tuple[Block, ...]) -> bool:
@@ -67,7 +67,7 @@ class IgnoresOnlyGap(TwoPhaseHotStuff):
 
 
 @bugs.survivor("HSC1", found_at={"views": 5}, source="HS Algorithm 1")
-class RejectsOwnBranch(ChainedHotStuff):
+class RejectsLockedBranch(ChainedHotStuff):
     """A locked replica votes only for blocks with a certificate higher than its lock."""
 
     def extends_lock(self, replica: Replica, block: Block) -> bool:

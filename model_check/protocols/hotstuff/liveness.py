@@ -77,15 +77,17 @@ class BasicViews(Protocol[ViewState, Never]):
         )
 
     def receive(self, state: ViewState, source: NodeId, message: Never) -> None:
-        """There are no messages between views."""
+        """Do nothing: messages are delivered inside ``run_view``, not by the network."""
 
     def timers(self, state: ViewState) -> Iterable[ViewSchedule]:
         """Enumerate one schedule per distinct outcome of the view, until a block is decided."""
         if has_decided(state):
             return ()
-        return {run_view(self.protocol, state, each): each for each in self.views(state)}.values()
+        return {
+            run_view(self.protocol, state, each): each for each in self.schedules(state)
+        }.values()
 
-    def views(self, state: ViewState) -> Iterator[ViewSchedule]:
+    def schedules(self, state: ViewState) -> Iterator[ViewSchedule]:
         """Enumerate the leader's NewView quorums and, if votes are late, each replica's timeout.
 
         A replica that receives every certificate decides, so in a late schedule each replica other
@@ -125,7 +127,10 @@ def prepared(state: ViewState) -> dict[NodeId, Block]:
 
 @cache
 def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> ViewState | None:
-    """Run one view through the handlers. Return None if a timely schedule needs late votes."""
+    """Run one view through the handlers.
+
+    Return None if votes turn out to be late but ``schedule`` does not say when replicas time out.
+    """
     replicas = {each.id: each for each in before.states}
     leader, *others = replicas
     received = dict(zip(others, schedule.seen, strict=False))
@@ -139,7 +144,7 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
         sent: list[Any] = [each.message for each in step.effects if isinstance(each, Send)]
         return sent[0] if sent else None
 
-    def broadcast(messages: Iterable[tuple[NodeId, Message]]) -> Message | None:
+    def deliver_to_leader(messages: Iterable[tuple[NodeId, Message]]) -> Message | None:
         """Deliver messages to the leader, and return what it then broadcasts."""
         responses = [deliver(leader, source, message) for source, message in messages]
         return next(filter(None, responses), None)
@@ -149,7 +154,7 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
         (each, NewView(schedule.number, prepared_blocks.get(each, GENESIS)))
         for each in schedule.heard
     )
-    message = broadcast(reports)
+    message = deliver_to_leader(reports)
     while message:
         recipients = [
             each
@@ -157,10 +162,10 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
             if not is_late or received.get(each, certificates) >= certificates
         ]
         votes = [(each, vote) for each in recipients if (vote := deliver(each, leader, message))]
-        message = broadcast(votes)
+        message = deliver_to_leader(votes)
         if votes and not message:
             is_late = True
-            message = broadcast(
+            message = deliver_to_leader(
                 (each, votes[0][1]) for each in protocol.nodes if each not in replicas
             )
         certificates += 1
@@ -194,9 +199,9 @@ def pruned(block: Block, held: AbstractSet[Block]) -> Block:
     return replace(block, parent=pruned(ancestor, held))
 
 
-def has_decided(replicas: ViewState) -> bool:
-    """Return whether an honest replica has decided. Properties observe only this."""
-    return any(each.decided != GENESIS for each in replicas.states)
+def has_decided(state: ViewState) -> bool:
+    """Return whether an honest replica has decided. This is all that properties observe."""
+    return any(each.decided != GENESIS for each in state.states)
 
 
 @always_eventually(Subject.NODE)

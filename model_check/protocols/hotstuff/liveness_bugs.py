@@ -15,12 +15,13 @@ bugs = Bugs(hotstuff_liveness)
     missed_at={"views_before_gst": 0},
     source="HS 4.4, Livelessness with two-phases",
     note=(
-        "Only the leader receives its certificate, and locks. The next leader does not hear from "
-        "it and proposes a block that it must reject. The certificate is late again, and so on."
+        "Only the leader receives the certificate and locks on its block. The next leader does not "
+        "hear from the locked replica, and proposes a conflicting block, which the locked replica "
+        "rejects. The new certificate is also late, so the pattern repeats."
     ),
 )
 class TwoPhases(HotStuff):
-    """A replica locks on a block as soon as it is prepared, before a quorum knows of that."""
+    """A replica locks on a block as soon as it is prepared, skipping the pre-commit phase."""
 
     def phase_after(self, phase: Phase) -> Phase:
         return Phase.COMMIT if phase is Phase.PREPARE else HotStuff.phase_after(self, phase)

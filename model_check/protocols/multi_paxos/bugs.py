@@ -33,14 +33,18 @@ CLASSIC = "a classic error"
 LEADER_COMPLETENESS = "leader has what is applied"
 NO_GAP = "leader leaves no gap"
 TWO_SLOTS = {"slots": 2, "requests": 2}
-P14 = "Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504"
-TWO_VOTES = "some nodes must miss votes in two slots that others cast; not found in 180 examples"
+NEW_LEADER_SOURCE = "Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504"
+UNEVEN_VOTES = "acceptors must vote in different subsets of two slots; not found in 180 examples"
 
 bugs = Bugs(multi_paxos, violates="state machine safety", examples=350)
 
 
 @bugs.add(
-    "P14", length=19, found_at={"slots": 1, "ballots": 2}, missed_at={"ballots": 1}, source=P14
+    "P14",
+    length=19,
+    found_at={"slots": 1, "ballots": 2},
+    missed_at={"ballots": 1},
+    source=NEW_LEADER_SOURCE,
 )
 class ProposesOnlyNoops(MultiPaxos):
     """A new leader proposes no-ops in all slots, whatever votes are reported."""
@@ -55,7 +59,7 @@ class ProposesOnlyNoops(MultiPaxos):
     length=13,
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
-    source=P14,
+    source=NEW_LEADER_SOURCE,
     random_miss="found after 67 examples with one seed, not in 60 with another",
 )
 class LeavesGaps(MultiPaxos):
@@ -72,7 +76,7 @@ class LeavesGaps(MultiPaxos):
     length=11,
     found_at={"ballots": 1, **TWO_SLOTS},
     missed_at={"slots": 1},
-    source=P14,
+    source=NEW_LEADER_SOURCE,
 )
 class AppliesPastGaps(MultiPaxos):
     """A node applies a decided command before earlier slots are decided."""
@@ -88,7 +92,7 @@ class AppliesPastGaps(MultiPaxos):
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
     source="Cjen1/OCons#21",
-    random_miss=TWO_VOTES,
+    random_miss=UNEVEN_VOTES,
 )
 class MergesByPosition(MultiPaxos):
     """A new leader merges reported votes by their position in the report, not by slot."""
@@ -104,7 +108,7 @@ class MergesByPosition(MultiPaxos):
     length=20,
     found_at={**ONE_SLOT, "ballots": 1, "requests": 2, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
-    source="as P08",
+    source="the Multi-Paxos counterpart of P08",
     random_miss="a ballot must be used before and after a crash; not found in 180 examples",
 )
 class ForgetsBallots(MultiPaxos):
@@ -144,7 +148,7 @@ class ReportsOneVote(MultiPaxos):
     length=16,
     found_at={"slots": 1, "leaders": 2, "ballots": 3},
     missed_at={"ballots": 2},
-    source="as P09",
+    source="the Multi-Paxos counterpart of P09",
     random_miss="found after 92 examples with one seed, not in 60 with another",
 )
 class CountsOldPromises(MultiPaxos):
@@ -175,7 +179,7 @@ class PreparesAfterLastDecision(MultiPaxos):
     length=22,
     found_at={**ONE_SLOT, "leaders": 2, "ballots": 3},
     missed_at={"ballots": 2},
-    source="as P02",
+    source="the Multi-Paxos counterpart of P02",
     random_miss="one candidate must receive votes of two ballots; not found in 180 examples",
 )
 class AdoptsLowestVote(MultiPaxos):
@@ -204,7 +208,7 @@ class ReusesSlots(MultiPaxos):
     length=9,
     found_at={"slots": 1, "ballots": 2},
     missed_at={"ballots": 1},
-    source="as P03",
+    source="the Multi-Paxos counterpart of P03",
 )
 class VotesDespitePromise(MultiPaxos):
     """An acceptor votes without checking its promise."""
@@ -219,7 +223,7 @@ class VotesDespitePromise(MultiPaxos):
     length=16,
     found_at={**TWO_NODES, "ballots": 3},
     missed_at={"ballots": 2},
-    source="as P04",
+    source="the Multi-Paxos counterpart of P04",
     random_miss="a node must vote in a lower ballot after a higher one; not found in 180 examples",
 )
 class VotesWithoutPromising(MultiPaxos):
@@ -237,7 +241,7 @@ class VotesWithoutPromising(MultiPaxos):
     random_miss="found after 6 examples with one seed, not in 60 with another",
 )
 class KeepsLastVoteOnly(MultiPaxos):
-    """An acceptor keeps only its last vote, of any slot."""
+    """An acceptor keeps only its most recent vote, and forgets its votes in other slots."""
 
     def votes_to_keep(self, acceptor: Acceptor, vote: Vote) -> Votes:
         return frozenset({vote})
@@ -248,8 +252,8 @@ class KeepsLastVoteOnly(MultiPaxos):
     length=20,
     found_at={**TWO_SLOTS, "ballots": 2},
     missed_at={"ballots": 1},
-    source="as P11",
-    random_miss=f"one command, and {TWO_VOTES}",
+    source="the Multi-Paxos counterpart of P11",
+    random_miss=f"two slots must hold the same command, and {UNEVEN_VOTES}",
 )
 class CountsVotesAcrossSlots(MultiPaxos):
     """A learner adds up votes for a command from different slots."""
@@ -265,7 +269,7 @@ class CountsVotesAcrossSlots(MultiPaxos):
     length=18,
     found_at={**TWO_NODES, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
-    source="as P05",
+    source="the Multi-Paxos counterpart of P05",
     random_miss="found after 10 examples with one seed, not in 300 with another",
 )
 class ForgetsPromises(MultiPaxos):
@@ -281,7 +285,7 @@ class ForgetsPromises(MultiPaxos):
     length=18,
     found_at={**TWO_NODES, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
-    source="as P06",
+    source="the Multi-Paxos counterpart of P06",
 )
 class ForgetsVotes(MultiPaxos):
     """An acceptor does not persist its votes."""
@@ -296,7 +300,7 @@ class ForgetsVotes(MultiPaxos):
     length=18,
     found_at={**TWO_NODES, "faults": DISK_LOSS},
     missed_at={"faults": NO_FAULT},
-    source="as P07",
+    source="the Multi-Paxos counterpart of P07",
 )
 class RejoinsEmpty(MultiPaxos):
     """A node that has lost its disk participates as if it had never voted."""
@@ -308,10 +312,10 @@ class RejoinsEmpty(MultiPaxos):
 @bugs.add(
     "MP15",
     length=16,
-    wrong={"phase1": 1},
+    misconfiguration={"phase1": 1},
     found_at={**ONE_SLOT, "ballots": 2},
     missed_at={"ballots": 1},
-    source="as P13",
+    source="the Multi-Paxos counterpart of P13",
 )
 class DisjointQuorums(MultiPaxos):
     """Quorums of the two phases need not intersect."""
@@ -322,7 +326,7 @@ class DisjointQuorums(MultiPaxos):
     length=12,
     found_at={"nodes": 2, "acceptors": 1, **ONE_SLOT},
     missed_at={"acceptors": 2},
-    source="as P12",
+    source="the Multi-Paxos counterpart of P12",
 )
 class CountsNonAcceptors(MultiPaxos):
     """A learner counts votes of nodes that are not acceptors."""
@@ -332,7 +336,7 @@ class CountsNonAcceptors(MultiPaxos):
         return len({node for node, cast in received if cast == vote}) >= quorum_size
 
 
-@bugs.survivor("MPC1", found_at={"slots": 1}, source="ours")
+@bugs.survivor("MPC1", found_at={"slots": 1})
 class NeverStepsDown(MultiPaxos):
     """A leader ignores higher ballots, so its proposals no longer reach a quorum."""
 
@@ -340,7 +344,7 @@ class NeverStepsDown(MultiPaxos):
         return False
 
 
-@bugs.survivor("MPC2", found_at={"ballots": 1, "requests": 2, "window": 1}, source="ours")
+@bugs.survivor("MPC2", found_at={"ballots": 1, "requests": 2, "window": 1})
 class NoWindow(MultiPaxos):
     """A leader proposes in any number of slots at a time."""
 
@@ -348,7 +352,7 @@ class NoWindow(MultiPaxos):
         return True
 
 
-@bugs.survivor("MPC3", found_at={"slots": 1, "requests": 2}, source="ours")
+@bugs.survivor("MPC3", found_at={"slots": 1, "requests": 2})
 class ReusesBallots(MultiPaxos):
     """A leader always uses the same ballot. Acceptors promise it only once, so it may stall."""
 

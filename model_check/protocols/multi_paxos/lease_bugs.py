@@ -17,8 +17,8 @@ bugs = Bugs(multi_paxos_lease, violates="linearizability", missed_at={"ballots":
 
 
 @bugs.add("P17", length=16, source=PML)
-class PromisesDespiteGrant(LeasedMultiPaxos):
-    """An acceptor promises to another leader before its grant has expired."""
+class PromisesDuringLease(LeasedMultiPaxos):
+    """An acceptor promises to another leader before the lease that it granted has expired."""
 
     def may_promise(self, server: Server, ballot: Ballot) -> bool:
         return MultiPaxos.may_promise(self, server, ballot)
@@ -26,7 +26,7 @@ class PromisesDespiteGrant(LeasedMultiPaxos):
 
 @bugs.add("P17b", length=18, found_at={"faults": Faults(crashes=1)}, source=PML)
 class ForgetsGrants(LeasedMultiPaxos):
-    """A restarted acceptor promises at once, although a lease that it granted may be live."""
+    """A restarted acceptor promises at once, though a lease that it granted may still be valid."""
 
     def grant_after_restart(self) -> Grant | None:
         return None
@@ -72,16 +72,16 @@ class ReadsBeforeCatchingUp(LeasedMultiPaxos):
         return True
 
 
-@bugs.add("LS06", length=21, wrong={"skew": 2}, source=PML)
-class ClocksDriftFurther(LeasedMultiPaxos):
+@bugs.add("LS06", length=21, misconfiguration={"skew": 2}, source=PML)
+class SkewExceedsMargin(LeasedMultiPaxos):
     """Clock skew exceeds what the margin allows for."""
 
 
 @bugs.survivor("LSC1", found_at={"network": CAPACITY_TWO}, source=PML)
 class IgnoresOtherLeaders(LeasedMultiPaxos):
-    """During a grant, an acceptor also rejects other leaders' proposals, as in Paxos Made Live."""
+    """An acceptor that granted a lease also rejects other leaders' proposals (Paxos Made Live)."""
 
     def on_accept(self, server: Server, accept: Accept) -> Step[Server] | None:
         grant = leased(server).grant
-        free = grant is None or grant.to == accept.ballot.proposer
-        return super().on_accept(server, accept) if free else None
+        may_accept = grant is None or grant.to == accept.ballot.proposer
+        return super().on_accept(server, accept) if may_accept else None

@@ -25,15 +25,15 @@ from paxiom.spec.property import DOWN, Down
 
 
 def replica(server: Server) -> spec.MultiPaxosReplica | Down:
-    """Return the part of a node that properties observe. After disk loss it counts as down."""
+    """Return the part of a node that properties observe. A node that lost its disk is DOWN."""
     if isinstance(server.role, Retired):
         return DOWN
     decided = frozenset((vote.slot, vote.command) for vote in server.decided)
-    leading = None
+    leadership = None
     if isinstance(server.role, Leader):
         proposed = frozenset((accept.slot, accept.command) for accept in server.role.open)
-        leading = spec.Leadership(server.role.ballot.round, server.role.next, proposed)
-    return spec.MultiPaxosReplica(server.acceptor.promised, decided, server.applied, leading)
+        leadership = spec.Leadership(server.role.ballot.round, server.role.next, proposed)
+    return spec.MultiPaxosReplica(server.acceptor.promised, decided, server.applied, leadership)
 
 
 def last_round(server: Server) -> int:
@@ -109,11 +109,11 @@ def multi_paxos(
     quorums = phases(names[:acceptors], phase1, phase2, grid_rows)
     ranked = sorted(candidates)  # the order in which ballots break ties
 
-    def number(ballot: Ballot) -> int:
+    def ballot_number(ballot: Ballot) -> int:
         return (ballot.round - 1) * len(ranked) + ranked.index(ballot.proposer) + 1
 
     def ballot_in_bounds(server: Server) -> bool:
-        return server.stable.used is None or number(server.stable.used) <= ballots
+        return server.stable.used is None or ballot_number(server.stable.used) <= ballots
 
     def slot_in_bounds(server: Server) -> bool:
         return not isinstance(server.role, Leader) or server.role.next <= slots + 1
@@ -152,14 +152,14 @@ def multi_paxos(
         return model
     assert isinstance(model.protocol, MultiPaxos)
     # As in the Paxos model, each fault may let a node exceed the bounds by one ballot and one slot.
-    count = sum(faults.limits.values())
+    fault_count = sum(faults.limits.values())
     return refined(
         model,
-        MultiPaxosMapping(model.protocol, number),
+        MultiPaxosMapping(model.protocol, ballot_number),
         refinement_of(
             model.protocol,
             values(value_count),
-            ballots + (len(ranked) * (count + 1) if count else 0),
-            slots + (count + 1 if count else 0),
+            ballots + (len(ranked) * (fault_count + 1) if fault_count else 0),
+            slots + (fault_count + 1 if fault_count else 0),
         ),
     )

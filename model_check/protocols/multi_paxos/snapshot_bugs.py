@@ -15,7 +15,7 @@ bugs = Bugs(multi_paxos_snapshots)
     found_at={"value_count": 2},
     missed_at={"value_count": 1},
 )
-class PromisesWithoutVotes(SnapshotPaxos):
+class OmitsCompactedVotes(SnapshotPaxos):
     """An acceptor sends a promise that omits the votes in slots it has compacted."""
 
     def has_all_votes(self, server: CompactedServer, prepare: Prepare) -> bool:
@@ -29,7 +29,7 @@ class PromisesWithoutVotes(SnapshotPaxos):
     found_at={"nodes": 1, "ballots": 1, "slots": 2, "requests": 2},
     missed_at={"slots": 1},
 )
-class ForgetsBeyondGap(SnapshotPaxos):
+class CompactsPastGap(SnapshotPaxos):
     """A node compacts its log up to the last decided slot, past an undecided one."""
 
     def last_compactible_slot(self, server: CompactedServer) -> int:

@@ -62,7 +62,7 @@ def multi_paxos_witness(
     """
     require_counts("multi-paxos-witness", 0, nodes - 1, witnesses=witnesses)
     data_nodes = nodes - witnesses
-    require_counts("multi-paxos-witness, without its witnesses", 0, data_nodes, leaders=leaders)
+    require_counts("multi-paxos-witness (witnesses cannot lead)", 0, data_nodes, leaders=leaders)
     plain = multi_paxos(
         nodes=nodes,
         leaders=leaders or min(ballots, data_nodes),

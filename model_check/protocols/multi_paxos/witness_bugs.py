@@ -14,8 +14,8 @@ bugs = Bugs(multi_paxos_witness)
 
 
 @bugs.add("WN01", violates=SAFETY, length=19, found_at={"nodes": 3}, missed_at={"nodes": 4})
-class CountsWitnessAsData(WitnessedMultiPaxos):
-    """A leader does not wait to learn commands that only witnesses have reported votes for.
+class CountsWitnessAsDataNode(WitnessedMultiPaxos):
+    """A leader proceeds without learning the command of a vote that only witnesses reported.
 
     This is safe if any two quorums share a data node, as with three data nodes and one witness.
     """

@@ -49,7 +49,7 @@ class IgnoresReportedVotes(Paxos):
     found_at={"ballots": 3},
     missed_at={"ballots": 2},
     source="a classic error",
-    note="Two ballots decide; one below them leaves a vote.",
+    note="Two ballots decide, and a lower ballot gets one vote (9 + 9 + 6).",
 )
 class AdoptsLowestVote(Paxos):
     """A proposer adopts the value of the lowest vote reported, not of the highest."""
@@ -80,7 +80,7 @@ class VotesDespitePromise(Paxos):
     found_at={"ballots": 3},
     missed_at={"ballots": 2},
     source="Brooker 2021, via apache/cassandra CASSANDRA-17162",
-    note="Two ballots decide; one between or above them leaves a vote.",
+    note="Two ballots decide, and a third ballot, between or above them, gets one vote.",
 )
 class VotesWithoutPromising(Paxos):
     """An acceptor that votes does not raise its promise."""
@@ -95,7 +95,7 @@ class VotesWithoutPromising(Paxos):
     found_at={"ballots": 2, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="a classic error",
-    note="Two ballots decide; a crash within a step; a recovery.",
+    note="Two ballots decide. In between, an acceptor crashes during a step and recovers.",
 )
 class ForgetsPromises(Paxos):
     """An acceptor does not persist its promise."""
@@ -111,7 +111,7 @@ class ForgetsPromises(Paxos):
     found_at={"ballots": 2, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="a classic error",
-    note="Two ballots decide; a crash after the vote was sent; a recovery.",
+    note="Two ballots decide. In between, an acceptor sends its vote, crashes and recovers.",
 )
 class ForgetsVotes(Paxos):
     """An acceptor does not persist its vote."""
@@ -127,7 +127,7 @@ class ForgetsVotes(Paxos):
     found_at={"ballots": 2, "faults": Faults(disk_losses=1)},
     missed_at={"faults": NO_FAULT},
     source="Michael et al., Recovering Shared Objects Without Stable Storage, DISC 2017",
-    note="Two ballots decide; the disk is lost within a step; a recovery.",
+    note="Two ballots decide. In between, an acceptor loses its disk during a step and recovers.",
 )
 class RejoinsEmpty(Paxos):
     """A node that has lost its disk participates as if it had never voted."""
@@ -142,8 +142,8 @@ class RejoinsEmpty(Paxos):
     found_at={"ballots": 1, "requests": 2, "faults": CRASH, "network": DUPLICATING},
     missed_at={"faults": NO_FAULT},
     source="phxpaxos#145",
-    note="A ballot decides; a crash and a recovery; the same ballot decides again, reusing the "
-    "old promises (9 + 2 + 7).",
+    note="A ballot decides (9 steps). Its proposer crashes and recovers (2). The same ballot "
+    "decides again, using duplicates of the old promises (7).",
 )
 class ReusesBallots(Paxos):
     """A proposer forgets its ballots in a crash, and reuses one.
@@ -162,7 +162,8 @@ class ReusesBallots(Paxos):
     found_at={"ballots": 3, "proposers": 2},
     missed_at={"ballots": 2},
     source="luohaha/MyPaxos#18",
-    note="Two ballots decide; the proposer of one has retried once before.",
+    note="Two ballots decide. One of them is a retry, whose proposer counts a promise for its "
+    "first attempt.",
 )
 class CountsOldPromises(Paxos):
     """A proposer counts promises for an earlier ballot."""
@@ -177,7 +178,8 @@ class CountsOldPromises(Paxos):
     found_at={"ballots": 4, "proposers": 2},
     missed_at={"ballots": 3},
     source="booth#47",
-    note="Two proposers have two ballots each, and add up the votes of both (22 + 6).",
+    note="Two proposers run two ballots each, and each adds up the votes from its two ballots (22 "
+    "+ 6).",
 )
 class CountsVotesAcrossBallots(Paxos):
     """A learner adds up votes for a value from different ballots."""
@@ -205,10 +207,10 @@ class CountsNonAcceptors(Paxos):
 @bugs.add(
     "P13",
     length=14,
-    wrong={"phase1": 1},
+    misconfiguration={"phase1": 1},
     found_at={"ballots": 2},
     missed_at={"ballots": 1},
-    source="Whittaker et al. 2021, of DPaxos",
+    source="Whittaker et al. 2021, reporting a bug in DPaxos",
     note="Two ballots decide, each with one prepare and one promise fewer than usual.",
 )
 class DisjointQuorums(Paxos):

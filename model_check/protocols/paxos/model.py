@@ -100,16 +100,16 @@ def paxos(
     require_counts("paxos", 1, ballots=ballots, requests=requests)
     require_counts("paxos", 0, nodes, proposers=proposers, learners=learners)
     names = node_ids(nodes)
-    proposing = names[: proposers or min(ballots, nodes)]
-    ranked = sorted(proposing)  # the order in which ballots break ties
+    proposer_nodes = names[: proposers or min(ballots, nodes)]
+    ranked = sorted(proposer_nodes)  # the order in which ballots break ties
     require_counts("paxos", 1, nodes, acceptors=acceptors)
     quorums = phases(names[:acceptors], phase1, phase2, grid_rows)
 
-    def number(ballot: Ballot) -> int:
+    def ballot_number(ballot: Ballot) -> int:
         return (ballot.round - 1) * len(ranked) + ranked.index(ballot.proposer) + 1
 
     def ballot_in_bounds(server: Server) -> bool:
-        return server.used is None or number(server.used) <= ballots
+        return server.used is None or ballot_number(server.used) <= ballots
 
     model = Model(
         name="paxos",
@@ -122,7 +122,7 @@ def paxos(
         properties=(agreement, validity, integrity, irrevocability, some_decision),
         network=network,
         faults=faults,
-        requests=Requests(nodes=proposing, commands=values(value_count), per_node=requests),
+        requests=Requests(nodes=proposer_nodes, commands=values(value_count), per_node=requests),
         monitor=ConsensusMonitor(),
         bounds=(Bound(f"ballots <= {ballots}", ballot_in_bounds),),
         symmetry=(values(value_count),),
@@ -142,10 +142,10 @@ def paxos(
     # A step that exceeds the bound is not pruned if the node fails during it, so each fault can
     # add one ballot, at most one round higher. One extra fault is counted, because the engine
     # checks a step that exceeds the fault budget before pruning it.
-    count = sum(faults.limits.values())
-    rounds = ballots + (len(ranked) * (count + 1) if count else 0)
+    fault_count = sum(faults.limits.values())
+    rounds = ballots + (len(ranked) * (fault_count + 1) if fault_count else 0)
     return refined(
         model,
-        PaxosMapping(model.protocol, number),
+        PaxosMapping(model.protocol, ballot_number),
         refinement_of(model.protocol, values(value_count), rounds),
     )

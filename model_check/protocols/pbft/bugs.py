@@ -1,4 +1,4 @@
-"""Mutants of PBFT, one for each safety rule, at the fewest views that expose them."""
+"""Mutants of PBFT, one for each safety rule, each checked with the fewest views that expose it."""
 
 from typing import Any
 
@@ -36,12 +36,12 @@ THREE_VIEWS: dict[str, Any] = {
 bugs = Bugs(pbft, violates=SAFETY)
 
 
-@bugs.add("B04", length=5, examples=600, wrong={"nodes": 3}, **ONE_VIEW)
+@bugs.add("B04", length=5, examples=600, misconfiguration={"nodes": 3}, **ONE_VIEW)
 class TooFewReplicas(Pbft):
     """Three replicas try to tolerate one Byzantine fault."""
 
 
-@bugs.add("PB1", length=5, examples=600, wrong={"quorum": 2}, **ONE_VIEW)
+@bugs.add("PB1", length=5, examples=600, misconfiguration={"quorum": 2}, **ONE_VIEW)
 class SmallQuorums(Pbft):
     """Every quorum is one replica too small."""
 
@@ -87,8 +87,8 @@ class CommittedTooEarly(Pbft):
 
 
 @bugs.add("PB5", length=17, random_miss="not found in 64 examples", **TWO_VIEWS)
-class StartsWithFewReports(Pbft):
-    """A view starts with the reports of 2f replicas."""
+class StartsViewWithoutQuorum(Pbft):
+    """A new view starts with VIEW-CHANGE messages from only 2f replicas."""
 
     def may_start_view(self, senders: frozenset[NodeId]) -> bool:
         return self.weak.is_quorum(senders)
@@ -124,7 +124,7 @@ class IgnoresCertificates(Pbft):
 
 
 @bugs.add("PB7", length=19, random_miss="not found in 38 examples", **TWO_VIEWS)
-class StaysInTheView(Pbft):
+class CommitsInAbandonedView(Pbft):
     """A replica that has left a view still sends COMMIT in it."""
 
     def takes_part_in(self, replica: Replica, view: int) -> bool:
@@ -204,7 +204,7 @@ class ExecutesUnprepared(Pbft):
 
 @bugs.survivor("PB15", found_at={"views": 1, "slots": 3, "interval": 1, "requests": 1})
 class HasNoWindow(Pbft):
-    """A replica accepts proposals for any slot, which only costs memory."""
+    """A replica accepts proposals for any slot, which is safe but needs unbounded memory."""
 
     def is_in_window(self, replica: Replica, slot: int) -> bool:
         return slot > replica.stable.slot

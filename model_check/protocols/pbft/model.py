@@ -36,7 +36,7 @@ from paxiom.model_check.protocols.pbft.refinement import refinement as refinemen
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.pbft import PROPERTIES, some_result_is_accepted
 
-DONE = {  # the phase in which a replica no longer needs a message about a slot
+OBSOLETE_FROM_PHASE = {  # once a slot reaches this phase, the message type is obsolete
     PrePrepare: Phase.ACCEPTED.value,
     Prepare: Phase.PREPARED.value,
     Commit: Phase.COMMITTED.value,
@@ -52,8 +52,10 @@ def is_stale(replica: Replica, message: Message) -> bool:
             return message.view < replica.view + replica.active
         case _:
             entry = entry_at(replica, message.slot)
-            done = entry is not None and DONE[type(message)] <= entry.phase.value
-            return message.view < replica.view or (message.view == replica.view and done)
+            is_obsolete = (
+                entry is not None and OBSOLETE_FROM_PHASE[type(message)] <= entry.phase.value
+            )
+            return message.view < replica.view or (message.view == replica.view and is_obsolete)
 
 
 def pbft(
@@ -112,7 +114,7 @@ def pbft(
     names = node_ids(nodes)
     clients = tuple(Client(f"c{number}") for number in range(1, requests + 1))
     commands = tuple(Request(client, 1) for client in clients)
-    pair = byzantine(names)
+    quorum_pair = byzantine(names)
     if refinement and faults.byzantine:
         byzantine_node = byzantine_node or (views - 1) % nodes + 1
     faulty = names[byzantine_node - 1] if byzantine_node else None
@@ -123,8 +125,8 @@ def pbft(
         faults, assumptions = replace(faults, byzantine=0), ("no replica is Byzantine",)
     instance = protocol(
         nodes=names,
-        quorum=pair.first if quorum is None else Threshold(names, quorum),
-        weak=pair.shared,
+        quorum=quorum_pair.first if quorum is None else Threshold(names, quorum),
+        weak=quorum_pair.shared,
         initial_requests=frozenset(commands),
         interval=interval,
         views=views,
@@ -132,9 +134,9 @@ def pbft(
         byzantine_node=faulty,
     )
 
-    expected: list[type[Message]] = [PrePrepare, Prepare, Commit]
-    expected += [ViewChange, NewView] if views > 1 else []
-    expected += [Checkpoint] if slots >= interval else []
+    expected_messages: list[type[Message]] = [PrePrepare, Prepare, Commit]
+    expected_messages += [ViewChange, NewView] if views > 1 else []
+    expected_messages += [Checkpoint] if slots >= interval else []
 
     def last_slot(replica: Replica) -> int:
         return max((entry.slot for entry in replica.log), default=0)
@@ -154,7 +156,7 @@ def pbft(
         ),
         symmetry=(clients,),
         assumptions=assumptions,
-        expected_actions=tuple(f"receive {each.__name__}" for each in expected),
+        expected_actions=tuple(f"receive {each.__name__}" for each in expected_messages),
     )
     if liveness:
         model = after_gst(

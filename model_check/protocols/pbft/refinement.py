@@ -104,5 +104,5 @@ def refinement(
             "member": members(nodes, all_quorums),
         },
         functions={},
-        steps=1 + 3 * slots,  # leave; then prepare, commit and decide everything at once
+        steps=1 + 3 * slots,  # leave a view, then prepare, commit and decide in every slot
     )

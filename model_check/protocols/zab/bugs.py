@@ -337,7 +337,7 @@ class RejoinsEmpty(Zab):
 @bugs.add(
     "ZB18",
     length=11,
-    wrong={"network": Network(delivery=Delivery.ONCE)},
+    misconfiguration={"network": Network(delivery=Delivery.ONCE)},
     found_at={**ONE_EPOCH, "requests": 2},
     missed_at={"requests": 1},
 )

@@ -72,7 +72,7 @@ class SmallCertificates(Zyzzyva):
 
 
 @bugs.add("ZY3", length=13, random_miss="not found in 84 examples", **TWO_VIEWS)
-class StartsWithFewReports(Zyzzyva):
+class StartsViewWithoutQuorum(Zyzzyva):
     """A view starts with the reports of f+1 replicas."""
 
     def may_start_view(self, reports: Reports) -> bool:

@@ -57,7 +57,9 @@ def zoo_lines(zoo: ZooRecord, width: int) -> Iterator[Text]:
 
 
 def _summary(bug: BugRecord) -> str:
-    change = f"with {_flags(bug.wrong)}" if bug.wrong else f"without {bug.rule}"
+    change = (
+        f"with {_flags(bug.misconfiguration)}" if bug.misconfiguration else f"without {bug.rule}"
+    )
     slow = ", slow to find" if bug.slow else ""
     return f"{change}: violates {bug.violates} in {count(bug.length, 'step')}{slow}"
 
@@ -179,7 +181,7 @@ def _property(bug: Bug) -> str:
 
 def _bounds(bug: Bug, bounds: Mapping[str, Any]) -> str:
     """Format a mutant's bounds as flags, including any deliberately wrong option."""
-    return _flags(options(bug, {**bug.wrong, **bounds})) or "the model's defaults"
+    return _flags(options(bug, {**bug.misconfiguration, **bounds})) or "the model's defaults"
 
 
 def _flags(values: Mapping[str, Json]) -> str:

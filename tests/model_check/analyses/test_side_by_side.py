@@ -40,7 +40,7 @@ def test_the_rule_prevents_the_violation(bug: Bug) -> None:
     diverges_at = second.diverges_at
 
     assert diverges_at is not None
-    assert ("nodes" not in bug.wrong) <= diverges_at <= len(first.steps)
+    assert ("nodes" not in bug.misconfiguration) <= diverges_at <= len(first.steps)
     same = max(diverges_at - 1, 0)
     assert second.taken[:same] == tuple(range(1, same + 1))
     for one, other in zip(second.document.steps[:same], first.steps, strict=False):

@@ -64,7 +64,7 @@ def test_the_list_is_available_as_json(paxiom: Run) -> None:
         "network": "duplicating",
     }
     assert found["P08"]["missed_at"] == {"ballots": 1, "requests": 2, "network": "duplicating"}
-    assert found["P13"]["wrong"] == {"phase1": 1}
+    assert found["P13"]["misconfiguration"] == {"phase1": 1}
     assert {each["number"] for each in document["omitted"]} == set(zoo.OMITTED)
 
 

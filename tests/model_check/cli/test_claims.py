@@ -25,7 +25,7 @@ def test_the_evidence_of_a_claim_is_shown(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert "87  Raft executes each request exactly once.\n       False. A client" in ran.out
-    assert "paxiom bugs X01 (a run)" in ran.out
+    assert "paxiom bugs X01 (one behaviour)" in ran.out
     assert "a took effect 2 times at n1." in ran.out
     assert Path("run.html").exists()
 

@@ -138,7 +138,7 @@ def test_the_command_explores_on_request(paxiom: Run) -> None:
     ]
 
     assert text.code == 0
-    assert "a decision can follow" in text.out
+    assert "a decision is reachable" in text.out
     assert "no deciding execution was found after 2 steps" in text.out
     assert "unsafe after 5 steps" in text.out
     assert list(found) == EXPLORED

@@ -23,7 +23,7 @@ ZOO = {bug.number: bug for bug in bugs.listed}
 
 def refining(bug: Bug) -> Model:
     """Return a model with the bounds of a bug and with refinement checking."""
-    return bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
+    return bug.model(protocol=bug.protocol, refinement=True, **bug.misconfiguration, **bug.found_at)
 
 
 ENVIRONMENTS: dict[str, dict[str, Any]] = {

@@ -93,5 +93,5 @@ def test_random_testing_supports_networks_without_senders(delivery: Delivery) ->
 
 
 def test_fifo_requires_senders() -> None:
-    with pytest.raises(ModelError, match="cannot be FIFO: messages are ordered by their sender"):
+    with pytest.raises(ModelError, match="cannot be FIFO: FIFO order is per sender"):
         Network(delivery=Delivery.FIFO, senders=False)

@@ -281,7 +281,9 @@ def test_messages_lost_at_gst_do_not_block_a_queue() -> None:
     """On a FIFO network, they would arrive before all others."""
     bug = zoo.bug("V01")  # its trace begins with a message that is lost
     in_order = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
-    model = bug.model(protocol=bug.protocol, **{**bug.wrong, **bug.found_at, "network": in_order})
+    model = bug.model(
+        protocol=bug.protocol, **{**bug.misconfiguration, **bug.found_at, "network": in_order}
+    )
     document = record_of(model, engine.explore(model)).trace
     assert document is not None
     again = replay(unbounded(model, len(document.steps)), document)

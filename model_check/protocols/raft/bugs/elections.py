@@ -25,7 +25,7 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.model import raft
 
 CRASH, NO_FAULT = Faults(crashes=1), Faults()
-# At most one message in flight to each node, which makes three terms small enough to explore.
+# At most one message in flight to each node, so that three terms can be explored exhaustively.
 ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 # Only elections: no entry is ever created.
 ONE_TERM = {"nodes": 3, "terms": 1, "max_log": 0, "noop": False}
@@ -34,9 +34,12 @@ TWO_TERMS = {**ONE_TERM, "terms": 2}
 SPECULA = "found by Specula, specula-org/specula-case-studies"
 TWO_ELECTIONS = (
     "it takes two elections in one term, but without a bound on terms every timeout starts a new "
-    "one; not found in 316 examples"
+    "term; not found in 316 examples"
 )
-TWO_IN_A_TERM = "An election whose winner crashes in its last step, a recovery, another election."
+TWO_LEADERS_NOTE = (
+    "A server wins an election and crashes in the same step. It recovers, and a second leader is "
+    "elected in the same term."
+)
 
 bugs = Bugs(
     raft,
@@ -62,7 +65,8 @@ def without_vote(server: Server) -> Server:
     found_at={"nodes": 3, "terms": 3, "max_log": 2, "network": ONE_AT_A_TIME},
     missed_at={"terms": 2},
     source="sile/noraft#22; liferaft#8",
-    note="Two elections, an entry committed, the first leader again (6 + 2 + 4, five losses).",
+    note="Two leaders are elected in turn (6 steps), the second commits an entry (2), and the "
+    "first is elected again (4). Five messages are lost.",
     random_miss="it takes three terms with particular logs; not found in 316 examples",
 )
 class ComparesLengthsOnly(Raft):
@@ -79,7 +83,8 @@ class ComparesLengthsOnly(Raft):
     found_at={"nodes": 3, "terms": 2, "max_log": 2, "requests": 1, "network": ONE_AT_A_TIME},
     missed_at={"max_log": 1},
     source="a classic error, the opposite of R03",
-    note="A second entry in the same term needs a client request. Ten steps, and five losses.",
+    note="A client request adds a second entry in the same term. The trace has ten steps plus "
+    "five message losses.",
 )
 class ComparesLastTermsOnly(Raft):
     """A voter compares only the terms of the last entries, not the lengths of the logs."""
@@ -95,7 +100,8 @@ class ComparesLastTermsOnly(Raft):
     found_at={"nodes": 3, "terms": 2, "max_log": 1},
     missed_at={"terms": 1},
     source="a classic error",
-    note="An election, an entry stored and committed; another election (3 + 2 + 3).",
+    note="A leader is elected (3 steps) and commits an entry (2). A server without that entry is "
+    "then elected (3).",
 )
 class VotesForAnyLog(Raft):
     """A voter ignores the candidate's log."""
@@ -110,7 +116,7 @@ class VotesForAnyLog(Raft):
     found_at={**ONE_TERM, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="tikv/tikv#8381; sofastack/sofa-jraft#1241",
-    note=TWO_IN_A_TERM,
+    note=TWO_LEADERS_NOTE,
     random_miss=TWO_ELECTIONS,
 )
 class ForgetsVote(Raft):
@@ -126,7 +132,8 @@ class ForgetsVote(Raft):
     found_at={**ONE_TERM, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source=f"sofastack/sofa-jraft: a lost term file is read as term 0 ({SPECULA})",
-    note=f"{TWO_IN_A_TERM} A term may decrease in a crash: properties compare running nodes.",
+    note=f"{TWO_LEADERS_NOTE} The lost term is not itself a violation, because terms are "
+    "compared only between states in which the node is running.",
     random_miss=TWO_ELECTIONS,
 )
 class ForgetsTerm(Raft):
@@ -142,20 +149,24 @@ class ForgetsTerm(Raft):
     found_at={**TWO_TERMS, "faults": CRASH, "network": ONE_AT_A_TIME},
     missed_at={"terms": 1},
     source=f"sofastack/sofa-jraft#1241; baidu/braft: two files for term and vote ({SPECULA})",
-    note="An election; a voter times out and rejects the leader's heartbeat, so the leader learns "
-    "the new term; it crashes between the two writes and recovers with its old term and no vote; "
-    "another election (3 + 3 + 1 + 3, five losses). The opposite order, R09b, is safe.",
+    note="A leader is elected (3 steps). A voter times out and rejects the leader's heartbeat, so "
+    "the leader learns the new term and crashes between its two writes (3). It recovers with "
+    "its old term and no vote (1), and a second leader is elected in that term (3). Five "
+    "messages are lost. Writing in the opposite order is safe: see R09b.",
     random_miss=TWO_ELECTIONS,
 )
 class WritesVoteThenTerm(Raft):
     """A server persists its vote, then its term, in two writes.
 
-    A crash between them leaves the vote of the new term, or none, in the old term.
+    After a crash between the writes, the old term is stored with the new term's vote, or no vote.
     """
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
-        half = replace(before, vote=after.vote)
-        return (*super().persist(before, half), *super().persist(half, after))
+        after_first_write = replace(before, vote=after.vote)
+        return (
+            *super().persist(before, after_first_write),
+            *super().persist(after_first_write, after),
+        )
 
 
 @bugs.survivor(
@@ -166,12 +177,16 @@ class WritesVoteThenTerm(Raft):
 class WritesTermThenVote(Raft):
     """A server persists its term, then its vote, in two writes.
 
-    A crash between them leaves the old vote in the new term, in which no message was sent yet.
+    After a crash between the writes, the new term is stored with the old vote. That is safe,
+    because the server has not yet sent any message in the new term.
     """
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
-        half = replace(before, term=after.term)
-        return (*super().persist(before, half), *super().persist(half, after))
+        after_first_write = replace(before, term=after.term)
+        return (
+            *super().persist(before, after_first_write),
+            *super().persist(after_first_write, after),
+        )
 
 
 @bugs.add(
@@ -180,7 +195,8 @@ class WritesTermThenVote(Raft):
     found_at=ONE_TERM,
     missed_at={"nodes": 2},
     source="ktoso/akka-raft#56; camunda/camunda#5368; microsoft/CCF#8094",
-    note="An election, a heartbeat, another election. A heartbeat with entries would hide it.",
+    note="A leader is elected, its heartbeat clears a voter's vote, and a second leader is "
+    "elected in the same term. A heartbeat with entries would mask the bug.",
     examples=1500,
 )
 class ClearsVoteForLeader(Raft):
@@ -208,7 +224,8 @@ class FormerCandidateVotes(Raft):
     found_at=TWO_TERMS,
     missed_at={"terms": 1},
     source="xnnyygn/xraft#33, found by SandTable (EuroSys 2024) in 8 steps",
-    note="A candidate times out again before it counts a vote; a second election (4 + 3).",
+    note="A candidate times out again, then wins with a vote from its previous term (4 steps). A "
+    "second leader is elected in the same term (3).",
     examples=1500,
 )
 class CountsOldVotes(Raft):
@@ -228,8 +245,8 @@ class CountsOldVotes(Raft):
     found_at={**ONE_TERM, "nodes": 4},
     missed_at={"nodes": 3},
     source="microsoft/coyote-samples#8",
-    note="Two elections in which one vote is counted twice (4 + 4). With three nodes one vote "
-    "already wins, so a duplicate never matters.",
+    note="Two candidates each win by counting one vote twice (4 + 4 steps). With three nodes, one "
+    "vote from another server already wins, so a duplicate never matters.",
     random_miss="as R07; not found in 307 examples, but after 170 within the bounds (bounded=True)",
 )
 class CountsVotesTwice(Raft):
@@ -278,7 +295,7 @@ class RespondsBeforePersisting(Raft):
     random_miss="a liveness bug, and random traces are finite",
 )
 class StaysCandidate(Raft):
-    """A candidate ignores the leader of its own term, until it times out and starts another."""
+    """A candidate ignores the leader of its own term, and later times out and starts a new term."""
 
     def on_append_entries(
         self, server: Server, source: NodeId, append: AppendEntries
@@ -297,8 +314,8 @@ class StaysCandidate(Raft):
     source="sile/noraft#24",
     random_miss="a liveness bug, and random traces are finite",
 )
-class FollowsItsVote(Raft):
-    """A server ignores the leader of its term if it has voted for another."""
+class FollowsOnlyItsCandidate(Raft):
+    """A server ignores the leader of its term if it voted for a different candidate."""
 
     def on_append_entries(
         self, server: Server, source: NodeId, append: AppendEntries
@@ -315,8 +332,9 @@ class FollowsItsVote(Raft):
     found_at={"nodes": 3, "terms": 1, "max_log": 1, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="eBay/NuRaft#185",
-    note="An election, an entry stored and committed, a crash, a recovery (3 + 2 + 2). Leader "
-    "completeness is violated only later, when the node votes in another term.",
+    note="A leader is elected (3 steps) and commits an entry (2). A server that stored the entry "
+    "crashes and recovers without it (2). Leader completeness is violated only later, when "
+    "that server votes in another term.",
 )
 class VotesAfterLosingTail(Raft):
     """A server that has lost the end of its log participates as before."""
@@ -331,7 +349,7 @@ class VotesAfterLosingTail(Raft):
     found_at={**ONE_TERM, "faults": Faults(disk_losses=1)},
     missed_at={"faults": NO_FAULT},
     source="eBay/NuRaft#185, with an empty disk",
-    note=TWO_IN_A_TERM,
+    note=TWO_LEADERS_NOTE,
     random_miss=TWO_ELECTIONS,
 )
 class RejoinsEmpty(Raft):
@@ -351,8 +369,8 @@ class RejoinsEmpty(Raft):
     "three, half of the votes, rounded up, is still a majority.",
     examples=1500,
 )
-class HalfIsEnough(Raft):
-    """Half of the votes are enough."""
+class WinsWithHalfTheVotes(Raft):
+    """A candidate wins with exactly half of the votes instead of a majority."""
 
     def wins(self, server: Server, candidate: Candidate) -> bool:
         return 2 * len(candidate.votes) >= len(self.nodes)

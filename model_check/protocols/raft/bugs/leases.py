@@ -18,8 +18,8 @@ TRANSFER: dict[str, Any] = {"requests": 3, "skew": None}
 bugs = Bugs(raft_leases, violates="linearizability", missed_at={"terms": 1})
 
 
-@bugs.add("V16", length=25, wrong={"skew": 2}, source="tikv/tikv#964; etcd-io/etcd#8450")
-class ClocksDriftFurther(LeaseRaft):
+@bugs.add("V16", length=25, misconfiguration={"skew": 2}, source="tikv/tikv#964; etcd-io/etcd#8450")
+class SkewExceedsMargin(LeaseRaft):
     """Clock skew exceeds what the margin allows for."""
 
 
@@ -40,16 +40,16 @@ class LeaseLastsUntilItStepsDown(LeaseRaft):
 
 
 @bugs.add("V17b", length=20)
-class VotesDespiteGrant(LeaseRaft):
-    """A server votes for another leader before its grant has expired."""
+class VotesDuringLease(LeaseRaft):
+    """A server votes for another candidate before the lease that it granted has expired."""
 
     def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         return ReadIndexRaft.may_grant_vote(self, server, candidate, request)
 
 
 @bugs.add("V17c", length=20)
-class CampaignsDespiteGrant(LeaseRaft):
-    """A server votes for itself before its grant has expired."""
+class CampaignsDuringLease(LeaseRaft):
+    """A server votes for itself before the lease that it granted has expired."""
 
     def may_time_out(self, server: LeaseServer) -> bool:
         return True
@@ -57,7 +57,7 @@ class CampaignsDespiteGrant(LeaseRaft):
 
 @bugs.add("V17d", length=22, found_at={"faults": Faults(crashes=1)})
 class ForgetsGrant(LeaseRaft):
-    """A restarted server votes at once, although a lease that it granted may be live."""
+    """A restarted server votes at once, although a lease that it granted may still be valid."""
 
     def grant_after_restart(self) -> int:
         return 0

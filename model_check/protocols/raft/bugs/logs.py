@@ -51,8 +51,8 @@ bugs = Bugs(
     raft,
     examples=350,
     omitted={
-        "R28": "Affects only liveness: a leader fails to step down, and it has no lease here.",
-        "R30": "One half is R29; the other needs reads and a persisted commit index.",
+        "R28": "A leader fails to step down. Without leases, that affects only liveness.",
+        "R30": "Combines two bugs. One is R29; the other needs reads and a persisted commit index.",
     },
 )
 
@@ -80,8 +80,9 @@ def is_response(effect: Effect) -> bool:
     found_at={**FIGURE_8, "terms": 4},
     missed_at={"terms": 3},
     source="logcabin#44; PySyncObj#169; async-raft#108; canonical/raft#220; nats-server#7955",
-    note="18 steps, and 8 that only keep the network within its capacity. With larger batches the "
-    "new leader's no-op travels with the old entry, and committing both is then correct.",
+    note="The trace has 18 steps, plus 8 that only keep the network within its capacity. With "
+    "larger batches, the new leader's no-op is sent together with the old entry, and "
+    "committing both is then correct.",
     random_miss="it takes 26 steps over four terms in a certain order; not found in 316 examples",
 )
 class CommitsOldTerms(Raft):
@@ -98,7 +99,9 @@ class CommitsOldTerms(Raft):
     found_at={**ONE_ENTRY, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="a classic error",
-    note="An election; a response and a crash; a commit; a recovery (3 + 3). R13 is about votes.",
+    note="A leader is elected (3 steps). A follower acknowledges an entry and crashes before "
+    "persisting it, the leader commits the entry, and the follower recovers (3). R13 is the "
+    "same bug for votes.",
     random_miss=BETWEEN_EFFECTS,
 )
 class AcknowledgesBeforePersisting(Raft):
@@ -115,8 +118,9 @@ class AcknowledgesBeforePersisting(Raft):
     found_at={"nodes": 2, "terms": 2, "max_log": 2, "liveness": True},
     missed_at={"terms": 1},
     source="zhebrak/raftos#30",
-    note="The second leader has an entry of the first, which it may commit only together with its "
-    "own. It stops at that entry, and sends heartbeats forever.",
+    note="The second leader holds an entry from the first leader's term, which it may commit only "
+    "together with an entry of its own term. Its commit index never passes the old entry, "
+    "and it sends heartbeats forever.",
     random_miss="a liveness bug, and random traces are finite",
 )
 class StopsAtOldTerms(Raft):
@@ -129,7 +133,7 @@ class StopsAtOldTerms(Raft):
         return replace(server, commit=max((server.commit, *committable)))
 
 
-@bugs.survivor("R14b", found_at={**RESTART, "max_log": 2}, source="half of KAFKA-10527")
+@bugs.survivor("R14b", found_at={**RESTART, "max_log": 2}, source="part of KAFKA-10527")
 class ResumesLeading(Raft):
     """A leader that restarts continues to lead its term."""
 
@@ -144,8 +148,9 @@ class ResumesLeading(Raft):
     found_at=RESTART,
     missed_at={"faults": NO_FAULT},
     source="KAFKA-10527 (apache/kafka#9348)",
-    note="An election, an entry stored; a crash, a recovery, a request (3 + 1 + 3). Resuming with "
-    "an intact log is safe: see R14b.",
+    note="A leader is elected (3 steps), and a follower stores its entry (1). The leader crashes, "
+    "recovers without the entry, and appends a client request at the same index (3). "
+    "Resuming with an intact log is safe: see R14b.",
 )
 class ResumesWithoutTail(Raft):
     """A leader that restarts without the end of its log continues to lead its term."""
@@ -163,7 +168,7 @@ class ResumesWithoutTail(Raft):
     source="hashicorp/raft#695; camunda/camunda#5360",
     note="The entry that is about to be appended is a no-op.",
 )
-class StampsLateEntry(Raft):
+class AppendsWithNewTermWhenDeposed(Raft):
     """A deposed leader appends a pending entry with the new term instead of its own."""
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
@@ -179,7 +184,8 @@ class StampsLateEntry(Raft):
     found_at=ONE_COMMAND,
     missed_at={"network": IN_ORDER},
     source="ktoso/akka-raft#66; zhebrak/raftos#26; willemt/raft#37; microsoft/CCF#5991, #6016",
-    note="An election, a request, an entry stored and committed; an old heartbeat deletes it.",
+    note="A leader is elected and commits a client's entry. A delayed heartbeat then deletes the "
+    "entry from the follower's log.",
 )
 class AlwaysTruncates(Raft):
     """A follower deletes all entries after those of a message, even without a conflict."""
@@ -244,8 +250,8 @@ class TrustsLeaderCommit(Raft):
     found_at=ONE_ENTRY,
     missed_at={"network": IN_ORDER},
     source="bakwc/PySyncObj#166, found by SandTable (EuroSys 2024)",
-    note="An election, an entry stored and committed; a heartbeat with the new commit index, then "
-    "an old message (3 + 2 + 2 + 1). Only this property is violated.",
+    note="A leader is elected (3 steps) and commits an entry (2). A heartbeat delivers the new "
+    "commit index (2), and then an older message arrives (1). No other property is violated.",
 )
 class CommitDecreases(Raft):
     """A late message decreases a follower's commit index."""
@@ -277,7 +283,7 @@ class MatchDecreases(Raft):
     found_at=ONE_ENTRY,
     missed_at={"nodes": 1},
     source="bakwc/PySyncObj#167; WRaft#7; found by SandTable (EuroSys 2024)",
-    note=f"An election, an entry stored and committed. {ONLY_VIOLATION}",
+    note=f"A leader is elected and commits an entry. {ONLY_VIOLATION}",
 )
 class NextStaysBehind(Raft):
     """A response increases a peer's match index, but not its next index."""
@@ -293,7 +299,8 @@ class NextStaysBehind(Raft):
     found_at=OLD_LOGS,
     missed_at={"terms": 1},
     source="microsoft/CCF#6001, #6016",
-    note="Hidden by leaders that start with a no-op: their first message deletes stale entries.",
+    note="The bug is masked if a new leader appends a no-op, because the leader's first message "
+    "then deletes the stale entries.",
 )
 class AcknowledgesFullLog(Raft):
     """A follower acknowledges its entire log, not only what the message covers."""
@@ -333,7 +340,8 @@ class RejectsWithoutHint(Raft):
     found_at={**ONE_ENTRY, "terms": 2},
     missed_at={"terms": 1},
     source="microsoft/CCF#5674, #5676",
-    note="An election, an entry stored and committed; its follower is elected (3 + 2 + 3).",
+    note="A leader is elected (3 steps) and commits an entry (2). The follower, which does not "
+    "yet know that the entry is committed, is then elected (3).",
 )
 class KeepsOnlyCommitted(Raft):
     """A new leader deletes entries that it does not know to be committed."""

@@ -18,9 +18,10 @@ bugs = Bugs(
     raft_membership,
     omitted={
         "J08": "etcd-io/etcd#12359: no leader can be elected, because a configuration takes "
-        "effect only when it is applied. J06 makes the same change.",
+        "effect only when it is applied. Mutant J06 has the same defect.",
         "J10": "etcd-io/raft, commit bd3c759: a leader repeatedly proposes to leave joint "
-        "consensus. Here it uses the configuration in its log, which has that entry at once.",
+        "consensus. Here the leader uses the latest configuration in its log, so its first "
+        "proposal takes effect at once.",
         "J11": "etcd-io/etcd#10563: the leader of two servers removes itself, and the other never "
         "learns that it is the only voter. Here a configuration takes effect once it is in the "
         "log.",
@@ -42,7 +43,7 @@ bugs = Bugs(
     note="Two leaders each remove the other, and neither majority knows of both changes.",
     slow=True,
 )
-class ChangesMembersAtOnce(Membership):
+class ReconfiguresBeforeFirstCommit(Membership):
     """A leader changes the configuration before it has committed an entry of its own term."""
 
     def has_committed_in_term(self, server: Server) -> bool:
@@ -58,7 +59,7 @@ class ChangesMembersAtOnce(Membership):
     source="Ongaro's thesis, section 4.1, has the rule",
 )
 class OverlapsChanges(Membership):
-    """A leader begins a change while another is not committed."""
+    """A leader begins a configuration change before the previous change is committed."""
 
     def is_configuration_committed(self, server: Server) -> bool:
         return True
@@ -72,7 +73,7 @@ class OverlapsChanges(Membership):
     missed_at={"remove": 1},
     source="RAFT, section 6 and Figure 10",
 )
-class SwitchesAtOnce(Membership):
+class SkipsJointConsensus(Membership):
     """A leader replaces several voters at once, without joint consensus."""
 
     def may_skip_joint_consensus(self, old: Nodes, new: Nodes) -> bool:
@@ -87,7 +88,7 @@ class SwitchesAtOnce(Membership):
     missed_at={"terms": 1},
     source="microsoft/CCF#3948",
 )
-class CountsTheUnion(Membership):
+class UsesMajorityOfUnion(Membership):
     """Joint consensus uses one majority of the old and new voters together, not one of each."""
 
     def quorum_of(self, server: Server) -> QuorumSystem:
@@ -141,7 +142,8 @@ class UsesAppliedConfiguration(Membership):
     },
     missed_at={"faults": Faults()},
     source="etcd-io/etcd#10998",
-    note="One of three servers crashes permanently after a fourth is added, whose vote is needed.",
+    note="After a fourth server is added, one of the original three crashes permanently, so the "
+    "new server's vote is needed.",
 )
 class NewServerDoesNotVote(Membership):
     """A server does not vote until its own log shows that it is a voter."""
@@ -175,7 +177,7 @@ class StaysInInheritedJointConsensus(Membership):
     source="microsoft/CCF#5919; Ongaro's thesis, Figure 4.6",
 )
 class StopsCampaigningEarly(Membership):
-    """A server stops campaigning once its removal is in its log, before that is committed."""
+    """A server stops campaigning as soon as its log contains its removal, even if uncommitted."""
 
     def may_campaign(self, server: Server) -> bool:
         return server.id in self.members_of(server).voters
@@ -204,7 +206,7 @@ class DropsRemovedPeers(Membership):
     missed_at={"remove": 1},
 )
 class LeavesJointConsensusEarly(Membership):
-    """A leader ends joint consensus before it is committed."""
+    """A leader leaves joint consensus before the joint configuration is committed."""
 
     def may_leave_joint(self, server: Server) -> bool:
         return bool(self.members_of(server).outgoing)

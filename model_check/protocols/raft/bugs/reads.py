@@ -68,7 +68,7 @@ class ReadsBeforeApplying(FollowerReadRaft):
     "V20",
     violates="no read waits",
     length=18,
-    wrong={"noop": False},
+    misconfiguration={"noop": False},
     found_at={"nodes": 2, "max_log": 2, "liveness": True},
     missed_at={"terms": 1},
     source="RedisLabs/redisraft#22; willemt/raft#120; floyd#17",

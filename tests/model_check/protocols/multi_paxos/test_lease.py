@@ -7,7 +7,7 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.model import Delivery, Faults, ModelError, Network
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
-from paxiom.model_check.protocols.multi_paxos.lease_bugs import PromisesDespiteGrant
+from paxiom.model_check.protocols.multi_paxos.lease_bugs import PromisesDuringLease
 from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import run
 from support.agreement import both_hold, holds, summary
@@ -64,7 +64,7 @@ def test_a_read_returns_a_decided_value() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "protocol", [LeasedMultiPaxos, pytest.param(PromisesDespiteGrant, marks=pytest.mark.slow)]
+    "protocol", [LeasedMultiPaxos, pytest.param(PromisesDuringLease, marks=pytest.mark.slow)]
 )
 def test_leases_refine_multi_paxos_with_any_margin(
     protocol: type[LeasedMultiPaxos],

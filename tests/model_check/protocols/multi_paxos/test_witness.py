@@ -11,7 +11,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Delivery, Faults, ModelError, Network
 from paxiom.model_check.protocols.multi_paxos.witness import multi_paxos_witness
-from paxiom.model_check.protocols.multi_paxos.witness_bugs import CountsWitnessAsData, bugs
+from paxiom.model_check.protocols.multi_paxos.witness_bugs import CountsWitnessAsDataNode, bugs
 from paxiom.model_check.testing.stateful import run
 from support.agreement import both_hold, holds
 from support.faults import NONE_OR_ONE
@@ -64,7 +64,7 @@ def test_a_leader_need_not_wait_if_quorums_share_a_data_node(nodes: int, witness
     """The mutant that does not wait is safe exactly when the quorum arithmetic predicts it."""
     names = node_ids(nodes)
     data, others = names[: nodes - witnesses], names[nodes - witnesses :]
-    model = multi_paxos_witness(protocol=CountsWitnessAsData, nodes=nodes, witnesses=witnesses)
+    model = multi_paxos_witness(protocol=CountsWitnessAsDataNode, nodes=nodes, witnesses=witnesses)
 
     fits = with_witnesses(data, others).mismatch() is None
 

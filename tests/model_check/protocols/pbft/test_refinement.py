@@ -98,7 +98,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
 def test_small_quorums_violate_the_axiom(number: str) -> None:
     bug = ZOO[number]
     with pytest.raises(NoInstanceError, match="quorums share an honest node"):
-        bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
+        bug.model(protocol=bug.protocol, refinement=True, **bug.misconfiguration, **bug.found_at)
 
 
 class RepliesEarly(Pbft):

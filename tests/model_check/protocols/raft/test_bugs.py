@@ -6,7 +6,7 @@ from paxiom.impl.raft import Raft
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.bugs.elections import HalfIsEnough
+from paxiom.model_check.protocols.raft.bugs.elections import WinsWithHalfTheVotes
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.zoo import SURVIVORS
 from support.agreement import no_violation
@@ -48,7 +48,9 @@ def test_a_mutant_removes_exactly_one_rule(bug: Bug) -> None:
 @pytest.mark.parametrize(("nodes", "length"), [(2, 2), (4, 6)])
 def test_half_of_an_even_cluster_elects_two_leaders(nodes: int, length: int) -> None:
     """With four nodes, two candidates each get one vote. With two, each elects itself."""
-    result = explore(raft(protocol=HalfIsEnough, nodes=nodes, terms=1, max_log=0, noop=False))
+    result = explore(
+        raft(protocol=WinsWithHalfTheVotes, nodes=nodes, terms=1, max_log=0, noop=False)
+    )
 
     assert result.violation is not None
     assert (result.violation.name, len(result.violation.trace)) == ("election safety", length)
@@ -56,4 +58,4 @@ def test_half_of_an_even_cluster_elects_two_leaders(nodes: int, length: int) -> 
 
 @pytest.mark.thorough
 def test_half_of_an_odd_cluster_rounded_up_is_a_majority() -> None:
-    assert no_violation(explore(raft(protocol=HalfIsEnough, terms=2, max_log=1)))
+    assert no_violation(explore(raft(protocol=WinsWithHalfTheVotes, terms=2, max_log=1)))

@@ -52,7 +52,9 @@ BREAKS = {
 def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
     bug, (action, because) = ZOO[number], BREAKS[number]
-    model = bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
+    model = bug.model(
+        protocol=bug.protocol, refinement=True, **bug.misconfiguration, **bug.found_at
+    )
     violation = explore(model).violation
 
     assert violation is not None

@@ -52,7 +52,7 @@ def test_both_explorers_agree() -> None:
 
 def refining(bug: Bug) -> Model:
     """Return the mutant at its bounds, with refinement checking."""
-    return bug.model(protocol=bug.protocol, refinement=True, **bug.wrong, **bug.found_at)
+    return bug.model(protocol=bug.protocol, refinement=True, **bug.misconfiguration, **bug.found_at)
 
 
 # By mutant: the closest action of the spec, and text from the guard that fails.

@@ -90,7 +90,9 @@ SLOW = {"Z03", "ZB01", "ZB02", "ZB03", "ZB07", "ZB08", "ZB19"}
 def test_a_mutant_takes_a_step_that_the_spec_does_not_allow(number: str) -> None:
     """Either a guard of the closest action fails, or no action matches."""
     found = bug(number)
-    model = found.model(protocol=found.protocol, refinement=True, **found.wrong, **found.found_at)
+    model = found.model(
+        protocol=found.protocol, refinement=True, **found.misconfiguration, **found.found_at
+    )
     violation = explore(model).violation
 
     assert violation is not None
