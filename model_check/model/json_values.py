@@ -41,9 +41,8 @@ class Change(TypedDict):
 
 MAX_NESTING = 200  # levels; well below Python's recursion limit
 LARGEST_INT = 2**53  # larger integers lose precision in other JSON parsers
-MAX_POSITIONAL_FIELDS = (
-    3  # a dataclass with at most this many fields is printed without their names
-)
+# a dataclass with at most this many fields is printed without their names
+MAX_POSITIONAL_FIELDS = 3
 MAX_INLINE = 40  # characters; a longer value is compared field by field
 UNQUOTED_STRING = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")

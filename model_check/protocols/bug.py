@@ -16,7 +16,7 @@ class UnknownNameError(UserError):
 
 @dataclass(frozen=True, kw_only=True)
 class Bug:
-    """A mutant: a subclass of a protocol that overrides exactly one rule (a method).
+    """A mutant: a subclass of a protocol that overrides exactly one rule.
 
     Attributes:
         number: The identifier, such as "R05".

@@ -78,7 +78,7 @@ def explore_tolerance(
 def _models(
     protocols: Sequence[ProtocolRecord], faults: int, rounds: int
 ) -> Iterator[tuple[str, Model]]:
-    """For each f, yield the minimal cluster, then one with f + 1 faults, then one a node short."""
+    """For each f, yield the minimal cluster, then variants with a fault added or a node removed."""
     for protocol in protocols:
         make = PROTOCOLS[protocol.name].model
         for tolerated, min_nodes in enumerate(protocol.nodes_for_faults[:faults], 1):

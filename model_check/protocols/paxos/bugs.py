@@ -95,7 +95,7 @@ class VotesWithoutPromising(Paxos):
     found_at={"ballots": 2, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="a classic error",
-    note="Two ballots decide. In between, an acceptor crashes during a step and recovers.",
+    note="Two ballots decide. Meanwhile, an acceptor crashes during a step and recovers.",
 )
 class ForgetsPromises(Paxos):
     """An acceptor does not persist its promise."""
@@ -111,7 +111,7 @@ class ForgetsPromises(Paxos):
     found_at={"ballots": 2, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="a classic error",
-    note="Two ballots decide. In between, an acceptor sends its vote, crashes and recovers.",
+    note="Two ballots decide. Meanwhile, an acceptor sends its vote, crashes and recovers.",
 )
 class ForgetsVotes(Paxos):
     """An acceptor does not persist its vote."""
@@ -127,7 +127,7 @@ class ForgetsVotes(Paxos):
     found_at={"ballots": 2, "faults": Faults(disk_losses=1)},
     missed_at={"faults": NO_FAULT},
     source="Michael et al., Recovering Shared Objects Without Stable Storage, DISC 2017",
-    note="Two ballots decide. In between, an acceptor loses its disk during a step and recovers.",
+    note="Two ballots decide. Meanwhile, an acceptor loses its disk during a step and recovers.",
 )
 class RejoinsEmpty(Paxos):
     """A node that has lost its disk participates as if it had never voted."""
