@@ -25,7 +25,7 @@ from paxiom.proofs.quorum.counting import (
     format_conjunction,
     names_in,
 )
-from paxiom.proofs.quorum.solving import answer_of, total
+from paxiom.proofs.quorum.solving import satisfiability, total
 from paxiom.proofs.solving import SatResult, satisfiable
 from paxiom.spec.logic.formulas import (
     LE,
@@ -244,7 +244,7 @@ def _satisfied(
         ]
         distinct = {tuple(map(case.get, names)): case for case in cases}
         formulas += [excess.value(partial(value, case)) >= 0 for case in distinct.values()]
-    return answer_of(formulas, context) is SatResult.SAT
+    return satisfiability(formulas, context) is SatResult.SAT
 
 
 def _contains(nodes: Nodes, node: int, case: Case, context: z3.Context) -> Any:

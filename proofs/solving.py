@@ -34,7 +34,7 @@ class SatResult(StrEnum):
 class SolverLimits:
     """The resource limit of one call to Z3, and the random seed.
 
-    The unit is Z3's ``rlimit``; a million took about a second when this was written.
+    The unit is Z3's ``rlimit``; one million units take roughly one second.
     """
 
     resources: int = 20_000_000

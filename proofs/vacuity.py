@@ -48,7 +48,7 @@ class Check:
 
     name: str
     answer: SatResult
-    trace: ScenarioTrace | None = None  # of a scenario
+    trace: ScenarioTrace | None = None  # set if a scenario reaches its goal
 
 
 def checks(

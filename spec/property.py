@@ -55,8 +55,8 @@ class Subject(Enum):
     down. Action properties and predicates on all nodes receive None for a node that is down.
 
     A temporal property of one or two nodes is checked separately for each node or ordered pair.
-    A node does not satisfy the property by being down, but nothing is required of a node that stays
-    down forever.
+    The predicate counts as false while a node is down, but a node that stays down forever is exempt
+    from the property.
 
     Attributes:
         HISTORY: ``predicate(history)``.
@@ -195,8 +195,8 @@ class Property:
         step_subjects = Subject.NODE, Subject.NODES, Subject.HISTORY
         if self.kind is Kind.STEP and self.subject not in step_subjects:
             raise ValueError(
-                "the subject of a step is Subject.NODE (the node that moved), Subject.NODES or "
-                "Subject.HISTORY"
+                "the subject of an action property must be Subject.NODE (the node that took the "
+                "step), Subject.NODES or Subject.HISTORY"
             )
 
     def __call__(self, *observed: Any) -> bool:
@@ -205,7 +205,7 @@ class Property:
 
 
 def truth(value: object) -> bool:
-    """Return ``value`` if it is a bool, else raise: a generator would always count as true."""
+    """Return ``value`` as a bool. Reject other types: a generator, for one, is always truthy."""
     if value is None:
         raise TypeError("None is neither true nor false; is a return statement missing?")
     kind = type(value).__name__

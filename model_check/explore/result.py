@@ -52,7 +52,7 @@ class Violation:
         >>> from paxiom import check
         >>> from paxiom.protocols import raft_elections
         >>> check(raft_elections(nodes=2)).violation.name
-        'somebody leads'
+        'leader exists'
 
     """
 

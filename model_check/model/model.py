@@ -713,9 +713,9 @@ def after_gst(
         >>> from paxiom import after_gst
         >>> from paxiom.impl.raft import Timer
         >>> from paxiom.protocols import raft
-        >>> from paxiom.spec.properties.replicated_log import somebody_leads
-        >>> model = after_gst(raft(), somebody_leads, election_timers=(Timer.ELECTION,))
-        >>> somebody_leads in model.all_properties
+        >>> from paxiom.spec.properties.replicated_log import leader_exists
+        >>> model = after_gst(raft(), leader_exists, election_timers=(Timer.ELECTION,))
+        >>> leader_exists in model.all_properties
         True
 
     """

@@ -133,8 +133,10 @@ class Amount:
     def __sub__(self, other: "Amount | int") -> "Amount":
         return self + other * -1
 
-    def __mul__(self, times: int) -> "Amount":
-        return Amount(tuple((atom, c * times) for atom, c in self.terms), self.constant * times)
+    def __mul__(self, coefficient: int) -> "Amount":
+        return Amount(
+            tuple((atom, c * coefficient) for atom, c in self.terms), self.constant * coefficient
+        )
 
     __rmul__ = __mul__
 
@@ -153,9 +155,9 @@ class Amount:
 
     def __str__(self) -> str:
         text = ""
-        for atom, times in self.terms:
-            sign = ("-" if not text else " - ") if times < 0 else (" + " if text else "")
-            text += f"{sign}{abs(times) if abs(times) != 1 else ''}{atom}"
+        for atom, coefficient in self.terms:
+            sign = ("-" if not text else " - ") if coefficient < 0 else (" + " if text else "")
+            text += f"{sign}{abs(coefficient) if abs(coefficient) != 1 else ''}{atom}"
         if not text:
             return str(self.constant)
         if self.constant:
@@ -213,7 +215,7 @@ class Statement:
     @property
     def given(self) -> tuple[Comparison, ...]:
         """All hypotheses."""
-        return tuple(each for rule in self.hypotheses for each in rule)
+        return tuple(each for hypothesis in self.hypotheses for each in hypothesis)
 
     @property
     def atoms(self) -> tuple[Atom, ...]:
@@ -240,11 +242,11 @@ class Statement:
 
     def loosened(self, index: int) -> "Statement":
         """Return the statement with the hypothesis at ``index`` weakened by one."""
-        rules = list(self.hypotheses)
-        rules[index] = tuple(each.loosened() for each in rules[index])
-        new, old = map(format_conjunction, (rules[index], self.hypotheses[index]))
+        hypotheses = list(self.hypotheses)
+        hypotheses[index] = tuple(each.loosened() for each in hypotheses[index])
+        new, old = map(format_conjunction, (hypotheses[index], self.hypotheses[index]))
         name = f"{self.name}, with {new} instead of {old}"
-        return replace(self, name=name, hypotheses=tuple(rules))
+        return replace(self, name=name, hypotheses=tuple(hypotheses))
 
     def __str__(self) -> str:
         return f"{format_conjunction(self.given)} → {format_conjunction(self.goals)}"

@@ -70,7 +70,7 @@ class Regions:
         kind = self.sizes if atom.kind == "size" else self.weights
         return total(kind[each] for each in self.within(atom))
 
-    def natural(self) -> list[Any]:
+    def domain_constraints(self) -> list[Any]:
         """Constrain all variables to be non-negative, n ≥ 1, and empty regions to weigh 0."""
         numbers = [*self.sizes.values(), *self.weights.values(), *self.numbers.values()]
         weightless = [
@@ -82,7 +82,11 @@ class Regions:
     def counterexample(self) -> list[Any]:
         """Return the constraints on a counterexample."""
         negated_goals = [z3.Not(self.holds(each)) for each in self.statement.goals]
-        return [*self.natural(), *map(self.holds, self.statement.given), z3.Or(negated_goals)]
+        return [
+            *self.domain_constraints(),
+            *map(self.holds, self.statement.given),
+            z3.Or(negated_goals),
+        ]
 
     def holds(self, comparison: Comparison) -> Any:
         """Return a comparison as a formula."""
@@ -137,7 +141,7 @@ def prove(statement: Statement, *, cross_check: bool = False) -> Attempt:
     start = time.perf_counter()
     regions = Regions(statement, z3.Context())
     formulas = regions.counterexample()
-    answer = answer_of(formulas, regions.context)
+    answer = satisfiability(formulas, regions.context)
     instance = smallest(regions) if answer is SatResult.SAT else None
     if instance and not instance.refutes(statement):
         raise AssertionError(f"Z3 and finite sets disagree on {instance}: {statement}")
@@ -153,7 +157,7 @@ OUTCOMES: Final = {
 }
 
 
-def answer_of(formulas: Sequence[Any], context: z3.Context) -> SatResult:
+def satisfiability(formulas: Sequence[Any], context: z3.Context) -> SatResult:
     """Check the satisfiability of ``formulas`` with Z3."""
     return check_sat(_solver(formulas, context)).answer
 

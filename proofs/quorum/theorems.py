@@ -58,13 +58,13 @@ def nonempty(*sets: Nodes) -> tuple[Comparison, ...]:
 
 ALL: Final = AllNodes()
 THREE: Final = Amount((), 3)
-FAULTS: Final = (f >= 1,)  # so that counterexamples have faults
-DATA: Final = nonempty(WITNESSES, ALL - WITNESSES)
-FEW_FAULTY: Final = (F.size <= f,)
+POSITIVE_F: Final = (f >= 1,)  # so that counterexamples have faults
+BOTH_NODE_KINDS: Final = nonempty(WITNESSES, ALL - WITNESSES)
+AT_MOST_F_FAULTY: Final = (F.size <= f,)
 CRASH: Final = (N >= 2 * f + 1,)
 BYZANTINE: Final = (N >= 3 * f + 1,)
 BYZANTINE_AT_MOST: Final = (N <= 3 * f + 1,)
-HONEST: Final = nonempty((A & B) - F)
+SHARE_HONEST_NODE: Final = nonempty((A & B) - F)
 INTERSECT: Final = nonempty(A & B)
 
 _CRASH = (
@@ -81,19 +81,19 @@ _CRASH = (
         (CRASH, at_least(N - f, A, B)),
         INTERSECT,
         MAJORITY,
-        FAULTS,
+        POSITIVE_F,
     ),
     Statement(
         "crash availability",
         "Of n ≥ 2f+1 nodes, those left after f failures are a majority.",
-        (CRASH, FEW_FAULTY),
+        (CRASH, AT_MOST_F_FAULTY),
         majorities(ALL, ALL - F),
         MAJORITY,
-        FAULTS,
+        POSITIVE_F,
     ),
     Statement(
         "even clusters",
-        "2m nodes keep a majority after at most m-1 failures, no more than 2m-1 nodes do.",
+        "A cluster of 2m nodes tolerates at most m-1 failures, like a cluster of 2m-1 nodes.",
         ((N <= 2 * m,), majorities(ALL, ALL - F)),
         (F.size <= m - 1,),
         MAJORITY,
@@ -131,55 +131,55 @@ _BYZANTINE = (
         (BYZANTINE_AT_MOST, at_least(2 * f + 1, A, B)),
         at_least(f + 1, A & B),
         PBFT,
-        FAULTS,
+        POSITIVE_F,
     ),
     Statement(
         "Byzantine quorums share an honest node",
         "Of 3f+1 nodes, any two sets of 2f+1 share a node that is not among the f faulty.",
-        (BYZANTINE_AT_MOST, FEW_FAULTY, at_least(2 * f + 1, A, B)),
-        HONEST,
+        (BYZANTINE_AT_MOST, AT_MOST_F_FAULTY, at_least(2 * f + 1, A, B)),
+        SHARE_HONEST_NODE,
         PBFT,
-        FAULTS,
+        POSITIVE_F,
     ),
     Statement(
         "all but f share an honest node",
         "Of n ≥ 3f+1 nodes, any two sets of n-f share a node that is not faulty.",
-        (BYZANTINE, FEW_FAULTY, at_least(N - f, A, B)),
-        HONEST,
+        (BYZANTINE, AT_MOST_F_FAULTY, at_least(N - f, A, B)),
+        SHARE_HONEST_NODE,
         PBFT,
-        FAULTS,
+        POSITIVE_F,
     ),
     Statement(
         "⌈(n+f+1)/2⌉ share an honest node",
         "Any two sets of at least (n+f+1)/2 nodes share a node that is not faulty, for every n.",
-        (FEW_FAULTY, (2 * A.size >= N + f + 1, 2 * B.size >= N + f + 1)),
-        HONEST,
+        (AT_MOST_F_FAULTY, (2 * A.size >= N + f + 1, 2 * B.size >= N + f + 1)),
+        SHARE_HONEST_NODE,
         MALKHI_REITER,
-        FAULTS,
+        POSITIVE_F,
     ),
     Statement(
         "Byzantine availability",
         "Of n ≥ 3f+1 nodes, those not faulty are a quorum of q = ⌈(n+f+1)/2⌉.",
-        (BYZANTINE, FEW_FAULTY, (2 * q <= N + f + 2,)),
+        (BYZANTINE, AT_MOST_F_FAULTY, (2 * q <= N + f + 2,)),
         at_least(q, ALL - F),
         MALKHI_REITER,
-        FAULTS,
+        POSITIVE_F,
     ),
     Statement(
         "f+1 have an honest node",
         "Of any f+1 nodes, one is not faulty.",
-        (FEW_FAULTY, at_least(f + 1, A)),
+        (AT_MOST_F_FAULTY, at_least(f + 1, A)),
         nonempty(A - F),
         PBFT,
-        FAULTS,
+        POSITIVE_F,
     ),
     Statement(
         "2f+1 have f+1 honest nodes",
         "Of any 2f+1 nodes, at least f+1 are not faulty.",
-        (FEW_FAULTY, at_least(2 * f + 1, A)),
+        (AT_MOST_F_FAULTY, at_least(2 * f + 1, A)),
         at_least(f + 1, A - F),
         PBFT,
-        FAULTS,
+        POSITIVE_F,
     ),
 )
 
@@ -195,10 +195,10 @@ _FAST = (
     Statement(
         "fast Byzantine quorums",
         "Of 5f+1 nodes, any two sets of 4f+1 share 2f+1 that are not faulty.",
-        ((N <= 5 * f + 1,), FEW_FAULTY, at_least(4 * f + 1, A, B)),
+        ((N <= 5 * f + 1,), AT_MOST_F_FAULTY, at_least(4 * f + 1, A, B)),
         at_least(2 * f + 1, (A & B) - F),
         FAB,
-        FAULTS,
+        POSITIVE_F,
     ),
 )
 
@@ -227,7 +227,7 @@ _CHANGE = (
 _SHAPES = (
     Statement(
         "weighted majorities intersect",
-        "Any two sets of more than half of all weight share a node.",
+        "Any two sets with more than half of the total weight share a node.",
         ((2 * A.weight > ALL.weight, 2 * B.weight > ALL.weight),),
         INTERSECT,
         GIFFORD,
@@ -235,7 +235,7 @@ _SHAPES = (
     ),
     Statement(
         "grid: a cover intersects a column",
-        "A has a node in each column, and so in the one that lies in B.",
+        "If A has a node in every column and B contains a whole column, A and B intersect.",
         (nonempty(A & COLUMN), ((COLUMN - B).size <= 0,)),
         INTERSECT,
         GRID,
@@ -243,7 +243,7 @@ _SHAPES = (
     ),
     Statement(
         "grid: a row intersects a column",
-        "A contains a row and B a column, and these intersect.",
+        "If A contains a whole row and B contains a whole column, A and B intersect.",
         (nonempty(ROW & COLUMN), ((ROW - A).size <= 0,), ((COLUMN - B).size <= 0,)),
         INTERSECT,
         GRID,
@@ -254,11 +254,11 @@ _SHAPES = (
 _WITNESSES = (
     Statement(
         "witnesses: a majority has data",
-        "If witnesses are at most half, each majority has a node with data.",
+        "If at most half of the nodes are witnesses, each majority has a node with data.",
         ((2 * WITNESSES.size <= N,), majorities(ALL, A)),
         nonempty(A - WITNESSES),
         PARIS,
-        DATA,
+        BOTH_NODE_KINDS,
     ),
     Statement(
         "witnesses: quorums share data",
@@ -266,15 +266,15 @@ _WITNESSES = (
         ((A.size + B.size > N + WITNESSES.size,),),
         nonempty((A & B) - WITNESSES),
         PARIS,
-        DATA,
+        BOTH_NODE_KINDS,
     ),
     Statement(
         "witnesses: data survive",
-        "With f+1 nodes besides all witnesses, a quorum has data left when any f nodes are lost.",
+        "A quorum with f+1 more nodes than there are witnesses keeps data after f nodes are lost.",
         (at_least(WITNESSES.size + f + 1, A), (LOST.size <= f,)),
         nonempty(A - WITNESSES - LOST),
         PARIS,
-        (*DATA, *FAULTS),
+        (*BOTH_NODE_KINDS, *POSITIVE_F),
     ),
     Statement(
         "witnesses: a tie is broken",

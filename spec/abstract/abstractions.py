@@ -87,7 +87,7 @@ def log_applied(raft: Raft) -> Abstraction:
 
 
 def log_committed(views: ViewChange) -> Abstraction:
-    """A value is chosen at an index if a view has it there and has committed up to that index.
+    """A value is chosen at an index if it is in the committed prefix of some view's log there.
 
     Entries are committed in order, so each commit chooses at most one value.
     """

@@ -5,7 +5,7 @@ Byzantine nodes may send anything to anyone, so a certificate requires votes onl
 members of a quorum. Leaders may be Byzantine, so their messages are not recorded either: a node may
 vote for any block that is safe, and two nodes may vote for different blocks.
 
-All blocks exist from the start, each as a single-node tree, and each may be given a parent once.
+All blocks exist from the start, with neither parent nor child; each may be given a parent once.
 The blocks therefore form a forest by construction, and no axiom is needed.
 
 Not modelled: signatures and hashes (certificates and parents cannot be forged), commands, which
@@ -80,15 +80,19 @@ class HotStuff(Spec):
         """Each block extends only itself."""
         return (self.extends.becomes(lambda b, a: b == a),)
 
-    def have_all(self, q: Quorum, vote: Relation[Node, View, Block], w: View, b: Block) -> Formula:
+    def is_certified(
+        self, q: Quorum, vote: Relation[Node, View, Block], w: View, b: Block
+    ) -> Formula:
         """All honest nodes of ``q`` have sent this vote, so a certificate may exist."""
         return forall(Node, lambda n: implies(self.member(n, q) & self.honest(n), vote(n, w, b)))
 
     @action
     def propose(self, b: Block, parent: Block) -> Action:
         """Give a parent to a block that has no parent or child (HS Algorithm 1, createLeaf)."""
-        alone = forall(Block, lambda a: implies(self.extends(a, b) | self.extends(b, a), a == b))
-        return when(alone).then(
+        is_isolated = forall(
+            Block, lambda a: implies(self.extends(a, b) | self.extends(b, a), a == b)
+        )
+        return when(is_isolated).then(
             self.extends.add_where(lambda c, a: (c == b) & self.extends(parent, a))
         )
 
@@ -111,7 +115,7 @@ class HotStuff(Spec):
         HS checks only the latest lock. That is equivalent, because the latest lock is itself
         certified in a higher view than all earlier locks.
         """
-        certified = self.extends(b, c) & self.have_all(q, self.prepare, v, c)
+        certified = self.extends(b, c) & self.is_certified(q, self.prepare, v, c)
         return forall(
             View,
             Block,
@@ -121,21 +125,21 @@ class HotStuff(Spec):
     @action
     def send_precommit(self, n: Node, w: View, b: Block, q: Quorum) -> Action:
         """Vote once a quorum has sent PREPARE (HS Algorithm 2, pre-commit phase)."""
-        return when(self.honest(n), ~self.left(n, w), self.have_all(q, self.prepare, w, b)).then(
-            self.precommit.add(n, w, b)
-        )
+        return when(
+            self.honest(n), ~self.left(n, w), self.is_certified(q, self.prepare, w, b)
+        ).then(self.precommit.add(n, w, b))
 
     @action
     def send_commit(self, n: Node, w: View, b: Block, q: Quorum) -> Action:
         """Lock on a block once a quorum has sent PRE-COMMIT (HS Algorithm 2, commit phase)."""
-        return when(self.honest(n), ~self.left(n, w), self.have_all(q, self.precommit, w, b)).then(
-            self.commit.add(n, w, b)
-        )
+        return when(
+            self.honest(n), ~self.left(n, w), self.is_certified(q, self.precommit, w, b)
+        ).then(self.commit.add(n, w, b))
 
     @action
     def decide(self, w: View, b: Block, q: Quorum) -> Action:
         """Execute a branch once a quorum has sent COMMIT (HS Algorithm 2, decide phase)."""
-        return when(self.have_all(q, self.commit, w, b)).then(self.decision.add(w, b))
+        return when(self.is_certified(q, self.commit, w, b)).then(self.decision.add(w, b))
 
     @safety
     def agreement(self, u: View, w: View, b: Block, x: Block) -> Formula:
@@ -164,18 +168,18 @@ class HotStuff(Spec):
     def later_votes_have_certificate(self, w: View, b: Block) -> Formula:
         return implies(
             exists(Node, lambda n: self.precommit(n, w, b) | self.commit(n, w, b)),
-            exists(Quorum, lambda q: self.have_all(q, self.prepare, w, b)),
+            exists(Quorum, lambda q: self.is_certified(q, self.prepare, w, b)),
         )
 
     @invariant
     def decision_has_certificate(self, w: View, b: Block) -> Formula:
         return implies(
-            self.decision(w, b), exists(Quorum, lambda q: self.have_all(q, self.commit, w, b))
+            self.decision(w, b), exists(Quorum, lambda q: self.is_certified(q, self.commit, w, b))
         )
 
     @invariant
     def lock_is_given_up_safely(self, u: View, w: View, b: Block, x: Block) -> Formula:
-        """A node votes against its lock only if the locked block cannot be decided in that view."""
+        """A node votes against its lock only if the lock's view can no longer decide the block."""
         blocked = forall(
             Quorum,
             lambda q: exists(
@@ -185,8 +189,8 @@ class HotStuff(Spec):
                 ),
             ),
         )
-        against = exists(Node, lambda n: self.commit(n, u, b) & self.prepare(n, w, x))
-        return implies((u < w) & ~self.extends(x, b) & against, blocked)
+        votes_against_lock = exists(Node, lambda n: self.commit(n, u, b) & self.prepare(n, w, x))
+        return implies((u < w) & ~self.extends(x, b) & votes_against_lock, blocked)
 
     def quorums_have_two_honest_nodes(self) -> Formula:
         return forall(

@@ -48,7 +48,7 @@ class LamportPaxos(Spec):
     proposal: Relation[Round, Value]  # 2a
     vote: Relation[Node, Round, Value]  # 2b
     joined: Relation[Node, Round]  # maxBal is this round or a higher one
-    left: Relation[Node, Round]  # maxBal is higher
+    left: Relation[Node, Round]  # maxBal is higher than this round
 
     @axiom(because="majorities intersect")
     def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
@@ -135,11 +135,11 @@ class LamportPaxos(Spec):
         return implies(self.is_chosen(p, r, v) & self.is_chosen(q, s, w), v == w)
 
     @invariant
-    def joined_has_left_lower_rounds(self, n: Node, r: Round, lower: Round) -> Formula:
+    def joining_leaves_lower_rounds(self, n: Node, r: Round, lower: Round) -> Formula:
         return implies(self.joined(n, r) & (lower < r), self.left(n, lower))
 
     @invariant
-    def promise_joins(self, n: Node, r: Round) -> Formula:
+    def promise_joins_its_round(self, n: Node, r: Round) -> Formula:
         return implies(self.promised(n, r), self.joined(n, r))
 
     @invariant
@@ -171,7 +171,7 @@ class LamportPaxos(Spec):
     )
     def chosen_in_two_rounds(self, p: Quorum, q: Quorum, r: Round, s: Round, v: Value) -> Formula:
         """A value is chosen in two rounds; every quorum has at least two acceptors."""
-        apart = forall(
+        nontrivial_quorums = forall(
             Quorum, Node, lambda p, n: exists(Node, lambda m: self.member(m, p) & (m != n))
         )
-        return apart & (r < s) & self.is_chosen(p, r, v) & self.is_chosen(q, s, v)
+        return nontrivial_quorums & (r < s) & self.is_chosen(p, r, v) & self.is_chosen(q, s, v)

@@ -26,7 +26,7 @@ class FlexibleMultiPaxos(PaxosBase):
 
     @action
     def propose(self, i: Index, r: Round, q: Phase1, highest: Round, v: Value) -> Action:
-        """Phase 2a: the value of the highest vote in a quorum, or any if nobody voted."""
+        """Phase 2a: propose the value of a quorum's highest vote, or any value if none voted."""
         return when(
             r != self.none,
             forall(Value, lambda w: ~self.proposal(i, r, w)),
@@ -40,11 +40,11 @@ class FlexibleMultiPaxos(PaxosBase):
         def voted(n: Node, lower: Round, w: Value) -> Formula:
             return self.promises(n, q) & (lower < r) & self.vote(n, i, lower, w)
 
-        nobody = forall(Node, Round, Value, lambda n, lower, w: ~voted(n, lower, w))
-        somebody = exists(Node, lambda n: voted(n, highest, v)) & forall(
+        no_vote = forall(Node, Round, Value, lambda n, lower, w: ~voted(n, lower, w))
+        highest_vote = exists(Node, lambda n: voted(n, highest, v)) & forall(
             Node, Round, Value, lambda n, lower, w: implies(voted(n, lower, w), lower <= highest)
         )
-        return ((highest == self.none) & nobody) | ((highest != self.none) & somebody)
+        return ((highest == self.none) & no_vote) | ((highest != self.none) & highest_vote)
 
     @action
     def cast(self, n: Node, i: Index, r: Round, v: Value) -> Action:
@@ -102,6 +102,6 @@ class FlexibleMultiPaxos(PaxosBase):
         *("propose", "cast", "cast", "decide"),
     )
     def two_indexes_in_one_round(self, i: Index, j: Index, r: Round, v: Value, w: Value) -> Formula:
-        """Phase 1 once, phase 2 twice; every quorum has at least two nodes."""
-        together = self.decision(i, r, v) & self.decision(j, r, w)
-        return self.no_quorum_is_one_node() & (i != j) & (v != w) & together
+        """One round decides two indexes after a single phase 1; quorums have two or more nodes."""
+        both_decided = self.decision(i, r, v) & self.decision(j, r, w)
+        return self.quorums_have_two_nodes() & (i != j) & (v != w) & both_decided

@@ -1,9 +1,9 @@
 """Flexible Paxos: one value, any number of nodes, rounds and values.
 
 Models the protocol of "Paxos Made Simple" (PMS). Ballots are rounds. Messages are relations that
-only grow, so they may be lost, duplicated and reordered. ``left`` represents promises: the node no
-longer takes part in a round. Promises carry no votes; the proposer reads the votes directly from
-``vote``. This is sound because a node's votes in a round cannot change once it has left that round.
+only grow, so they may be lost, duplicated and reordered. A node has ``left`` a round once it has
+promised a higher one. Promises carry no votes; the proposer reads the votes directly from ``vote``.
+This is sound because a node's votes in a round cannot change once it has left that round.
 :mod:`~paxiom.spec.abstract.lamport_paxos` shows that the votes carried by promises suffice. Not
 modelled: learners' messages, retransmission and the choice of proposers.
 
@@ -46,11 +46,11 @@ class Round(Ordered):
 
 
 class Phase1(Sort):
-    """A quorum that promises."""
+    """A phase 1 quorum."""
 
 
 class Phase2(Sort):
-    """A quorum that votes."""
+    """A phase 2 quorum."""
 
 
 class PaxosBase(Spec):
@@ -59,9 +59,9 @@ class PaxosBase(Spec):
     # Guards that follow the paper, but that no proof of agreement needs.
     unneeded: ClassVar = {"prepare": (0,), "promise": (0, 1, 2), "propose": (0,), "decide": (0,)}
 
-    promises: Rigid[Node, Phase1]  # members of a quorum
-    votes: Rigid[Node, Phase2]
-    none: Round  # the highest vote of a node that has not voted
+    promises: Rigid[Node, Phase1]  # the node is a member of the phase 1 quorum
+    votes: Rigid[Node, Phase2]  # the node is a member of the phase 2 quorum
+    none: Round  # a sentinel: the round of the highest vote, if there is no vote
 
     prepared: Relation[Round]  # 1a
     promised: Relation[Node, Round]  # 1b
@@ -89,12 +89,12 @@ class PaxosBase(Spec):
     def promise_leaves_lower_rounds(self, n: Node, r: Round, lower: Round) -> Formula:
         return implies(self.promised(n, r) & (lower < r), self.left(n, lower))
 
-    def no_quorum_is_one_node(self) -> Formula:
-        def two(members: Callable[[Node], Formula]) -> Formula:
+    def quorums_have_two_nodes(self) -> Formula:
+        def has_two_members(members: Callable[[Node], Formula]) -> Formula:
             return exists(Node, Node, lambda m, n: (m != n) & members(m) & members(n))
 
-        first = forall(Phase1, lambda q: two(lambda n: self.promises(n, q)))
-        second = forall(Phase2, lambda q: two(lambda n: self.votes(n, q)))
+        first = forall(Phase1, lambda q: has_two_members(lambda n: self.promises(n, q)))
+        second = forall(Phase2, lambda q: has_two_members(lambda n: self.votes(n, q)))
         return first & second
 
 
@@ -107,7 +107,7 @@ class FlexiblePaxos(PaxosBase):
 
     @action
     def propose(self, r: Round, q: Phase1, highest: Round, v: Value) -> Action:
-        """Phase 2a: the value of the highest vote in a quorum, or any if nobody voted."""
+        """Phase 2a: propose the value of a quorum's highest vote, or any value if none voted."""
         return when(
             r != self.none,
             forall(Value, lambda w: ~self.proposal(r, w)),
@@ -121,11 +121,11 @@ class FlexiblePaxos(PaxosBase):
         def voted(n: Node, lower: Round, w: Value) -> Formula:
             return self.promises(n, q) & (lower < r) & self.vote(n, lower, w)
 
-        nobody = forall(Node, Round, Value, lambda n, lower, w: ~voted(n, lower, w))
-        somebody = exists(Node, lambda n: voted(n, highest, v)) & forall(
+        no_vote = forall(Node, Round, Value, lambda n, lower, w: ~voted(n, lower, w))
+        highest_vote = exists(Node, lambda n: voted(n, highest, v)) & forall(
             Node, Round, Value, lambda n, lower, w: implies(voted(n, lower, w), lower <= highest)
         )
-        return ((highest == self.none) & nobody) | ((highest != self.none) & somebody)
+        return ((highest == self.none) & no_vote) | ((highest != self.none) & highest_vote)
 
     @action
     def cast(self, n: Node, r: Round, v: Value) -> Action:
@@ -179,5 +179,5 @@ class FlexiblePaxos(PaxosBase):
     )
     def two_decisions(self, r: Round, s: Round, v: Value) -> Formula:
         """Two rounds decide; every quorum has at least two nodes."""
-        together = self.decision(r, v) & self.decision(s, v)
-        return self.no_quorum_is_one_node() & (r < s) & together
+        both_decided = self.decision(r, v) & self.decision(s, v)
+        return self.quorums_have_two_nodes() & (r < s) & both_decided

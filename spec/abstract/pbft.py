@@ -214,12 +214,12 @@ class Pbft(Spec):
         *("send_prepare", "send_prepare", "send_commit", "send_commit", "decide"),
     )
     def decides_in_two_views(self, u: View, w: View, s: Slot, v: Value) -> Formula:
-        """A value is decided, and again in a later view; no quorum has one honest node only."""
-        apart = forall(
+        """A value is decided in two views; every quorum has at least two honest nodes."""
+        nontrivial_quorums = forall(
             Quorum,
             Node,
             lambda q, n: exists(Node, lambda m: self.honest(m) & self.member(m, q) & (m != n)),
         )
         first = exists(Node, lambda n: self.decision(n, u, s, v))
-        again = exists(Node, lambda n: self.decision(n, w, s, v))
-        return apart & (u < w) & first & again
+        second = exists(Node, lambda n: self.decision(n, w, s, v))
+        return nontrivial_quorums & (u < w) & first & second

@@ -52,8 +52,8 @@ class Raft(RaftProtocol):
 
     # --- invariants: terms and votes
 
-    def waits(self, c: Node, t: Term) -> Formula:
-        """The server, if it is a candidate in the term, can still be elected."""
+    def is_open_election(self, c: Node, t: Term) -> Formula:
+        """The term has no leader yet, and the server has not left it."""
         return ~self.left(c, t) & ~self.started(t)
 
     @invariant
@@ -61,15 +61,15 @@ class Raft(RaftProtocol):
         return implies(self.seen(n, t) & (lower < t), self.left(n, lower) & self.seen(n, lower))
 
     @invariant
-    def all_begin_in_term_0(self, n: Node) -> Formula:
+    def every_server_has_seen_term_0(self, n: Node) -> Formula:
         return self.seen(n, self.term_0)
 
     @invariant
     def candidate_has_seen_term(self, c: Node, t: Term, i: Index, u: Term) -> Formula:
-        return implies(self.stood(c, t, i, u), self.seen(c, t) & (u < t))
+        return implies(self.campaigned(c, t, i, u), self.seen(c, t) & (u < t))
 
     @invariant
-    def vote_has_seen_term(self, n: Node, t: Term, c: Node) -> Formula:
+    def voter_and_candidate_have_seen_term(self, n: Node, t: Term, c: Node) -> Formula:
         return implies(self.vote(n, t, c), self.seen(n, t) & self.seen(c, t))
 
     @invariant
@@ -91,30 +91,32 @@ class Raft(RaftProtocol):
     @invariant
     def candidate_keeps_its_log(self, c: Node, t: Term, i: Index, u: Term) -> Formula:
         """A candidate's log does not change until its term has a leader."""
-        return implies(self.waits(c, t) & self.stood(c, t, i, u), self.ends_at(c, i, u))
+        return implies(
+            self.is_open_election(c, t) & self.campaigned(c, t, i, u), self.ends_at(c, i, u)
+        )
 
     # --- invariants: logs
 
     @invariant
-    def entry_is_of_the_log_of_its_term(self, n: Node, i: Index, t: Term, v: Value) -> Formula:
+    def entry_is_in_the_log_of_its_term(self, n: Node, i: Index, t: Term, v: Value) -> Formula:
         return implies(self.log(n, i, t, v), self.seen(n, t) & self.term_log(t, i, t, v))
 
     @invariant
-    def log_agrees_with_that_of_the_term(
+    def server_log_matches_term_log(
         self, n: Node, i: Index, t: Term, v: Value, j: Index, u: Term, w: Value
     ) -> Formula:
         same = iff(self.log(n, j, u, w), self.term_log(t, j, u, w))
         return implies(self.log(n, i, t, v) & (j <= i), same)
 
     @invariant
-    def logs_of_terms_agree(
+    def term_logs_match(
         self, s: Term, i: Index, t: Term, v: Value, j: Index, u: Term, w: Value
     ) -> Formula:
         same = iff(self.term_log(s, j, u, w), self.term_log(t, j, u, w))
         return implies(self.term_log(s, i, t, v) & (j <= i), same)
 
     @invariant
-    def log_of_a_term_has_entries_of_started_terms(
+    def term_log_entries_come_from_their_terms(
         self, s: Term, i: Index, t: Term, v: Value
     ) -> Formula:
         return implies(
@@ -129,7 +131,7 @@ class Raft(RaftProtocol):
         return implies(self.term_log(s, i, t, v) & self.term_log(s, i, u, w), (t == u) & (v == w))
 
     @invariant
-    def entry_is_filled(self, s: Term, i: Index, t: Term, v: Value) -> Formula:
+    def entry_index_is_filled(self, s: Term, i: Index, t: Term, v: Value) -> Formula:
         return implies(self.term_log(s, i, t, v), self.filled(s, i) & (i != self.index_0))
 
     @invariant
@@ -144,27 +146,30 @@ class Raft(RaftProtocol):
     # --- invariants: commitment
 
     @invariant
-    def acked_is_filled(self, n: Node, t: Term, i: Index) -> Formula:
+    def acked_index_is_filled(self, n: Node, t: Term, i: Index) -> Formula:
         return implies(self.acked(n, t, i), self.seen(n, t) & self.started(t) & self.filled(t, i))
 
     @invariant
-    def acked_is_kept(self, t: Term, i: Index, v: Value) -> Formula:
-        gone = exists(Node, lambda n: self.acked(n, t, i) & ~self.log(n, i, t, v))
-        return implies(self.term_log(t, i, t, v) & gone, self.lost(t, i))
+    def acked_entry_is_kept_or_lost(self, t: Term, i: Index, v: Value) -> Formula:
+        dropped = exists(Node, lambda n: self.acked(n, t, i) & ~self.log(n, i, t, v))
+        return implies(self.term_log(t, i, t, v) & dropped, self.lost(t, i))
 
     @invariant
-    def candidate_has_what_its_voters_acked(
+    def candidate_has_entries_acked_by_its_voters(
         self, c: Node, u: Term, t: Term, i: Index, v: Value
     ) -> Formula:
-        """Until its term has a leader, a candidate has every committable entry its voters acked."""
+        """Until its term has a leader, a candidate has each entry that its voters acknowledged.
+
+        The exception is a lost entry, which can no longer be committed in its own term.
+        """
         voted = exists(Node, lambda n: self.vote(n, u, c) & self.acked(n, t, i))
         return implies(
-            self.waits(c, u) & self.term_log(t, i, t, v) & (t < u) & voted,
+            self.is_open_election(c, u) & self.term_log(t, i, t, v) & (t < u) & voted,
             self.log(c, i, t, v) | self.lost(t, i),
         )
 
     @invariant
-    def later_log_has_it_or_it_is_lost(self, t: Term, i: Index, v: Value, u: Term) -> Formula:
+    def entry_is_in_later_term_logs_or_lost(self, t: Term, i: Index, v: Value, u: Term) -> Formula:
         return implies(
             self.term_log(t, i, t, v) & (t < u) & self.started(u),
             self.term_log(u, i, t, v) | self.lost(t, i),
@@ -172,9 +177,9 @@ class Raft(RaftProtocol):
 
     @invariant
     def commit_index_has_quorum(self, t: Term, i: Index) -> Formula:
-        own = exists(Value, lambda v: self.term_log(t, i, t, v))
+        own_term_entry = exists(Value, lambda v: self.term_log(t, i, t, v))
         acked = exists(Quorum, lambda q: self.all_acked(q, t, i))
-        return implies(self.commit_index(t, i), own & acked)
+        return implies(self.commit_index(t, i), own_term_entry & acked)
 
     @invariant
     def one_commit_index(self, t: Term, i: Index, j: Index) -> Formula:
@@ -196,7 +201,7 @@ class Raft(RaftProtocol):
 
     # --- reachability
 
-    def no_quorum_is_one_server(self) -> Formula:
+    def quorums_have_two_servers(self) -> Formula:
         return forall(
             Quorum, Node, lambda q, n: exists(Node, lambda m: self.member(m, q) & (m != n))
         )
@@ -210,9 +215,9 @@ class Raft(RaftProtocol):
     ) -> Formula:
         """A leader commits an entry; a later leader has that entry and commits a later one."""
         first = self.leader(n, t) & self.commit_index(t, i) & self.applied(n, t, i, t, v)
-        then = self.leader(m, u) & self.commit_index(u, j) & self.applied(m, u, j, u, w)
+        second = self.leader(m, u) & self.commit_index(u, j) & self.applied(m, u, j, u, w)
         kept = (i < j) & self.term_log(u, i, t, v)
-        return self.no_quorum_is_one_server() & (n != m) & (t < u) & first & then & kept
+        return self.quorums_have_two_servers() & (n != m) & (t < u) & first & second & kept
 
     @reachable(
         *("campaign", "grant", "elect", "append"),
@@ -222,5 +227,5 @@ class Raft(RaftProtocol):
         self, n: Node, t: Term, u: Term, i: Index, v: Value, w: Value
     ) -> Formula:
         """A leader's own entry is overwritten by one of a later term."""
-        was = self.leader(n, t) & self.term_log(t, i, t, v)
-        return self.no_quorum_is_one_server() & was & (t < u) & self.log(n, i, u, w)
+        wrote_entry = self.leader(n, t) & self.term_log(t, i, t, v)
+        return self.quorums_have_two_servers() & wrote_entry & (t < u) & self.log(n, i, u, w)

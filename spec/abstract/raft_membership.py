@@ -5,14 +5,19 @@ holds for any number of servers, terms, entries and changes.
 
 Call a log *passed* before term t if an entry beyond the log's end was committed in a term below t.
 The configuration of a passed log may be stale, so its quorums need not intersect the current ones.
-Two invariants make up for this:
+The proof has two key invariants:
 
-1. The configurations of two logs that were not passed are equal or consecutive, so their quorums
-   intersect (``members of two logs are close``). A leader commits an entry of its own term before
-   it reconfigures, so by then every log whose last entry has a lower term is passed.
+1. The configurations of two logs that were not passed are equal or adjacent, so their quorums
+   intersect (``unpassed logs have adjacent configurations``). A leader commits an entry of its own
+   term before it reconfigures, so by then every log whose last entry has a lower term is passed.
 2. Every quorum of a passed log's configuration contains a server that acknowledged the entry which
-   passed the log (``no quorum is free to elect from a passed log``). That server is *bound*: its
+   passed the log (``quorums of a passed log have a bound server``). That server is *bound*: its
    log is more up-to-date, so it denies its vote.
+
+The names of the invariants use these terms too. A log is *newer* than another if it is more
+up-to-date in Raft's sense, and *older* if it is less so. Two logs *agree* on an entry if both
+contain it or neither does. The *electors* of a term and its *deposers* are the quorums in the ghost
+relations ``elected`` and ``deposed``; a term with deposers is *deposed*.
 
 Hence only a candidate with every committed entry can win. The proof is by induction over steps
 only. It needs no induction over the number of changes, unlike Honoré et al., "Adore: Atomic
@@ -57,74 +62,84 @@ class RaftMembership(RaftMembershipLogs):
         both = self.applied(n, d) & self.applied(m, e)
         return implies(both, self.contains(d, e) | self.contains(e, d))
 
-    # --- invariants: servers that are bound, since they helped to pass a log
+    # --- invariants: bound servers, which acknowledged the entry that passed a log
 
     @invariant
-    def bound_by_what_was_passed(self, n: Node, e: Entry, t: Term) -> Formula:
+    def bound_implies_passed(self, n: Node, e: Entry, t: Term) -> Formula:
         return implies(self.bound(n, e, t), self.passed(e, t))
 
     @invariant
-    def bound_not_to_elect_from_shorter_logs(self, n: Node, e: Entry, t: Term, d: Entry) -> Formula:
+    def bound_extends_to_older_logs(self, n: Node, e: Entry, t: Term, d: Entry) -> Formula:
         return implies(self.bound(n, e, t) & (d <= e), self.bound(n, d, t))
 
     @invariant
-    def bound_by_a_later_leader(self, n: Node, t: Term, end: Entry, u: Term, e: Entry) -> Formula:
+    def bound_extends_to_the_leaders_whole_term(
+        self, n: Node, t: Term, end: Entry, u: Term, e: Entry
+    ) -> Formula:
         bound = self.term_end(t, end) & self.bound(n, end, u)
         return implies(bound & (self.term(e) <= t), self.bound(n, e, u))
 
     @invariant
-    def bound_before_or_after_a_term(
+    def bound_extends_across_a_leaderless_term(
         self, n: Node, e: Entry, u: Term, t: Term, d: Entry
     ) -> Formula:
-        """Across a leaderless term, the log was passed earlier or the server is bound later."""
+        """Extend ``bound`` over a term ``t`` that has no leader.
+
+        A server that is bound for a log is also bound for every log that ends in term ``t`` or
+        earlier, unless the first log was already passed before ``t``.
+        """
         bound = self.bound(n, e, u) & ~self.started(t) & (self.term(d) <= t)
         return implies(bound, self.passed(e, t) | self.bound(n, d, u))
 
     @invariant
-    def bound_in_its_current_term(self, n: Node, e: Entry, u: Term, t: Term) -> Formula:
-        present = ~self.left(n, t) & ~self.started(t)
-        return implies(self.bound(n, e, u) & present, self.bound(n, e, t))
+    def server_is_bound_in_its_current_term(self, n: Node, e: Entry, u: Term, t: Term) -> Formula:
+        current_and_leaderless = ~self.left(n, t) & ~self.started(t)
+        return implies(self.bound(n, e, u) & current_and_leaderless, self.bound(n, e, t))
 
     @invariant
-    def bound_has_a_longer_log(self, n: Node, e: Entry, t: Term, end: Entry) -> Formula:
+    def bound_server_has_a_newer_log(self, n: Node, e: Entry, t: Term, end: Entry) -> Formula:
         return implies(self.bound(n, e, t) & self.end(n, end), e < end)
 
     @invariant
-    def bound_has_a_leader_with_a_longer_log(
+    def leader_of_a_bound_server_has_a_newer_log(
         self, n: Node, e: Entry, u: Term, t: Term, end: Entry
     ) -> Formula:
         return implies(self.bound(n, e, u) & ~self.left(n, t) & self.term_end(t, end), e < end)
 
     @invariant
-    def bound_votes_for_longer_logs(
+    def bound_server_votes_only_for_newer_logs(
         self, n: Node, e: Entry, u: Term, t: Term, c: Node, end: Entry
     ) -> Formula:
-        voted = self.vote(n, t, c) & self.stood(c, t, end)
+        voted = self.vote(n, t, c) & self.campaigned(c, t, end)
         return implies(self.bound(n, e, u) & (u <= t) & voted, e < end)
 
     @invariant
-    def log_of_bound_agrees(
-        self, n: Node, e: Entry, t: Term, own: Entry, x: Entry, d: Entry
+    def bound_server_agrees_with_unpassed_logs(
+        self, n: Node, e: Entry, t: Term, own_end: Entry, x: Entry, d: Entry
     ) -> Formula:
-        bound = self.bound(n, e, t) & (d <= e) & self.end(n, own)
-        return implies(bound & self.exists_in_a_log(x), self.agree(own, x, d) | self.passed(x, t))
+        bound = self.bound(n, e, t) & (d <= e) & self.end(n, own_end)
+        return implies(
+            bound & self.exists_in_a_log(x), self.agree(own_end, x, d) | self.passed(x, t)
+        )
 
     @invariant
-    def log_of_bound_agrees_with_its_leader(
-        self, n: Node, e: Entry, u: Term, own: Entry, t: Term, end: Entry, d: Entry
+    def bound_server_agrees_with_its_leader(
+        self, n: Node, e: Entry, u: Term, own_end: Entry, t: Term, end: Entry, d: Entry
     ) -> Formula:
-        bound = self.bound(n, e, u) & (d <= e) & self.end(n, own)
-        return implies(bound & ~self.left(n, t) & self.term_end(t, end), self.agree(own, end, d))
+        bound = self.bound(n, e, u) & (d <= e) & self.end(n, own_end)
+        return implies(
+            bound & ~self.left(n, t) & self.term_end(t, end), self.agree(own_end, end, d)
+        )
 
     @invariant
-    def leader_of_bound_agrees(
+    def leader_of_a_bound_server_agrees_with_unpassed_logs(
         self, n: Node, e: Entry, u: Term, t: Term, end: Entry, x: Entry, d: Entry
     ) -> Formula:
         bound = self.bound(n, e, u) & (d <= e) & ~self.left(n, t) & self.term_end(t, end)
         return implies(bound & self.exists_in_a_log(x), self.agree(end, x, d) | self.passed(x, u))
 
     @invariant
-    def leaders_of_bound_agree(
+    def leaders_of_a_bound_server_agree(
         self, n: Node, e: Entry, s: Term, t: Term, x: Entry, u: Term, y: Entry, d: Entry
     ) -> Formula:
         one, other = self.term_end(t, x) & ~self.left(n, t), self.term_end(u, y) & ~self.left(n, u)
@@ -137,7 +152,7 @@ class RaftMembership(RaftMembershipLogs):
         return self.last_change(end, a) & self.members(a, m)
 
     @invariant
-    def last_change_is_a_change(self, end: Entry, a: Entry) -> Formula:
+    def last_change_is_a_configuration_entry(self, end: Entry, a: Entry) -> Formula:
         return implies(self.last_change(end, a), self.contains(end, a) & self.last_change(a, a))
 
     @invariant
@@ -146,7 +161,7 @@ class RaftMembership(RaftMembershipLogs):
         return implies(self.last_change(end, a) & other, b <= a)
 
     @invariant
-    def change_has_one_outcome(self, a: Entry, m: Members, other: Members) -> Formula:
+    def entry_sets_one_configuration(self, a: Entry, m: Members, other: Members) -> Formula:
         return implies(
             self.members(a, m) & self.members(a, other), (m == other) & self.last_change(a, a)
         )
@@ -158,11 +173,11 @@ class RaftMembership(RaftMembershipLogs):
         return implies(self.last_change(a, a) & lower, self.passed(e, t))
 
     @invariant
-    def members_of_two_logs_are_close(
+    def unpassed_logs_have_adjacent_configurations(
         self, x: Entry, a: Entry, y: Entry, b: Entry, t: Term
     ) -> Formula:
         """The configurations of two logs are equal or adjacent, unless one log was passed."""
-        close = forall(
+        adjacent = forall(
             Members,
             Members,
             lambda m, k: implies(
@@ -173,11 +188,11 @@ class RaftMembership(RaftMembershipLogs):
         both = self.last_change(x, a) & self.last_change(y, b)
         return implies(
             both & (self.term(x) < t) & (self.term(y) < t),
-            close | self.passed(x, t) | self.passed(y, t),
+            adjacent | self.passed(x, t) | self.passed(y, t),
         )
 
     @invariant
-    def no_quorum_is_free_to_elect_from_a_passed_log(
+    def quorums_of_a_passed_log_have_a_bound_server(
         self, end: Entry, a: Entry, m: Members, t: Term, q: Quorum
     ) -> Formula:
         passed = self.passed(end, t) & (self.term(end) < t)
@@ -187,10 +202,10 @@ class RaftMembership(RaftMembershipLogs):
         )
 
     @invariant
-    def passed_leader_has_a_quorum_that_is_bound(
+    def passed_leader_has_a_bound_quorum(
         self, t: Term, end: Entry, a: Entry, m: Members, u: Term, e: Entry
     ) -> Formula:
-        """Before a passed leader may reconfigure, a quorum of its configuration is bound."""
+        """If a leader whose log was passed may reconfigure, one of its quorums is all bound."""
         may_change = self.settled(e) & (self.term(e) == t) & (a <= e)
         bound = exists(
             Quorum,
@@ -205,11 +220,11 @@ class RaftMembership(RaftMembershipLogs):
     # --- invariants: quorums that elected later leaders
 
     @invariant
-    def deposers_have_left(self, t: Term, q: Quorum, n: Node) -> Formula:
+    def deposers_have_left_the_term(self, t: Term, q: Quorum, n: Node) -> Formula:
         return implies(self.deposed(t, q) & self.member(n, q), self.left(n, t))
 
     @invariant
-    def deposers_elect(self, t: Term, q: Quorum) -> Formula:
+    def deposers_of_a_leaderless_term_are_electors(self, t: Term, q: Quorum) -> Formula:
         no_leader = ~self.started(t) & (t != self.term_0)
         return implies(self.deposed(t, q) & no_leader, self.elected(t, q))
 
@@ -218,16 +233,19 @@ class RaftMembership(RaftMembershipLogs):
 
     @invariant
     def election_deposes_lower_terms(self, t: Term, lower: Term) -> Formula:
-        some = exists(Quorum, lambda q: self.elected(t, q))
-        return implies(some & (lower < t), self.is_deposed(lower))
+        has_electors = exists(Quorum, lambda q: self.elected(t, q))
+        return implies(has_electors & (lower < t), self.is_deposed(lower))
 
     @invariant
     def passed_leader_is_deposed(self, t: Term, end: Entry, u: Term) -> Formula:
         return implies(self.term_end(t, end) & self.passed(end, u), self.is_deposed(t))
 
     @invariant
-    def passed_before_or_after_a_term(self, t: Term, e: Entry, u: Term) -> Formula:
-        """If a later term has no leader, a passed log was passed before it, or it is deposed."""
+    def passed_earlier_or_leaderless_term_is_deposed(self, t: Term, e: Entry, u: Term) -> Formula:
+        """Relate a passed log to a term ``t`` that has no leader and is not below the log's term.
+
+        Either the log was already passed before ``t``, or ``t`` is deposed.
+        """
         passed = self.passed(e, u) & (self.term(e) <= t) & ~self.started(t)
         return implies(passed, self.passed(e, t) | self.is_deposed(t))
 
@@ -259,7 +277,7 @@ class RaftMembership(RaftMembershipLogs):
     def electors_intersect_candidate_quorums(
         self, t: Term, q: Quorum, end: Entry, a: Entry, m: Members, p: Quorum
     ) -> Formula:
-        """Electing quorums intersect the quorums of other candidates, unless a log was passed."""
+        """The electors intersect every quorum of a candidate whose log was not passed."""
         candidate = (self.term(end) < t) & self.latest_configuration(end, a, m)
         return implies(
             self.elected(t, q) & candidate & self.quorum_of(p, m),
@@ -268,8 +286,8 @@ class RaftMembership(RaftMembershipLogs):
 
     def may_change(self, t: Term, end: Entry, a: Entry, m: Members, e: Entry) -> Formula:
         """The leader may change the configuration ``m`` once its entry ``e`` is committed."""
-        own = self.exists_in_a_log(e) & (self.term(e) == t) & (a <= e)
-        return self.term_end(t, end) & self.latest_configuration(end, a, m) & own
+        of_term = self.exists_in_a_log(e) & (self.term(e) == t) & (a <= e)
+        return self.term_end(t, end) & self.latest_configuration(end, a, m) & of_term
 
     def never_committed(self, e: Entry) -> Formula:
         return self.lost(e) & ~self.committed(e)
@@ -296,7 +314,7 @@ class RaftMembership(RaftMembershipLogs):
 
     # --- reachability
 
-    def needs(self, m: Members, n: Node) -> Formula:
+    def in_every_quorum(self, m: Members, n: Node) -> Formula:
         """The server is in every quorum of the configuration."""
         return forall(Quorum, lambda q: implies(self.quorum_of(q, m), self.member(n, q)))
 
@@ -309,9 +327,9 @@ class RaftMembership(RaftMembershipLogs):
         joined = self.members(e, m) & self.committed(e) & self.applied(new, e)
         return (
             (n != new)
-            & ~self.needs(self.first, new)
-            & self.needs(m, n)
-            & self.needs(m, new)
+            & ~self.in_every_quorum(self.first, new)
+            & self.in_every_quorum(m, n)
+            & self.in_every_quorum(m, new)
             & joined
         )
 
@@ -322,11 +340,13 @@ class RaftMembership(RaftMembershipLogs):
     )
     def a_server_replaces_another(self, n: Node, new: Node, e: Entry, m: Members) -> Formula:
         """Joint consensus replaces a server; the old and new quorums need not intersect."""
-        apart = forall(Quorum, lambda q: implies(self.quorum_of(q, m), ~self.member(n, q)))
+        excludes_old_server = forall(
+            Quorum, lambda q: implies(self.quorum_of(q, m), ~self.member(n, q))
+        )
         return (
-            self.needs(self.first, n)
-            & self.needs(m, new)
-            & apart
+            self.in_every_quorum(self.first, n)
+            & self.in_every_quorum(m, new)
+            & excludes_old_server
             & self.members(e, m)
             & self.committed(e)
         )

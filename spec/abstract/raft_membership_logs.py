@@ -1,7 +1,8 @@
 """Raft with membership changes: invariants of terms, votes, logs and committed entries.
 
 The invariants about configurations are in :mod:`paxiom.spec.abstract.raft_membership`, which
-explains the proof.
+explains the proof and the terms *passed*, *newer* and *older*. An entry is *settled* if it is
+committed, directly or by a later entry, and *lost* if it can no longer be committed in its term.
 """
 
 from paxiom.spec.abstract.raft_membership_protocol import (
@@ -16,7 +17,7 @@ from paxiom.spec.logic.system import invariant
 
 
 class RaftMembershipLogs(RaftMembershipProtocol):
-    """The invariants that hold for any configurations."""
+    """The invariants that do not mention configurations."""
 
     def lost(self, e: Entry) -> Formula:
         """The entry cannot be committed in its term.
@@ -45,12 +46,12 @@ class RaftMembershipLogs(RaftMembershipProtocol):
     def campaigns_once_per_term(self, n: Node, t: Term, e: Entry, d: Entry) -> Formula:
         """A server campaigns at most once per term, with a log from earlier terms."""
         return implies(
-            self.stood(n, t, e) & self.stood(n, t, d),
+            self.campaigned(n, t, e) & self.campaigned(n, t, d),
             (d == e) & self.seen(n, t) & (self.term(e) < t) & self.exists_in_a_log(e),
         )
 
     @invariant
-    def vote_has_seen_term(self, n: Node, t: Term, c: Node) -> Formula:
+    def voter_and_candidate_have_seen_term(self, n: Node, t: Term, c: Node) -> Formula:
         return implies(self.vote(n, t, c), self.seen(n, t) & self.seen(c, t))
 
     @invariant
@@ -77,9 +78,9 @@ class RaftMembershipLogs(RaftMembershipProtocol):
         return ~self.leader(n, self.term_0)
 
     @invariant
-    def leader_has_what_it_created(self, n: Node, t: Term, e: Entry) -> Formula:
-        own = self.exists_in_a_log(e) & (self.term(e) == t)
-        return implies(self.leader(n, t), self.seen(n, t) & implies(own, self.acked(n, e)))
+    def leader_acks_the_entries_of_its_term(self, n: Node, t: Term, e: Entry) -> Formula:
+        of_term = self.exists_in_a_log(e) & (self.term(e) == t)
+        return implies(self.leader(n, t), self.seen(n, t) & implies(of_term, self.acked(n, e)))
 
     # --- logs
 
@@ -90,11 +91,11 @@ class RaftMembershipLogs(RaftMembershipProtocol):
         )
 
     @invariant
-    def log_contains_earlier_logs(self, e: Entry, d: Entry, c: Entry) -> Formula:
+    def contains_is_transitive(self, e: Entry, d: Entry, c: Entry) -> Formula:
         return implies(self.contains(e, d) & self.contains(d, c), self.contains(e, c))
 
     @invariant
-    def earlier_log_has_what_is_before(self, e: Entry, d: Entry, c: Entry) -> Formula:
+    def prefix_contains_all_earlier_entries(self, e: Entry, d: Entry, c: Entry) -> Formula:
         return implies(self.contains(e, d) & self.contains(e, c) & (c <= d), self.contains(d, c))
 
     @invariant
@@ -103,19 +104,19 @@ class RaftMembershipLogs(RaftMembershipProtocol):
         return implies(both & (self.term(e) == self.term(d)) & (d <= e), self.contains(e, d))
 
     @invariant
-    def entry_is_of_a_started_term(self, e: Entry) -> Formula:
+    def term_of_an_entry_has_a_leader(self, e: Entry) -> Formula:
         return implies(self.exists_in_a_log(e), (e == self.origin) | self.started(self.term(e)))
 
     @invariant
-    def log_of_a_term_is_of_no_later_one(self, t: Term, e: Entry) -> Formula:
+    def leader_log_has_no_entry_of_a_later_term(self, t: Term, e: Entry) -> Formula:
         return implies(
             self.term_end(t, e), self.exists_in_a_log(e) & (self.term(e) <= t) & self.started(t)
         )
 
     @invariant
-    def log_of_a_term_has_its_entries(self, t: Term, end: Entry, e: Entry) -> Formula:
-        own = self.exists_in_a_log(e) & (self.term(e) == t)
-        return implies(self.term_end(t, end) & own, self.contains(end, e))
+    def leader_log_has_all_entries_of_its_term(self, t: Term, end: Entry, e: Entry) -> Formula:
+        of_term = self.exists_in_a_log(e) & (self.term(e) == t)
+        return implies(self.term_end(t, end) & of_term, self.contains(end, e))
 
     @invariant
     def one_log_at_a_server(self, n: Node, e: Entry, d: Entry) -> Formula:
@@ -127,7 +128,7 @@ class RaftMembershipLogs(RaftMembershipProtocol):
     # --- acknowledged entries: kept, or never committed in their term
 
     @invariant
-    def acked_up_to_an_entry(self, n: Node, e: Entry, d: Entry) -> Formula:
+    def acks_are_cumulative(self, n: Node, e: Entry, d: Entry) -> Formula:
         before = self.exists_in_a_log(d) & (self.term(d) == self.term(e)) & (d <= e)
         return implies(
             self.acked(n, e),
@@ -137,23 +138,23 @@ class RaftMembershipLogs(RaftMembershipProtocol):
         )
 
     @invariant
-    def acked_is_kept(self, n: Node, e: Entry, end: Entry) -> Formula:
+    def acked_entry_is_kept_or_lost(self, n: Node, e: Entry, end: Entry) -> Formula:
         return implies(self.acked(n, e) & self.end(n, end), self.contains(end, e) | self.lost(e))
 
     @invariant
-    def candidate_has_what_its_voters_acked(
+    def candidate_has_entries_acked_by_its_voters(
         self, n: Node, e: Entry, t: Term, c: Node, end: Entry
     ) -> Formula:
-        voted = self.vote(n, t, c) & self.stood(c, t, end)
+        voted = self.vote(n, t, c) & self.campaigned(c, t, end)
         return implies(self.acked(n, e) & (self.term(e) < t) & voted, (e <= end) | self.lost(e))
 
     @invariant
-    def later_entry_follows_it_or_it_is_lost(self, e: Entry, d: Entry) -> Formula:
+    def entry_precedes_later_terms_or_is_lost(self, e: Entry, d: Entry) -> Formula:
         both = self.exists_in_a_log(e) & self.exists_in_a_log(d)
         return implies(both & (self.term(d) < self.term(e)), self.contains(e, d) | self.lost(d))
 
     @invariant
-    def later_leader_has_it_or_it_is_lost(self, t: Term, end: Entry, e: Entry) -> Formula:
+    def entry_is_in_later_leader_logs_or_lost(self, t: Term, end: Entry, e: Entry) -> Formula:
         before = self.exists_in_a_log(e) & (self.term(e) < t)
         return implies(self.term_end(t, end) & before, self.contains(end, e) | self.lost(e))
 
@@ -164,26 +165,26 @@ class RaftMembershipLogs(RaftMembershipProtocol):
         return implies(self.committed(e), self.settled(e) & (e != self.origin))
 
     @invariant
-    def committed_is_in_longer_logs(self, e: Entry, end: Entry) -> Formula:
+    def committed_entry_is_in_newer_logs(self, e: Entry, end: Entry) -> Formula:
         longer = self.exists_in_a_log(end) & (e <= end)
         return implies(self.committed(e) & longer, self.contains(end, e))
 
     @invariant
-    def committed_passes_shorter_logs(self, e: Entry, end: Entry, t: Term) -> Formula:
+    def committed_entry_passes_older_logs(self, e: Entry, end: Entry, t: Term) -> Formula:
         return implies(self.committed(e) & (end < e) & (self.term(e) < t), self.passed(end, t))
 
     @invariant
-    def settled_up_to_an_entry(self, e: Entry, d: Entry) -> Formula:
+    def settled_entries_are_prefix_closed(self, e: Entry, d: Entry) -> Formula:
         return implies(
             self.settled(e), self.exists_in_a_log(e) & implies(self.contains(e, d), self.settled(d))
         )
 
     @invariant
-    def settled_are_in_one_log(self, d: Entry, e: Entry) -> Formula:
+    def settled_entries_are_in_one_log(self, d: Entry, e: Entry) -> Formula:
         return implies(self.settled(d) & self.settled(e), self.contains(d, e) | self.contains(e, d))
 
     @invariant
-    def others_are_lost(self, d: Entry, e: Entry) -> Formula:
+    def entries_that_conflict_with_settled_ones_are_lost(self, d: Entry, e: Entry) -> Formula:
         return implies(
             self.settled(d) & self.exists_in_a_log(e),
             self.contains(d, e) | self.contains(e, d) | self.lost(e),
@@ -196,7 +197,7 @@ class RaftMembershipLogs(RaftMembershipProtocol):
     # --- logs that were passed
 
     @invariant
-    def shorter_are_passed_too(self, e: Entry, t: Term, d: Entry) -> Formula:
+    def older_logs_are_passed_too(self, e: Entry, t: Term, d: Entry) -> Formula:
         return implies(self.passed(e, t) & (d <= e), self.passed(d, t))
 
     @invariant
@@ -204,24 +205,28 @@ class RaftMembershipLogs(RaftMembershipProtocol):
         return implies(self.passed(e, t) & (t <= u), self.passed(e, u))
 
     @invariant
-    def leader_is_passed_with_its_term(self, t: Term, end: Entry, u: Term, e: Entry) -> Formula:
-        """A later leader passes a leader's log together with all entries up to its term."""
+    def passing_a_leader_passes_its_whole_term(
+        self, t: Term, end: Entry, u: Term, e: Entry
+    ) -> Formula:
+        """If the log of the leader of ``t`` is passed, so is every log that ends by term ``t``."""
         passed = self.term_end(t, end) & self.passed(end, u)
         return implies(passed & (self.term(e) <= t), self.passed(e, u) & (t < u))
 
     @invariant
-    def passed_is_settled_or_lost(self, e: Entry, t: Term) -> Formula:
+    def passed_entry_is_settled_or_lost(self, e: Entry, t: Term) -> Formula:
         return implies(self.passed(e, t) & self.exists_in_a_log(e), self.settled(e) | self.lost(e))
 
     @invariant
-    def passed_is_settled_or_never_will_be(self, e: Entry, t: Term, end: Entry) -> Formula:
+    def passed_entry_is_settled_or_only_in_passed_logs(
+        self, e: Entry, t: Term, end: Entry
+    ) -> Formula:
         return implies(
             self.passed(e, t) & self.contains(end, e), self.settled(e) | self.passed(end, t)
         )
 
     @invariant
-    def logs_not_passed_agree(self, e: Entry, t: Term, x: Entry, y: Entry, d: Entry) -> Formula:
-        """Two logs that were not passed both have the committed entry beyond any passed log."""
+    def unpassed_logs_agree(self, e: Entry, t: Term, x: Entry, y: Entry, d: Entry) -> Formula:
+        """Two logs that were not passed agree on every entry up to the end of a passed log."""
         both = self.exists_in_a_log(x) & self.exists_in_a_log(y)
         return implies(
             self.passed(e, t) & (d <= e) & both,

@@ -64,12 +64,12 @@ class RaftMembershipProtocol(Spec):
     joint_of: Rigid[Members, Members]  # the first is a joint configuration that includes the second
     term: Function[Entry, Term]
     term_0: Term  # the initial term, without a leader
-    origin: Entry  # before the first entry
-    first: Members
+    origin: Entry  # a sentinel that precedes the first entry
+    first: Members  # the initial configuration
 
     seen: Relation[Node, Term]  # the server's term is this one or a later one
     left: Relation[Node, Term]  # the server's term is a later one
-    stood: Relation[Node, Term, Entry]  # requested votes, with this last entry
+    campaigned: Relation[Node, Term, Entry]  # requested votes, with this last entry
     vote: Relation[Node, Term, Node]
     leader: Relation[Node, Term]
     end: Relation[Node, Entry]  # the last entry of the server's log
@@ -83,8 +83,9 @@ class RaftMembershipProtocol(Spec):
 
     # Ghost state, used only by the proof.
     settled: Relation[Entry]  # committed, directly or by a later entry
-    passed: Relation[Entry, Term]  # before this term, something beyond the entry was committed
-    bound: Relation[Node, Entry, Term]  # the server acknowledged the entry that passed the log
+    passed: Relation[Entry, Term]  # a later entry was committed in a term below this one
+    # The server acknowledged a later entry that was committed in a term below this one.
+    bound: Relation[Node, Entry, Term]
     # The quorum elected a leader of this or a later term, whose log ended in an earlier term.
     elected: Relation[Term, Quorum]
     # The quorum elected a leader of a later term, whose log ended in this or an earlier term.
@@ -97,12 +98,12 @@ class RaftMembershipProtocol(Spec):
 
     @axiom(because="single-server change")
     def quorums_one_apart_intersect(
-        self, m: Members, then: Members, p: Quorum, q: Quorum
+        self, m: Members, new: Members, p: Quorum, q: Quorum
     ) -> Formula:
         """Quorums of configurations that differ by one server intersect."""
-        one_apart = self.one_apart(m, then)
+        one_apart = self.one_apart(m, new)
         return implies(
-            one_apart & self.quorum_of(p, m) & self.quorum_of(q, then), self.intersect(p, q)
+            one_apart & self.quorum_of(p, m) & self.quorum_of(q, new), self.intersect(p, q)
         )
 
     @axiom(because="joint consensus")
@@ -141,9 +142,9 @@ class RaftMembershipProtocol(Spec):
         """The two quorums share a server."""
         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
 
-    def may_follow(self, m: Members, then: Members) -> Formula:
-        """One change may lead from ``m`` to ``then`` (OD 4.1, 4.3)."""
-        return self.one_apart(m, then) | self.joint_of(m, then) | self.joint_of(then, m)
+    def may_follow(self, m: Members, new: Members) -> Formula:
+        """One change may lead from ``m`` to ``new`` (OD 4.1, 4.3)."""
+        return self.one_apart(m, new) | self.joint_of(m, new) | self.joint_of(new, m)
 
     def exists_in_a_log(self, e: Entry) -> Formula:
         """A leader has created the entry."""
@@ -175,18 +176,18 @@ class RaftMembershipProtocol(Spec):
     def campaign(self, n: Node, t: Term, e: Entry) -> Action:
         """Start a term, vote for itself and request votes with its last entry (RAFT 5.2)."""
         return when(~self.seen(n, t), self.end(n, e)).then(
-            *self.moves_to(n, t), self.stood.add(n, t, e), self.vote.add(n, t, n)
+            *self.moves_to(n, t), self.campaigned.add(n, t, e), self.vote.add(n, t, n)
         )
 
     @action
-    def grant(self, n: Node, t: Term, c: Node, e: Entry, own: Entry) -> Action:
+    def grant(self, n: Node, t: Term, c: Node, e: Entry, own_end: Entry) -> Action:
         """Vote once per term, for a candidate that is at least as up-to-date (RAFT 5.2, 5.4.1)."""
         return when(
             ~self.left(n, t),
             forall(Node, lambda d: implies(self.vote(n, t, d), d == c)),
-            self.stood(c, t, e),
-            self.end(n, own),
-            own <= e,
+            self.campaigned(c, t, e),
+            self.end(n, own_end),
+            own_end <= e,
         ).then(*self.moves_to(n, t), self.vote.add(n, t, c))
 
     @action
@@ -195,7 +196,7 @@ class RaftMembershipProtocol(Spec):
         return when(
             ~self.left(n, t),
             ~self.leader(n, t),
-            self.stood(n, t, e),
+            self.campaigned(n, t, e),
             self.last_change(e, a),
             self.members(a, m),
             self.quorum_of(q, m),
@@ -215,7 +216,7 @@ class RaftMembershipProtocol(Spec):
         return (*leads, self.term_end(t, end), end < e, self.term(e) == t)
 
     def extend(self, n: Node, t: Term, end: Entry, e: Entry) -> tuple[Update, ...]:
-        """Append an entry to the leader's log; the leader acknowledges it itself (RAFT 5.3)."""
+        """Append an entry to the leader's log; this counts as its acknowledgement (RAFT 5.3)."""
         return (
             self.contains.add_where(lambda x, d: (x == e) & ((d == e) | self.contains(end, d))),
             self.term_end.becomes(lambda u, x: either(u == t, x == e, self.term_end(u, x))),
@@ -232,7 +233,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def change(
-        self, n: Node, t: Term, end: Entry, a: Entry, e: Entry, k: Entry, m: Members, then: Members
+        self, n: Node, t: Term, end: Entry, a: Entry, e: Entry, k: Entry, m: Members, new: Members
     ) -> Action:
         """Leader: reconfigure, once the last change and an entry of its term are committed (OB)."""
         return when(
@@ -242,24 +243,24 @@ class RaftMembershipProtocol(Spec):
             self.committed(k),
             self.term(k) == t,
             a <= k,
-            self.may_follow(m, then),
-        ).then(*self.extend(n, t, end, e), self.last_change.add(e, e), self.members.add(e, then))
+            self.may_follow(m, new),
+        ).then(*self.extend(n, t, end, e), self.last_change.add(e, e), self.members.add(e, new))
 
     @action
-    def store(self, n: Node, t: Term, end: Entry, e: Entry, own: Entry) -> Action:
+    def store(self, n: Node, t: Term, end: Entry, e: Entry, own_end: Entry) -> Action:
         """Follower: adopt the leader's log up to ``e``, unless it already has ``e`` (RAFT 5.3)."""
         return when(
             ~self.left(n, t),
             self.term_end(t, end),
             self.contains(end, e),
-            self.end(n, own),
-            ~self.contains(own, e),
+            self.end(n, own_end),
+            ~self.contains(own_end, e),
         ).then(*self.moves_to(n, t), self.now_ends_with(n, e))
 
     @action
-    def acknowledge(self, n: Node, t: Term, e: Entry, own: Entry) -> Action:
+    def acknowledge(self, n: Node, t: Term, e: Entry, own_end: Entry) -> Action:
         """Follower: acknowledge the leader's entries up to ``e`` (RAFT 5.3)."""
-        return when(~self.left(n, t), self.end(n, own), self.contains(own, e)).then(
+        return when(~self.left(n, t), self.end(n, own_end), self.contains(own_end, e)).then(
             *self.moves_to(n, t),
             self.acked.add_where(lambda m, d: (m == n) & (self.term(d) == t) & self.contains(e, d)),
         )
@@ -282,8 +283,8 @@ class RaftMembershipProtocol(Spec):
         )
 
     @action
-    def apply(self, n: Node, e: Entry, k: Entry, own: Entry) -> Action:
-        """Apply an entry of its log that is committed, directly or by a later one (RAFT 5.3)."""
+    def apply(self, n: Node, e: Entry, k: Entry, own_end: Entry) -> Action:
+        """Apply a stored entry that is committed, directly or by a later one (RAFT 5.3)."""
         return when(
-            self.committed(k), self.contains(k, e), self.end(n, own), self.contains(own, e)
+            self.committed(k), self.contains(k, e), self.end(n, own_end), self.contains(own_end, e)
         ).then(self.applied.add(n, e))

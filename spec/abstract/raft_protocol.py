@@ -7,7 +7,7 @@ matches the leader's at the preceding index, and delete entries only on conflict
 a commit index per term; and the application of committed entries. Crashes are stuttering steps,
 because term, vote and log survive them.
 
-Messages are represented by their contents. A vote request is ``stood``. An append request is a
+Messages are represented by their contents. A vote request is ``campaigned``. An append request is a
 segment of ``term_log``, which only grows within its term, so an old request remains valid; the
 request's commit index is ``commit_index``. Messages may therefore be lost, duplicated and
 reordered.
@@ -69,7 +69,7 @@ class RaftProtocol(Spec):
 
     seen: Relation[Node, Term]  # the server's term is this one or a later one
     left: Relation[Node, Term]  # the server's term is a later one
-    stood: Relation[Node, Term, Index, Term]  # requested votes, with this last entry
+    campaigned: Relation[Node, Term, Index, Term]  # requested votes, with this last entry
     vote: Relation[Node, Term, Node]
     leader: Relation[Node, Term]
     log: Relation[Node, Index, Term, Value]
@@ -77,7 +77,7 @@ class RaftProtocol(Spec):
     filled: Relation[Term, Index]  # the indexes at which that log has an entry
     acked: Relation[Node, Term, Index]  # the server has acknowledged the entry
     commit_index: Relation[Term, Index]  # the commit index of the term's leader
-    applied: Relation[Node, Term, Index, Term, Value]  # first Term: when the entry was committed
+    applied: Relation[Node, Term, Index, Term, Value]  # node, term of the commit, index, entry
 
     @axiom(because="majorities intersect")
     def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
@@ -107,18 +107,18 @@ class RaftProtocol(Spec):
 
     def ends_at(self, n: Node, i: Index, u: Term) -> Formula:
         """The last entry of the server's log is at ``i``, of term ``u``."""
-        nothing = forall(Index, Term, Value, lambda j, x, v: ~self.log(n, j, x, v))
+        is_empty = forall(Index, Term, Value, lambda j, x, v: ~self.log(n, j, x, v))
         last = exists(Value, lambda v: self.log(n, i, u, v)) & forall(
             Index, Term, Value, lambda j, x, v: implies(self.log(n, j, x, v), j <= i)
         )
-        return ((i == self.index_0) & (u == self.term_0) & nothing) | last
+        return ((i == self.index_0) & (u == self.term_0) & is_empty) | last
 
     def started(self, t: Term) -> Formula:
         """The term has a leader."""
         return exists(Node, lambda n: self.leader(n, t))
 
     def lost(self, t: Term, i: Index) -> Formula:
-        """No quorum can still acknowledge the entry in term ``t``."""
+        """No quorum can still acknowledge index ``i`` in term ``t``, so ``t`` cannot commit it."""
         return forall(
             Quorum,
             lambda q: exists(
@@ -141,7 +141,7 @@ class RaftProtocol(Spec):
     def campaign(self, n: Node, t: Term, i: Index, u: Term) -> Action:
         """Start a term, vote for itself and request votes with its last entry (RAFT 5.2)."""
         return when(~self.seen(n, t), self.ends_at(n, i, u)).then(
-            *self.moves_to(n, t), self.stood.add(n, t, i, u), self.vote.add(n, t, n)
+            *self.moves_to(n, t), self.campaigned.add(n, t, i, u), self.vote.add(n, t, n)
         )
 
     @action
@@ -156,15 +156,15 @@ class RaftProtocol(Spec):
         return when(
             ~self.left(n, t),
             forall(Node, lambda d: implies(self.vote(n, t, d), d == c)),
-            self.stood(c, t, i, u),
+            self.campaigned(c, t, i, u),
             up_to_date,
         ).then(*self.moves_to(n, t), self.vote.add(n, t, c))
 
     @action
     def elect(self, n: Node, t: Term, q: Quorum) -> Action:
-        """Lead with the votes of a quorum; the log of the term is the leader's (RAFT 5.2)."""
+        """Become leader with a quorum of votes; its log becomes the term's log (RAFT 5.2)."""
 
-        def its_log(j: Index) -> Formula:
+        def has_entry_at(j: Index) -> Formula:
             return exists(Term, Value, lambda x, v: self.log(n, j, x, v))
 
         return when(
@@ -176,14 +176,14 @@ class RaftProtocol(Spec):
             self.term_log.becomes(
                 lambda w, j, x, v: either(w == t, self.log(n, j, x, v), self.term_log(w, j, x, v))
             ),
-            self.filled.becomes(lambda w, j: either(w == t, its_log(j), self.filled(w, j))),
+            self.filled.becomes(lambda w, j: either(w == t, has_entry_at(j), self.filled(w, j))),
         )
 
     # --- replication
 
     @action
     def append(self, n: Node, t: Term, i: Index, v: Value) -> Action:
-        """Leader: append an entry to the log and acknowledge it itself (RAFT 5.3)."""
+        """Leader: append an entry to the log; this counts as its acknowledgement (RAFT 5.3)."""
         return when(
             self.leader(n, t),
             ~self.left(n, t),
@@ -205,7 +205,7 @@ class RaftProtocol(Spec):
         """
         agree = exists(Value, Value, lambda a, b: self.log(n, p, u, a) & self.term_log(t, p, u, b))
 
-        def taken(j: Index, y: Term, w: Value) -> Formula:
+        def new_log(j: Index, y: Term, w: Value) -> Formula:
             kept = (j <= p) & self.log(n, j, y, w)
             return kept | ((p < j) & (j <= i) & self.term_log(t, j, y, w))
 
@@ -218,7 +218,7 @@ class RaftProtocol(Spec):
         ).then(
             *self.moves_to(n, t),
             self.log.becomes(
-                lambda m, j, y, w: either(m == n, taken(j, y, w), self.log(m, j, y, w))
+                lambda m, j, y, w: either(m == n, new_log(j, y, w), self.log(m, j, y, w))
             ),
         )
 

@@ -13,8 +13,8 @@ view change stays true.
 Not modelled: crashes and VR's recovery without a disk (replicas forget nothing here); state
 transfer within a view; reconfiguration; how Zab finds the number and the leader of a new epoch
 (``primary`` assigns a primary to each view); that a Zab leader waits until a quorum has its history
-before it broadcasts, which safety does not require. Commits are known to all at once; that backups
-learn of them later is irrelevant to safety.
+before it broadcasts, which safety does not require. All replicas learn of a commit at once;
+the delay with which backups really learn of it is irrelevant to safety.
 
 Sources: Liskov, Cowling, "Viewstamped Replication Revisited", MIT-CSAIL-TR-2012-021 (VRR), section
 4.1 normal operation, 4.2 view changes, cited by step number; Junqueira, Reed, Serafini, "Zab:
@@ -213,7 +213,7 @@ class ViewChange(Spec):
     def state_machine_safety(
         self, u: View, v: View, i: Index, k: Index, j: Index, x: Value, y: Value
     ) -> Formula:
-        """Logs agree up to any index that is committed in both, in whatever views."""
+        """Logs agree up to any index that is committed in both, whatever their views."""
         return implies(
             self.committed(u, i)
             & self.committed(v, k)
@@ -244,7 +244,7 @@ class ViewChange(Spec):
         return implies(self.committed(v, i), self.filled(v, i) & acked)
 
     @invariant
-    def acked_is_filled(self, n: Node, v: View, i: Index) -> Formula:
+    def acked_index_is_filled(self, n: Node, v: View, i: Index) -> Formula:
         return implies(self.acked(n, v, i), self.filled(v, i) & self.normal(n, v))
 
     @invariant
@@ -252,11 +252,11 @@ class ViewChange(Spec):
         return implies(self.filled(v, i), self.started(v))
 
     @invariant
-    def inherited_is_filled(self, v: View, i: Index) -> Formula:
+    def inherited_index_is_filled(self, v: View, i: Index) -> Formula:
         return implies(self.inherited(v, i), self.filled(v, i))
 
     @invariant
-    def entry_is_filled(self, v: View, i: Index, x: Value) -> Formula:
+    def entry_index_is_filled(self, v: View, i: Index, x: Value) -> Formula:
         return implies(self.entry(v, i, x), self.filled(v, i))
 
     @invariant
@@ -310,9 +310,9 @@ class ViewChange(Spec):
     )
     def commits_in_two_views(self, u: View, v: View, i: Index, j: Index) -> Formula:
         """Two views commit, the later at a higher index; every quorum has at least two replicas."""
-        apart = forall(
+        nontrivial_quorums = forall(
             Quorum,
             Node,
             lambda q, n: exists(Node, lambda m: self.member(m, q) & (m != n)),
         )
-        return apart & (u < v) & (i < j) & self.committed(u, i) & self.committed(v, j)
+        return nontrivial_quorums & (u < v) & (i < j) & self.committed(u, i) & self.committed(v, j)

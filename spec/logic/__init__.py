@@ -1,8 +1,8 @@
 """A small first-order language in which specs of protocols are written.
 
-:mod:`~paxiom.spec.logic.formulas` has sorts, relations and formulas,
-:mod:`~paxiom.spec.logic.rewriting` traversal and substitution,
-:mod:`~paxiom.spec.logic.system` specs and their actions,
-:mod:`~paxiom.spec.logic.structure` their evaluation in finite structures,
-:mod:`~paxiom.spec.logic.text` their notation.
+:mod:`~paxiom.spec.logic.formulas` defines sorts, relations and formulas,
+:mod:`~paxiom.spec.logic.rewriting` traverses formulas and substitutes into them,
+:mod:`~paxiom.spec.logic.system` defines specs and their actions,
+:mod:`~paxiom.spec.logic.structure` evaluates them in finite structures, and
+:mod:`~paxiom.spec.logic.text` prints them in mathematical notation.
 """

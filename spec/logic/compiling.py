@@ -29,7 +29,7 @@ from paxiom.spec.logic.rewriting import free_variables
 Row = tuple[int, ...]
 Rows = frozenset[Row]
 Compiled = Callable[..., Any]
-Unknown = dict[int, Sort]  # variables that a loop has yet to bind, by identity
+Unbound = dict[int, Sort]  # variables that a loop has yet to bind, by identity
 
 
 class Compiler:
@@ -122,40 +122,40 @@ class Compiler:
     def _loops(self, variables: Terms, parts: Sequence[Formula]) -> str:
         """Loop over the values of ``variables`` that satisfy all ``parts``."""
         code, remaining = " for _ in (0,)", list(parts)
-        unknown: Unknown = {id(each): each for each in variables}
+        unbound: Unbound = {id(each): each for each in variables}
         while True:
             ready = [
-                each for each in remaining if not _unknown_among(free_variables(each), unknown)
+                each for each in remaining if not _unbound_among(free_variables(each), unbound)
             ]
             code += "".join(f" if {self._formula(each)}" for each in ready)
             remaining = [
-                each for each in remaining if _unknown_among(free_variables(each), unknown)
+                each for each in remaining if _unbound_among(free_variables(each), unbound)
             ]
-            if not unknown:
+            if not unbound:
                 return code
-            candidates = [each for each in remaining if _determines(each, unknown)]
+            candidates = [each for each in remaining if _determines(each, unbound)]
             if candidates:
                 part = min(
-                    candidates, key=lambda each: len(_unknown_among(free_variables(each), unknown))
+                    candidates, key=lambda each: len(_unbound_among(free_variables(each), unbound))
                 )
                 remaining = [each for each in remaining if each is not part]
-                code += self._bind_by(part, unknown)
+                code += self._bind_by(part, unbound)
             else:
-                variable = unknown.pop(next(iter(unknown)))
+                variable = unbound.pop(next(iter(unbound)))
                 code += f" for {self._bind(variable)} in range({self.sizes[type(variable)]})"
 
-    def _bind_by(self, part: Formula, unknown: Unknown) -> str:
-        """Bind the unknown variables of a conjunct that determines them."""
+    def _bind_by(self, part: Formula, unbound: Unbound) -> str:
+        """Return a loop over the values that a conjunct allows for its unbound variables."""
         if isinstance(part, Equal):
             left, right = (
-                (part.left, part.right) if id(part.left) in unknown else (part.right, part.left)
+                (part.left, part.right) if id(part.left) in unbound else (part.right, part.left)
             )
-            del unknown[id(left)]
+            del unbound[id(left)]
             return f" for {self._bind(left)} in ({self._term(right)},)"
         assert isinstance(part, Holds)
         names, conditions = "", ""
         for index, term in enumerate(part.terms):
-            if unknown.pop(id(term), None) is None:
+            if unbound.pop(id(term), None) is None:
                 names += f"x{index}, "
                 conditions += f" if x{index} == {self._term(term)}"
             else:
@@ -163,23 +163,23 @@ class Compiler:
         return f" for ({names}) in {self._rows_of(part.symbol)}{conditions}"
 
 
-def _unknown_among(variables: Terms, unknown: Unknown) -> set[int]:
+def _unbound_among(variables: Terms, unbound: Unbound) -> set[int]:
     """Return the identities of the variables that are not yet bound."""
-    return {id(each) for each in variables} & set(unknown)
+    return {id(each) for each in variables} & set(unbound)
 
 
-def _determines(part: Formula, unknown: Unknown) -> bool:
-    """Whether a conjunct determines the possible values of its unknown variables."""
+def _determines(part: Formula, unbound: Unbound) -> bool:
+    """Whether a conjunct determines the possible values of its unbound variables."""
     match part:
         case Equal(left, right):
             return any(
-                id(a) in unknown and not _unknown_among(free_variables(Equal(b, b)), unknown)
+                id(a) in unbound and not _unbound_among(free_variables(Equal(b, b)), unbound)
                 for a, b in ((left, right), (right, left))
             )
         case Holds(symbol, terms):
             return not symbol.name.endswith(LE) and all(
-                id(each) in unknown
-                or not _unknown_among(free_variables(Equal(each, each)), unknown)
+                id(each) in unbound
+                or not _unbound_among(free_variables(Equal(each, each)), unbound)
                 for each in terms
             )
         case _:

@@ -294,8 +294,8 @@ class Formula:
     def __bool__(self) -> NoReturn:
         """Raise LogicError: a formula has a truth value only in a structure."""
         raise LogicError(
-            "a formula has no truth value of its own: write a & b, a | b, ~a, implies(a, b), not "
-            "and, or, not, if, and (a < b) & (b < c) instead of a < b < c"
+            "a formula has no truth value of its own: write a & b, a | b, ~a and implies(a, b) "
+            "instead of 'and', 'or', 'not' and 'if'; write (a < b) & (b < c) instead of a < b < c"
         )
 
 
@@ -519,7 +519,9 @@ def quantified(kind: type[ForAll] | type[Exists], *sorts_and_body: Any) -> Formu
 def _variables(body: Callable[..., Formula], sorts: tuple[type[Sort], ...]) -> Terms:
     names = list(signature(body).parameters)
     if len(names) != len(sorts):
-        raise LogicError(f"{len(sorts)} sorts for the variables {', '.join(names)}")
+        raise LogicError(
+            f"expected one sort for each of the variables {', '.join(names)}, got {len(sorts)}"
+        )
     return tuple(sort(name) for name, sort in zip(names, sorts, strict=True))
 
 

@@ -45,7 +45,8 @@ class Reasons:
     def of(self, formula: Formula, assignment: Assignment) -> tuple[Reason, ...]:
         """Return why a formula is true or false.
 
-        If all elements of a sort matter, as in "nobody voted", the reason is the formula itself.
+        A quantified formula with no single witness or counterexample, such as "no node voted", is
+        its own reason.
         """
         match formula:
             case Not(body) if subformulas(body):

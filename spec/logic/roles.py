@@ -8,14 +8,14 @@ from paxiom.spec.logic.formulas import LogicError
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 
-ROLE = "_role_in_a_spec"  # of a method
+ROLE = "_role_in_a_spec"  # attribute of a method: its role, such as "action"
 BODY = "_marked_in_this_body"  # class attribute: all methods marked in its body, even if shadowed
 
 
 class SpecType(type):
     """The metaclass of specs, which records the marked methods of each class body."""
 
-    body: ClassVar[list[Callable[..., Any]]] = []  # of the class being defined
+    body: ClassVar[list[Callable[..., Any]]] = []  # marked methods of the class being defined
 
     @classmethod
     def __prepare__(cls, name: str, bases: tuple[type, ...], /, **_: Any) -> dict[str, object]:
@@ -41,7 +41,7 @@ def methods(spec: type, role: str) -> list[str]:
     return [name for name in _attributes(spec) if role in _roles(spec, name)]
 
 
-def require_no_loss(spec: type) -> None:
+def require_no_shadowing(spec: type) -> None:
     """Reject a spec in which a marked method is replaced, hidden or given another role."""
     for each in spec.__mro__:
         surviving = [unwrap(value) for value in vars(each).values() if hasattr(value, ROLE)]
@@ -49,8 +49,8 @@ def require_no_loss(spec: type) -> None:
             if not any(method is other for other in surviving):
                 raise LogicError(
                     f"{each.__name__}.{method.__name__} is marked @{getattr(method, ROLE)} and "
-                    "then replaced, by another method of this name or by a decorator: rename one, "
-                    "or mark it last"
+                    "then replaced, by another method of this name or by a decorator: rename one "
+                    f"of the methods, or make @{getattr(method, ROLE)} the outermost decorator"
                 )
     for name in _attributes(spec):
         roles = _roles(spec, name)

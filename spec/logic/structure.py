@@ -60,7 +60,8 @@ class Scope:
         ):
             if given != required:
                 raise LogicError(
-                    f"{self.system.name}: {what} for {sorted(required)}, not {sorted(given)}"
+                    f"{self.system.name}: the scope must give {what} for {sorted(required)}, "
+                    f"not {sorted(given)}"
                 )
         for name, axiom in self.system.axioms.items():
             if not self.compiled(axiom)(()):

@@ -54,8 +54,8 @@ from paxiom.spec.logic.formulas import (
     order_of,
 )
 from paxiom.spec.logic.rewriting import free_variables, rewritten
-from paxiom.spec.logic.roles import Method, SpecType, marked, methods, require_no_loss
-from paxiom.spec.logic.wellformed import require_once, require_well_formed
+from paxiom.spec.logic.roles import Method, SpecType, marked, methods, require_no_shadowing
+from paxiom.spec.logic.wellformed import require_unique, require_well_formed
 
 
 @dataclass(frozen=True, eq=False)
@@ -90,7 +90,7 @@ class Action:
         Raises:
             LogicError: If a relation is updated twice.
         """
-        require_once("an action", "updates of", [*self.updates, *(u.relation for u in updates)])
+        require_unique("an action", "updates of", [*self.updates, *(u.relation for u in updates)])
         return replace(self, updates={**self.updates, **{u.relation: u for u in updates}})
 
     def after(self, formula: Formula) -> Formula:
@@ -159,7 +159,7 @@ class System:
 
 # Attributes of decorated methods.
 STEPS, THEOREM = "_steps_of_a_scenario", "_theorem_behind_an_axiom"
-ORDER = "numbers are totally ordered, and there is a least"
+ORDER = "numbers are totally ordered, and there is a least number"
 
 
 def action(method: Method) -> Method:
@@ -362,7 +362,7 @@ class Spec(metaclass=SpecType):
     @cached_property
     def system(self) -> System:
         """The spec as data; raises LogicError if the spec is not well formed."""
-        require_no_loss(type(self))
+        require_no_shadowing(type(self))
         declared = vars(self).values()
         named = [each for each in declared if isinstance(each, Symbol)]
         functions = [
@@ -380,11 +380,11 @@ class Spec(metaclass=SpecType):
             for name in methods(type(self), "axiom")
         }
         spec_name = type(self).__name__
-        require_once(spec_name, "sorts called", [sort.__name__ for sort in sorts])
-        require_once(
+        require_unique(spec_name, "sorts called", [sort.__name__ for sort in sorts])
+        require_unique(
             spec_name, "symbols called", [*(n.name for n in named), *(f.name for f in functions)]
         )
-        require_once(spec_name, "axioms called", [*orders, *axioms])
+        require_unique(spec_name, "axioms called", [*orders, *axioms])
         system = System(
             name=spec_name,
             doc=cleandoc(type(self).__doc__ or ""),
@@ -448,17 +448,19 @@ class Spec(metaclass=SpecType):
         if not isinstance(formula, Formula):
             raise LogicError(f"{where} returns {formula!r}, which is not a formula")
         if stray := free_variables(formula, free):
-            raise LogicError(f"{where}: nothing binds the variable {stray[0]!r}")
+            raise LogicError(f"{where}: no parameter or quantifier binds the variable {stray[0]!r}")
         return formula
 
     def _actions(self) -> dict[str, Action]:
         actions = {name: self._action(name) for name in methods(type(self), "action")}
-        for name, indices in vars(type(self)).get("unneeded", {}).items():  # not what is inherited
+        for name, indices in vars(type(self)).get("unneeded", {}).items():  # skip inherited entries
             count = len(actions[name].guards) if name in actions else 0
             if absent := [index for index in indices if index not in range(count)]:
-                reason = f"which has {count}" if name in actions else "which is not an action"
+                reason = (
+                    f"which has {count} guard(s)" if name in actions else "which is not an action"
+                )
                 raise LogicError(
-                    f"{type(self).__name__}: unneeded names guard {absent[0]} of {name}, {reason}"
+                    f"{type(self).__name__}.unneeded lists guard {absent[0]} of {name}, {reason}"
                 )
         return actions
 
@@ -483,7 +485,7 @@ class Spec(metaclass=SpecType):
         given, where = self.initial(), f"{type(self).__name__}.initial"
         if not isinstance(given, tuple):
             raise LogicError(f"{where} must return a tuple of updates, not {type(given).__name__}")
-        require_once(where, "updates of", [update.relation for update in given])
+        require_unique(where, "updates of", [update.relation for update in given])
         updates = {
             name: Update(name, tuple(s(s.__name__.lower()) for s in symbol.sorts), Or(()))
             for name, symbol in vars(self).items()

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 Symbols = set[type[Sort] | Signature]
 
 
-def require_once(where: str, what: str, names: Iterable[str]) -> None:
+def require_unique(where: str, what: str, names: Iterable[str]) -> None:
     """Reject a duplicate name, because the second would replace the first."""
     if duplicates := [name for name, count in Counter(names).items() if count > 1]:
         raise LogicError(f"{where} has two {what} {duplicates[0]}: remove one")

@@ -117,8 +117,8 @@ def _returns(calls: Sequence[Recorded]) -> Iterator[_Return]:
     pending: list[tuple[int, Recorded]] = []
     for position, call in sorted(events, key=itemgetter(0)):
         if position == call.called:
-            taken = sum(bit for bit, _ in pending)
-            pending.append((~taken & (taken + 1), call))  # the lowest bit that is free
+            used_bits = sum(bit for bit, _ in pending)
+            pending.append((~used_bits & (used_bits + 1), call))  # the lowest bit that is free
             pending.sort(key=lambda each: each[1].returned)
         else:
             yield _Return(tuple(pending), sum(bit for bit, each in pending if each.returned == inf))
@@ -154,25 +154,25 @@ class _KeySearch:
                 if not self.misclassified_read():
                     return False
                 self.restart()
-            at, done, state = self.stack.pop()
-            if at == len(self.returns):
+            return_index, linearized, state = self.stack.pop()
+            if return_index == len(self.returns):
                 return True
-            self.extend(at, done, state)
+            self.extend(return_index, linearized, state)
         return None
 
-    def extend(self, at: int, done: int, state: Hashable) -> None:
+    def extend(self, return_index: int, linearized: int, state: Hashable) -> None:
         """Linearize pending calls in every order, up to the call that returns next.
 
         A read-only call is linearized as soon as its result matches, since delaying it cannot help.
         Every (operation, result) pair is presumed read-only until it changes a state, which
         restarts the search. Of two identical calls, the first to return is linearized first.
         """
-        pending, lost = self.returns[at]
+        pending, lost = self.returns[return_index]
         options: list[tuple[int, Hashable]] = []
         tried = set[Hashable]()
         for bit, call in pending:
             kind = call.operation, call.result
-            if done & bit or kind in tried:
+            if linearized & bit or kind in tried:
                 continue
             after, value = self.specification.apply(state, call.operation)
             if call.result and call.result.value != value:
@@ -185,14 +185,16 @@ class _KeySearch:
                 options.append((bit, after))
                 tried |= {kind, (call.operation, None)}
             elif call.returned < inf:
-                done |= bit
+                linearized |= bit
                 self.reads.add(kind)
-        if self.is_new(at, done & ~lost, done & lost, state):
-            due = pending[0][0]
-            if done & due:
-                self.stack.append((at + 1, done ^ due, state))
+        if self.is_new(return_index, linearized & ~lost, linearized & lost, state):
+            returning_bit = pending[0][0]
+            if linearized & returning_bit:
+                self.stack.append((return_index + 1, linearized ^ returning_bit, state))
             else:
-                self.stack += [(at, done | bit, after) for bit, after in reversed(options)]
+                self.stack += [
+                    (return_index, linearized | bit, after) for bit, after in reversed(options)
+                ]
         return None
 
     def misclassified_read(self) -> bool:
@@ -205,16 +207,18 @@ class _KeySearch:
                     self.writes.add((operation, result))
         return not self.reads.isdisjoint(self.writes)
 
-    def is_new(self, at: int, done: int, spent: int, state: Hashable) -> bool:
+    def is_new(
+        self, return_index: int, linearized: int, linearized_lost: int, state: Hashable
+    ) -> bool:
         """Record a configuration and return True, unless a visited configuration subsumes it.
 
         A configuration subsumes another if they are equal except that it has linearized only a
-        subset of the other's ``lost`` calls (``spent``).
+        subset of the other's ``lost`` calls (``linearized_lost``).
         """
-        tried = self.visited[at, done, state]
-        if any(each & spent == each for each in tried):
+        tried = self.visited[return_index, linearized, state]
+        if any(each & linearized_lost == each for each in tried):
             return False
-        tried.append(spent)
+        tried.append(linearized_lost)
         return True
 
     def explain(self) -> NonLinearizable:
@@ -223,8 +227,8 @@ class _KeySearch:
         last = max(configurations)
         impossible = self.returns[last].pending[0][1]
         for first in range(last, 0, -1):
-            dones = [done for done, _ in configurations[first]]
-            in_all, in_any = reduce(and_, dones), reduce(or_, dones)
+            masks = [linearized for linearized, _ in configurations[first]]
+            in_all, in_any = reduce(and_, masks), reduce(or_, masks)
             if (in_all ^ in_any) & ~self.returns[first].lost:
                 continue  # the orders disagree on which pending calls are linearized
             states = tuple({state for _, state in configurations[first]})
@@ -238,10 +242,13 @@ class _KeySearch:
         """Map each number of returns to the possible (linearized calls, state) pairs."""
         by_return = defaultdict[int, set[tuple[int, Hashable]]](set)
         by_return[0] = {(0, self.initial)}
-        for (at, done, state), tried in self.visited.items():
-            due = self.returns[at].pending[0][0]
-            if done & due:
-                by_return[at + 1] |= {((done | spent) ^ due, state) for spent in tried}
+        for (return_index, linearized, state), tried in self.visited.items():
+            returning_bit = self.returns[return_index].pending[0][0]
+            if linearized & returning_bit:
+                by_return[return_index + 1] |= {
+                    ((linearized | linearized_lost) ^ returning_bit, state)
+                    for linearized_lost in tried
+                }
         return by_return
 
     def between(self, first: int, last: int, exclude: int = 0) -> tuple[Recorded, ...]:

@@ -114,48 +114,52 @@ class Register:
 def linearization(calls: Calls, specification: SequentialObject) -> tuple[ClientCall, ...] | None:
     """Return a linearization of ``calls``, or None if there is none.
 
-    ``done`` counts, per client, the calls linearized so far.
+    ``linearized`` counts, per client, the calls linearized so far.
     """
     clients = sorted(calls.of, key=lambda client: str(client[0]))
     returned = [
         sum(call.result is not None for call in client_calls) for _, client_calls in clients
     ]
-    pending: list[tuple[tuple[ClientCall, ...], tuple[int, ...], Hashable]] = [
+    stack: list[tuple[tuple[ClientCall, ...], tuple[int, ...], Hashable]] = [
         ((), (0,) * len(clients), specification.initial)
     ]
     visited: set[Hashable] = set()
-    while pending:
-        order, done, state = pending.pop()
-        if all(map(ge, done, returned)):
+    while stack:
+        order, linearized, state = stack.pop()
+        if all(map(ge, linearized, returned)):
             return order
-        if (done, state) in visited:
+        if (linearized, state) in visited:
             continue
-        visited.add((done, state))
-        for position, call in _allowed_next(clients, done):
+        visited.add((linearized, state))
+        for position, call in _allowed_next(clients, linearized):
             after, value = specification.apply(state, call.operation)
             if call.result is None or call.result.value == value:
-                taken = (*done[:position], done[position] + 1, *done[position + 1 :])
-                pending.append(((*order, call), taken, after))
+                counts = (
+                    *linearized[:position],
+                    linearized[position] + 1,
+                    *linearized[position + 1 :],
+                )
+                stack.append(((*order, call), counts, after))
     return None
 
 
 def _allowed_next(
-    clients: Sequence[tuple[Hashable, tuple[ClientCall, ...]]], done: tuple[int, ...]
+    clients: Sequence[tuple[Hashable, tuple[ClientCall, ...]]], linearized: tuple[int, ...]
 ) -> list[tuple[int, ClientCall]]:
     """Return the calls that real-time order allows next, pending calls first."""
-    taken = {client: count for (client, _), count in zip(clients, done, strict=True)}
+    counts = {client: count for (client, _), count in zip(clients, linearized, strict=True)}
     following = [
         (position, client_calls[count])
-        for position, ((_, client_calls), count) in enumerate(zip(clients, done, strict=True))
+        for position, ((_, client_calls), count) in enumerate(zip(clients, linearized, strict=True))
         if count < len(client_calls)
-        and all(taken[other] >= least for other, least in client_calls[count].before)
+        and all(counts[other] >= least for other, least in client_calls[count].before)
     ]
     return sorted(following, key=lambda each: each[1].result is not None)
 
 
 def _describe(client: Hashable, call: ClientCall) -> str:
     counts = sorted((str(other), number) for other, number in call.before)
-    earlier = [f"{number} of {other}'s" for other, number in counts]
+    earlier = [f"{number} of {other}'s calls" for other, number in counts]
     after = f", after {' and '.join(earlier)} had returned," if earlier else ""
     answer = f"returned {call.result.value}" if call.result else "has not returned"
     return f"{client}'s {call.operation}{after} {answer}"
@@ -225,6 +229,6 @@ def some_value_is_returned(calls: Calls) -> bool:
 
 
 @reachable(Subject.HISTORY)
-def some_value_of_another_is_read(calls: Calls) -> bool:
+def some_read_sees_another_client(calls: Calls) -> bool:
     """A client reads a value that it has not written itself."""
     return any(_read(client_calls) - _written(client_calls) for _, client_calls in calls.of)

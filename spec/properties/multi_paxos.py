@@ -52,7 +52,7 @@ def _disagreement(names: Names, one: MultiPaxosReplica, other: MultiPaxosReplica
         ((s, c) for s, c in one.decided if other_decided.get(s, c) != c), key=lambda each: each[0]
     )
     return Explanation(
-        f"{names[0]} knows {in_slot(slot, command)} to be decided, and {names[1]} "
+        f"{names[0]} has learned {in_slot(slot, command)}, but {names[1]} has learned "
         f"{in_slot(slot, other_decided[slot])}."
     )
 
@@ -81,8 +81,8 @@ def applied_without_gaps(replica: MultiPaxosReplica) -> bool:
 def _left_open(names: Names, replica: MultiPaxosReplica) -> Explanation:
     assert replica.leading is not None
     return Explanation(
-        f"{names[0]} leads in round {replica.leading.round} and is to propose for slot "
-        f"{replica.leading.next}, but has proposed nothing for slot {_gaps(replica)[0]}."
+        f"{names[0]} leads in round {replica.leading.round} and its next slot is "
+        f"{replica.leading.next}, but it has proposed nothing for slot {_gaps(replica)[0]}."
     )
 
 
@@ -103,7 +103,7 @@ def _lost(names: Names, replica: MultiPaxosReplica, history: LogHistory) -> Expl
     assert replica.leading is not None
     lost = next(each for each in history.committed if _is_lost(replica, each.index, each.entry))
     return Explanation(
-        f"{names[0]} leads in round {replica.leading.round} and neither knows nor proposes "
+        f"{names[0]} leads in round {replica.leading.round} and has neither learned nor proposed "
         f"{in_slot(lost.index, lost.entry)}, applied in round {lost.term}.",
         (lost,),
     )
@@ -115,7 +115,7 @@ def _is_lost(replica: MultiPaxosReplica, slot: int, command: Hashable) -> bool:
 
 
 @always(Subject.NODE_AND_HISTORY, explain=_lost)
-def leader_has_what_is_applied(replica: MultiPaxosReplica, history: LogHistory) -> bool:
+def leader_has_applied_commands(replica: MultiPaxosReplica, history: LogHistory) -> bool:
     """Every leader has learned or re-proposed each command applied in an earlier round."""
     leading = replica.leading
     return leading is None or not any(
@@ -131,7 +131,9 @@ def leader_has_what_is_applied(replica: MultiPaxosReplica, history: LogHistory) 
 def _promise_decreased(
     names: Names, before: MultiPaxosReplica, after: MultiPaxosReplica
 ) -> Explanation:
-    return Explanation(f"{names[0]} had promised {before.promised}, and now {after.promised}.")
+    return Explanation(
+        f"{names[0]} lowered its promise from {before.promised} to {after.promised}."
+    )
 
 
 @step(Subject.NODE, explain=_promise_decreased)
@@ -145,16 +147,16 @@ def monotone_promise(before: MultiPaxosReplica | None, after: MultiPaxosReplica 
 def _forgotten(names: Names, before: MultiPaxosReplica, after: MultiPaxosReplica) -> Explanation:
     if before.decided <= after.decided:
         return Explanation(
-            f"{names[0]} had applied up to slot {before.applied}, and now up to {after.applied}."
+            f"The applied slot of {names[0]} went from {before.applied} back to {after.applied}."
         )
     forgotten = sorted((before.decided - after.decided), key=str)
     return Explanation(
-        f"{names[0]} knew {', '.join(in_slot(*each) for each in forgotten)} to be decided."
+        f"{names[0]} forgot that it had learned {', '.join(in_slot(*each) for each in forgotten)}."
     )
 
 
 @step(Subject.NODE, explain=_forgotten)
-def decided_is_kept(before: MultiPaxosReplica | None, after: MultiPaxosReplica | None) -> bool:
+def stable_decisions(before: MultiPaxosReplica | None, after: MultiPaxosReplica | None) -> bool:
     """Between crashes, a node keeps its decisions and its applied index never decreases."""
     if before is None or after is None:
         return True
@@ -183,7 +185,7 @@ def _machine_differs(names: Names, replica: MultiPaxosMachine) -> Explanation:
 
 
 @always(Subject.NODE, explain=_machine_differs)
-def machine_has_applied(replica: MultiPaxosMachine) -> bool:
+def state_machine_matches_log(replica: MultiPaxosMachine) -> bool:
     """A state machine holds exactly the decided commands up to the applied slot."""
     decided = dict(replica.decided)
     return replica.machine == tuple(decided.get(slot) for slot in range(1, replica.applied + 1))
@@ -193,10 +195,10 @@ SAFETY = (
     state_machine_safety,
     agreement_in_a_slot,
     applied_without_gaps,
-    leader_has_what_is_applied,
+    leader_has_applied_commands,
     leader_leaves_no_gap,
     applied_was_requested,
     monotone_promise,
-    decided_is_kept,
+    stable_decisions,
     applied_in_order,
 )

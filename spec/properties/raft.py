@@ -14,9 +14,7 @@ from paxiom.spec.properties.replicated_log import (
     LogHistory,
     Names,
     applied_in_order,
-    commit_is_committed,
     commit_within_log,
-    committed_is_kept,
     durability,
     election_safety,
     entry_at,
@@ -25,6 +23,8 @@ from paxiom.spec.properties.replicated_log import (
     leader_completeness,
     monotone_commit,
     monotone_term,
+    sound_commit_index,
+    stable_committed_prefix,
     state_machine_safety,
 )
 from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
@@ -87,7 +87,7 @@ def log_matching(one: RaftReplica, other: RaftReplica) -> bool:
 
 
 def _command(committed: CommittedEntry) -> Hashable:
-    assert isinstance(committed.entry, Entry), f"{committed} is not of Raft"
+    assert isinstance(committed.entry, Entry), f"{committed} is not a Raft entry"
     return committed.entry.command
 
 
@@ -134,13 +134,15 @@ def monotone_match(before: RaftReplica | None, after: RaftReplica | None) -> boo
 # --- indices ----------------------------------------------------------------------------------
 
 
-def _resends(names: Names, replica: RaftReplica) -> Explanation:
-    wrong = (each for each in replica.progress or () if each.next <= each.match)
-    descriptions = (f"next index {p.next} and match index {p.match} for {p.node}" for p in wrong)
+def _next_not_above_match(names: Names, replica: RaftReplica) -> Explanation:
+    offending = (each for each in replica.progress or () if each.next <= each.match)
+    descriptions = (
+        f"next index {p.next} and match index {p.match} for {p.node}" for p in offending
+    )
     return Explanation(f"{names[0]} has {'; '.join(sorted(descriptions))}.")
 
 
-@always(Subject.NODE, explain=_resends)
+@always(Subject.NODE, explain=_next_not_above_match)
 def next_above_match(replica: RaftReplica) -> bool:
     """A leader's next index for a peer exceeds its match index."""
     return all(each.next > each.match for each in replica.progress or ())
@@ -156,17 +158,17 @@ SAFETY = (
     log_validity,
     monotone_term,
     monotone_commit,
-    committed_is_kept,
+    stable_committed_prefix,
     monotone_match,
     commit_within_log,
     next_above_match,
-    commit_is_committed,
+    sound_commit_index,
     applied_in_order,
 )
 
 
 @always_eventually(Subject.NODES)
-def a_leader_sees_all_catch_up(replicas: tuple[RaftReplica | None, ...]) -> bool:
+def all_followers_catch_up(replicas: tuple[RaftReplica | None, ...]) -> bool:
     """Some leader knows that every peer stores its entire log."""
     return any(
         each and each.progress and {peer.match for peer in each.progress} == {len(each.log)}
@@ -186,15 +188,15 @@ class Transferring(RaftReplica):
     transferee: Hashable = None
 
 
-def _lags(names: Names, one: Transferring, other: Transferring) -> Explanation:
+def _transferee_lags(names: Names, one: Transferring, other: Transferring) -> Explanation:
     at = first_difference(one.log, other.log)
     return Explanation(
-        f"{names[0]} has told {names[1]} to take over. At index {at}, {names[0]} has "
+        f"{names[0]} has sent TimeoutNow to {names[1]}. At index {at}, {names[0]} has "
         f"{entry_at(one.log, at)}, and {names[1]} {entry_at(other.log, at)}."
     )
 
 
-@always(Subject.PAIR, explain=_lags)
+@always(Subject.PAIR, explain=_transferee_lags)
 def transferee_has_the_log(one: Transferring, other: Transferring) -> bool:
     """A transferee has the leader's entire log while it is in the leader's term."""
     is_transferee = one.transferee == other.name and one.term == other.term
@@ -228,6 +230,6 @@ def _machine_differs(names: Names, replica: RaftMachine) -> Explanation:
 
 
 @always(Subject.NODE, explain=_machine_differs)
-def machine_has_applied(replica: RaftMachine) -> bool:
+def state_machine_matches_log(replica: RaftMachine) -> bool:
     """A state machine holds exactly the log up to its node's applied index."""
     return replica.machine == replica.log[: replica.applied]

@@ -40,18 +40,18 @@ class MemberReplica(raft.RaftReplica):
         return next(changes, (self.first,))
 
 
-def _could_lead(
+def _electable_without(
     replicas: tuple[MemberReplica | None, ...], lost: CommittedEntry
 ) -> Iterator[MemberReplica]:
     """Yield the nodes that could win an election although they lack the entry ``lost``."""
-    up = [each for each in replicas if each]
-    for candidate in up:
-        behind = {
+    running = [each for each in replicas if each]
+    for candidate in running:
+        possible_voters = {
             each.node
-            for each in up
+            for each in running
             if _last_term_and_index(each) <= _last_term_and_index(candidate)
         }
-        if _majorities(behind, candidate.voters) and not has(candidate, lost):
+        if _majorities(possible_voters, candidate.voters) and not has(candidate, lost):
             yield candidate
 
 
@@ -74,12 +74,12 @@ def _last_term_and_index(replica: MemberReplica) -> tuple[int, int]:
     return (replica.log[-1].term if replica.log else 0), len(replica.log)
 
 
-def _may_get_lost(
+def _electable_node_lacks_entry(
     _: Names, replicas: tuple[MemberReplica | None, ...], history: LogHistory
 ) -> Explanation:
-    lost = (each for each in history.committed if any(_could_lead(replicas, each)))
+    lost = (each for each in history.committed if any(_electable_without(replicas, each)))
     first = min(lost, key=lambda each: (each.index, each.term))
-    candidate = next(_could_lead(replicas, first))
+    candidate = next(_electable_without(replicas, first))
     return Explanation(
         f"At index {first.index} {first.entry} is committed, but {candidate.node}, which lacks it, "
         "could be elected.",
@@ -87,10 +87,12 @@ def _may_get_lost(
     )
 
 
-@always(Subject.ALL, explain=_may_get_lost)
-def committed_entries_stay(replicas: tuple[MemberReplica | None, ...], history: LogHistory) -> bool:
+@always(Subject.ALL, explain=_electable_node_lacks_entry)
+def electable_nodes_are_complete(
+    replicas: tuple[MemberReplica | None, ...], history: LogHistory
+) -> bool:
     """No node that lacks a committed entry could win an election."""
-    return not any(any(_could_lead(replicas, each)) for each in history.committed)
+    return not any(any(_electable_without(replicas, each)) for each in history.committed)
 
 
 @always(Subject.NODE)
@@ -100,7 +102,7 @@ def uses_latest_configuration(replica: MemberMachine) -> bool:
 
 
 @always_eventually(Subject.NODES)
-def a_change_ends(replicas: tuple[MemberReplica | None, ...]) -> bool:
+def reconfiguration_completes(replicas: tuple[MemberReplica | None, ...]) -> bool:
     """Some voter leads, has committed its entire log, and has left joint consensus."""
     return any(
         each and each.leads and each.commit == len(each.log) and each.node in each.voters[0]
@@ -123,5 +125,5 @@ def no_disruptive_server(
     return not has_leader or all(each.term <= latest for each in after if each)
 
 
-AFTER_GST = a_change_ends, no_disruptive_server
-SAFETY = tuple(committed_entries_stay if each is durability else each for each in raft.SAFETY)
+AFTER_GST = reconfiguration_completes, no_disruptive_server
+SAFETY = tuple(electable_nodes_are_complete if each is durability else each for each in raft.SAFETY)

@@ -11,7 +11,7 @@ def cut_off_write(reached: int) -> Property:
 
     @reachable(Subject.NODES)
     def a_write_is_stuck(replicas: Replicas) -> bool:
-        """Every node that the leader reaches has stored its write, which is not committed."""
+        """Every node that the leader reaches has stored a write that is not committed."""
         return any(
             each
             and each.progress is not None
@@ -32,7 +32,7 @@ def two_leaders(replicas: Replicas) -> bool:
 
 @reachable(Subject.NODES)
 def majority_side_commits(replicas: Replicas) -> bool:
-    """Two leaders have different writes, and the one of the later term has committed."""
+    """Two leaders have different writes, and the leader of the later term has committed."""
     match sorted((each for each in replicas if each and each.leads), key=lambda r: r.term):
         case [old, new]:
             return bool(old.log and new.commit) and old.log[0].command != new.log[0].command
@@ -42,7 +42,7 @@ def majority_side_commits(replicas: Replicas) -> bool:
 
 @reachable(Subject.NODES)
 def one_history(replicas: Replicas) -> bool:
-    """One node leads, and all have committed its log."""
+    """Exactly one node leads, and all data nodes have the same nonempty committed prefix."""
     data_nodes = [each for each in replicas if each]
     logs = {each.log[: each.commit] for each in data_nodes}
     return sum(each.leads for each in data_nodes) == 1 and len(logs) == 1 and () not in logs

@@ -77,9 +77,9 @@ class LogHistory:
 def _conflicting_entries(history: LogHistory) -> Explanation:
     count = Counter(each.index for each in history.committed)
     index = min(at for at, entries in count.items() if entries > 1)
-    both = sorted((each for each in history.committed if each.index == index), key=str)
-    names = " and ".join("a no-op" if c.entry is None else str(c.entry) for c in both)
-    return Explanation(f"Applied at index {index}: {names}.", (*both,))
+    conflicting = sorted((each for each in history.committed if each.index == index), key=str)
+    names = " and ".join("a no-op" if c.entry is None else str(c.entry) for c in conflicting)
+    return Explanation(f"Applied at index {index}: {names}.", (*conflicting,))
 
 
 @always(Subject.HISTORY, explain=_conflicting_entries)
@@ -101,7 +101,8 @@ def _out_of_order(history: LogHistory | LoggedCalls) -> Explanation:
 def applied_in_order(history: LogHistory | LoggedCalls) -> bool:
     """Each node applies entries in index order, without gaps or repetitions.
 
-    It starts at index 1, again after a restart, and continues after any snapshot that it restores.
+    A node starts at index 1, also after a restart. If it restores a snapshot, it continues with the
+    first entry after the snapshot.
     """
     return history.misapplied is None
 
@@ -209,21 +210,21 @@ def a_leader_keeps_its_term(
 
 
 @eventually_always(Subject.NODES)
-def one_leader_stays(replicas: tuple[LogReplica | None, ...]) -> bool:
+def stable_leadership(replicas: tuple[LogReplica | None, ...]) -> bool:
     """Eventually, the latest term always has a leader."""
     latest = max((each.term for each in replicas if each), default=0)
     return any(each and each.leads and each.term == latest for each in replicas)
 
 
 @always(Subject.NODES)
-def terms_stay_together(replicas: tuple[LogReplica | None, ...]) -> bool:
-    """A majority is at most one term behind the latest."""
+def bounded_term_gap(replicas: tuple[LogReplica | None, ...]) -> bool:
+    """A majority of the nodes is at most one term behind the latest term."""
     latest = max((each.term for each in replicas if each), default=0)
     return 2 * sum(each is None or each.term >= latest - 1 for each in replicas) > len(replicas)
 
 
 @always_eventually(Subject.NODES)
-def somebody_leads(replicas: tuple[LogReplica | None, ...]) -> bool:
+def leader_exists(replicas: tuple[LogReplica | None, ...]) -> bool:
     """Some node leads."""
     return any(replica is not None and replica.leads for replica in replicas)
 
@@ -250,7 +251,7 @@ def _leader_overwrote(names: Names, before: LogReplica, after: LogReplica) -> Ex
     at = first_difference(before.log, after.log)
     return Explanation(
         f"{names[0]}, leader of {after.era} {after.term}, had {entry_at(before.log, at)} at index "
-        f"{at}, and now {entry_at(after.log, at)}."
+        f"{at}, and now has {entry_at(after.log, at)}."
     )
 
 
@@ -266,7 +267,7 @@ def _leader_lacks(names: Names, replica: LogReplica, history: LogHistory) -> Exp
     lacking = (c for c in history.committed if c.term < replica.term and not has(replica, c))
     first = min(lacking, key=lambda each: (each.index, each.term))
     return Explanation(
-        f"At index {first.index} {first.entry} is committed since {replica.era} {first.term}, "
+        f"At index {first.index} {first.entry} was committed in {replica.era} {first.term}, "
         f"but {names[0]}, leader of {replica.era} {replica.term}, has "
         f"{entry_at(replica.log, first.index)} there.",
         (first,),
@@ -293,10 +294,10 @@ def _not_stored(
     lost = (each for each in history.committed if 2 * replica_count(each) <= len(replicas))
     first = min(lost, key=lambda each: (each.index, each.term))
     holder_names = " and ".join(holders(first))
-    down = f", and {replicas.count(None)} may" if None in replicas else ""
+    down_nodes = f", and {replicas.count(None)} more may (down)" if None in replicas else ""
     return Explanation(
         f"At index {first.index} {first.entry} is committed, but of {len(names)} nodes "
-        f"{f'only {holder_names} has' if holder_names else 'none has'} it there{down}.",
+        f"{f'only {holder_names} has' if holder_names else 'none has'} it there{down_nodes}.",
         (first,),
     )
 
@@ -341,12 +342,12 @@ def _committed_changed(names: Names, before: LogReplica, after: LogReplica) -> E
     at = first_difference(before.log, after.log)
     return Explanation(
         f"{names[0]} had committed up to index {before.commit}; at index {at} it had "
-        f"{entry_at(before.log, at)}, and now {entry_at(after.log, at)}."
+        f"{entry_at(before.log, at)}, and now has {entry_at(after.log, at)}."
     )
 
 
 @step(Subject.NODE, explain=_committed_changed)
-def committed_is_kept(before: LogReplica | None, after: LogReplica | None) -> bool:
+def stable_committed_prefix(before: LogReplica | None, after: LogReplica | None) -> bool:
     """A node never changes its log up to its commit index."""
     if before is None or after is None:
         return True
@@ -369,12 +370,12 @@ def commit_within_log(replica: LogReplica) -> bool:
     return replica.applied <= replica.commit <= len(replica.log)
 
 
-def _commits_another(names: Names, replica: LogReplica, history: LogHistory) -> Explanation:
+def _commit_conflicts(names: Names, replica: LogReplica, history: LogHistory) -> Explanation:
     prefix = replica.log[: replica.commit]
-    wrong = (
+    conflicting = (
         c for c in history.committed if c.index <= len(prefix) and prefix[c.index - 1] != c.entry
     )
-    first = min(wrong, key=lambda each: (each.index, each.term))
+    first = min(conflicting, key=lambda each: (each.index, each.term))
     return Explanation(
         f"{names[0]} has committed {entry_at(prefix, first.index)} at index {first.index}, where "
         f"{first.entry} was applied.",
@@ -382,8 +383,8 @@ def _commits_another(names: Names, replica: LogReplica, history: LogHistory) -> 
     )
 
 
-@always(Subject.NODE_AND_HISTORY, explain=_commits_another)
-def commit_is_committed(replica: LogReplica, history: LogHistory) -> bool:
+@always(Subject.NODE_AND_HISTORY, explain=_commit_conflicts)
+def sound_commit_index(replica: LogReplica, history: LogHistory) -> bool:
     """Up to its commit index, a node's log has exactly the committed entries."""
     prefix = replica.log[: replica.commit]
     return all(prefix[c.index - 1] == c.entry for c in history.committed if c.index <= len(prefix))

@@ -14,9 +14,7 @@ from paxiom.spec.properties.replicated_log import (
     Names,
     applied_in_order,
     applied_was_requested,
-    commit_is_committed,
     commit_within_log,
-    committed_is_kept,
     durability,
     election_safety,
     entry_at,
@@ -27,6 +25,8 @@ from paxiom.spec.properties.replicated_log import (
     monotone_commit,
     monotone_term,
     some_commit,
+    sound_commit_index,
+    stable_committed_prefix,
     state_machine_safety,
 )
 from paxiom.spec.property import Explanation, Subject, always, reachable
@@ -89,7 +89,7 @@ def a_commit_in_a_later_view(history: LogHistory) -> bool:
 
 
 @reachable(Subject.NODE_AND_HISTORY)
-def a_log_is_carried(replica: VrReplica, history: LogHistory) -> bool:
+def a_primary_inherits_a_commit(replica: VrReplica, history: LogHistory) -> bool:
     """A primary has an entry that was committed in an earlier view."""
     earlier = (each for each in history.committed if each.term < replica.term)
     return replica.leads and any(has(replica, each) for each in earlier)
@@ -106,9 +106,9 @@ SAFETY = (
     executed_once,
     monotone_term,
     monotone_commit,
-    committed_is_kept,
+    stable_committed_prefix,
     commit_within_log,
-    commit_is_committed,
+    sound_commit_index,
     applied_in_order,
 )
-REACHABILITY = (some_commit, a_log_is_carried, a_commit_in_a_later_view)
+REACHABILITY = (some_commit, a_primary_inherits_a_commit, a_commit_in_a_later_view)

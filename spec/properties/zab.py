@@ -15,11 +15,10 @@ from typing import ClassVar
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
     CommittedEntry,
+    LogHistory,
     Names,
     applied_in_order,
-    commit_is_committed,
     commit_within_log,
-    committed_is_kept,
     durability,
     election_safety,
     entry_at,
@@ -28,9 +27,10 @@ from paxiom.spec.properties.replicated_log import (
     leader_completeness,
     monotone_commit,
     monotone_term,
+    sound_commit_index,
+    stable_committed_prefix,
     state_machine_safety,
 )
-from paxiom.spec.properties.replicated_log import LogHistory as Past
 from paxiom.spec.property import Explanation, Subject, always, always_eventually, reachable, step
 
 
@@ -83,26 +83,26 @@ class ZabReplica(replication.LogReplica):
 
 
 def _transaction(committed: CommittedEntry) -> Transaction:
-    assert isinstance(committed.entry, Transaction), f"{committed} is not of Zab"
+    assert isinstance(committed.entry, Transaction), f"{committed} is not a Zab transaction"
     return committed.entry
 
 
-def _not_broadcast(past: Past) -> Explanation:
-    unexpected = [each for each in past.committed if not _was_broadcast(past, each)]
+def _not_broadcast(history: LogHistory) -> Explanation:
+    unexpected = [each for each in history.committed if not _was_broadcast(history, each)]
     names = ", ".join(f"{each.entry} at index {each.index}" for each in sorted(unexpected, key=str))
     return Explanation(f"Delivered, but never broadcast by a primary: {names}.", (*unexpected,))
 
 
-def _was_broadcast(past: Past, committed: CommittedEntry) -> bool:
+def _was_broadcast(history: LogHistory, committed: CommittedEntry) -> bool:
     transaction = _transaction(committed)
-    led_epochs = {epoch for epoch, _ in past.leaders}
-    return transaction.command in past.proposed and transaction.epoch in led_epochs
+    led_epochs = {epoch for epoch, _ in history.leaders}
+    return transaction.command in history.proposed and transaction.epoch in led_epochs
 
 
 @always(Subject.HISTORY, explain=_not_broadcast)
-def integrity(past: Past) -> bool:
+def integrity(history: LogHistory) -> bool:
     """Every transaction delivered was requested by a client and broadcast by a leader."""
-    return all(_was_broadcast(past, each) for each in past.committed)
+    return all(_was_broadcast(history, each) for each in history.committed)
 
 
 def _counters(replica: ZabReplica) -> dict[int, list[int]]:
@@ -153,19 +153,19 @@ def _has_broadcast(replica: ZabReplica) -> bool:
     return replica.leads and _inherited(replica) < len(replica.log)
 
 
-def _missed(replica: ZabReplica, past: Past) -> list[CommittedEntry]:
+def _missed(replica: ZabReplica, history: LogHistory) -> list[CommittedEntry]:
     """Return the earlier epochs' delivered transactions that this primary has not delivered."""
     delivered = replica.log[: min(_inherited(replica), replica.applied)]
     return [
         each
-        for each in past.committed
+        for each in history.committed
         if _transaction(each).epoch < replica.term
         and delivered[each.index - 1 : each.index] != (each.entry,)
     ]
 
 
-def _broadcast_too_early(names: Names, replica: ZabReplica, past: Past) -> Explanation:
-    if missed := _missed(replica, past):
+def _broadcast_too_early(names: Names, replica: ZabReplica, history: LogHistory) -> Explanation:
+    if missed := _missed(replica, history):
         first = min(missed, key=lambda each: each.index)
         what = f"{first.entry} was delivered at index {first.index}"
         return Explanation(
@@ -175,15 +175,15 @@ def _broadcast_too_early(names: Names, replica: ZabReplica, past: Past) -> Expla
         )
     return Explanation(
         f"{names[0]}, primary of epoch {replica.term}, has broadcast, but delivered only "
-        f"{replica.applied} of the {_inherited(replica)} transactions that it began with."
+        f"{replica.applied} of the {_inherited(replica)} transactions of its initial history."
     )
 
 
 @always(Subject.NODE_AND_HISTORY, explain=_broadcast_too_early)
-def primary_integrity(replica: ZabReplica, past: Past) -> bool:
+def primary_integrity(replica: ZabReplica, history: LogHistory) -> bool:
     """Before it broadcasts, a primary delivers every transaction delivered from earlier epochs."""
     return not _has_broadcast(replica) or (
-        replica.applied >= _inherited(replica) and not _missed(replica, past)
+        replica.applied >= _inherited(replica) and not _missed(replica, history)
     )
 
 
@@ -215,19 +215,19 @@ def one_history_for_a_zxid(one: ZabReplica, other: ZabReplica) -> bool:
 
 def _joined_without_promise(names: Names, replica: ZabReplica) -> Explanation:
     return Explanation(
-        f"{names[0]} has joined epoch {replica.term}, and promised {replica.promised}."
+        f"{names[0]} has joined epoch {replica.term}, but promised only epoch {replica.promised}."
     )
 
 
 @always(Subject.NODE, explain=_joined_without_promise)
-def joined_was_promised(replica: ZabReplica) -> bool:
+def joined_epoch_was_promised(replica: ZabReplica) -> bool:
     """A node joins no epoch that it has not promised."""
     return replica.term <= replica.promised
 
 
 def _promise_decreased(names: Names, before: ZabReplica, after: ZabReplica) -> Explanation:
     return Explanation(
-        f"{names[0]} had promised epoch {before.promised}, and now {after.promised}."
+        f"{names[0]} lowered its promised epoch from {before.promised} to {after.promised}."
     )
 
 
@@ -241,7 +241,7 @@ SAFETY = (
     election_safety,
     integrity,
     state_machine_safety,
-    commit_is_committed,
+    sound_commit_index,
     local_primary_order,
     global_primary_order,
     primary_integrity,
@@ -250,11 +250,11 @@ SAFETY = (
     leader_append_only,
     one_history_for_a_zxid,
     commit_within_log,
-    joined_was_promised,
+    joined_epoch_was_promised,
     monotone_promise,
     monotone_term,
     monotone_commit,
-    committed_is_kept,
+    stable_committed_prefix,
     applied_in_order,
 )
 
@@ -263,9 +263,9 @@ SAFETY = (
 
 
 @reachable(Subject.HISTORY)
-def delivered_in_a_later_epoch(past: Past) -> bool:
+def delivered_in_a_later_epoch(history: LogHistory) -> bool:
     """A transaction is first delivered in a later epoch than that of its primary."""
-    return any(each.term > _transaction(each).epoch for each in past.committed)
+    return any(each.term > _transaction(each).epoch for each in history.committed)
 
 
 @reachable(Subject.NODE)

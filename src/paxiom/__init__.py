@@ -9,7 +9,7 @@ from pathlib import Path
 
 import lazy_loader
 
-if Path(__file__).with_name("impl").is_file():  # where Git writes links as files
+if Path(__file__).with_name("impl").is_file():  # Git checked out symlinks as plain files
     raise ImportError(
         "this clone of paxiom has no symbolic links; run: "
         "git config core.symlinks true && git checkout -- src"

@@ -11,9 +11,9 @@ from paxiom.spec.abstract.raft_membership import RaftMembership
 HEART = (  # of the proof
     "elect: election safety",
     "elect: leader completeness",
-    "change: members of two logs are close",
+    "change: unpassed logs have adjacent configurations",
     "commit: leader completeness",
-    "commit: no quorum is free to elect from a passed log",
+    "commit: quorums of a passed log have a bound server",
     "apply: state machine safety",
 )
 

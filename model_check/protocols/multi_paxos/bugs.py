@@ -30,7 +30,7 @@ ONE_SLOT = {"slots": 1, "value_count": 2}
 TWO_NODES = {"nodes": 2, "phase1": 1, **ONE_SLOT}
 CRASH, DISK_LOSS, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
 CLASSIC = "a classic error"
-LEADER_COMPLETENESS = "leader has what is applied"
+LEADER_COMPLETENESS = "leader has applied commands"
 NO_GAP = "leader leaves no gap"
 TWO_SLOTS = {"slots": 2, "requests": 2}
 NEW_LEADER_SOURCE = "Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504"

@@ -112,7 +112,7 @@ def multi_paxos_lease(
             spec.leader_leaves_no_gap,
             applied_in_order,
             linearizability.some_value_is_read,
-            linearizability.some_value_of_another_is_read,
+            linearizability.some_read_sees_another_client,
         ),
         monitor=LoggedCallMonitor(CallMonitor()),
     )

@@ -38,7 +38,7 @@ class CompactsPastGap(SnapshotPaxos):
 
 @bugs.add(
     "MS03",
-    violates="decided is kept",
+    violates="stable decisions",
     length=19,
     found_at={"nodes": 2, "ballots": 1, "slots": 2, "requests": 2},
     missed_at={"slots": 1},

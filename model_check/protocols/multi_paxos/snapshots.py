@@ -113,7 +113,7 @@ def multi_paxos_snapshots(
         plain,
         name="multi-paxos-snapshots",
         protocol=with_rules(SlotRecorder(log=server, service=Queue()), protocol),
-        properties=(*plain.properties, spec.machine_has_applied),
+        properties=(*plain.properties, spec.state_machine_matches_log),
         observe=observe_replica,
         bounds=tuple(map(of_server, plain.bounds)),
         expected_actions=(f"fire {SNAPSHOT}", "receive Progress", "receive CatchUp"),

@@ -5,7 +5,7 @@ from dataclasses import replace
 from paxiom.impl.raft import Leader, Raft
 from paxiom.model_check.model.model import Bound, Model, Network, NoMonitor, UnboundedRounds
 from paxiom.model_check.protocols.raft.model import raft
-from paxiom.spec.properties.replicated_log import somebody_leads
+from paxiom.spec.properties.replicated_log import leader_exists
 
 
 def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_gap: int = 1) -> Model:
@@ -35,7 +35,7 @@ def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_gap: int 
     return replace(
         raft(protocol=protocol, nodes=nodes, network=Network()),
         name="raft-elections",
-        properties=(somebody_leads,),
+        properties=(leader_exists,),
         monitor=NoMonitor(),
         bounds=(Bound("no leader yet", lambda server: not isinstance(server.role, Leader)),),
         symmetry=(),

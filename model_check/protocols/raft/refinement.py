@@ -2,7 +2,7 @@
 
 - ``seen``, ``left``, ``vote``, ``log``: the persisted state. A vote or acknowledgement that is sent
   before it is persisted also counts.
-- ``stood``: a candidate persists a new vote for itself. The fact includes the end of its log.
+- ``campaigned``: a candidate persists a new vote for itself. The fact includes the end of its log.
 - ``leader``, ``term_log``, ``filled``: a node becomes leader, or persists an entry that is not yet
   in the log of the entry's term. Only the leader can have created that entry, even if it crashes
   before it announces itself.
@@ -150,7 +150,7 @@ def entered_term(node: NodeId, term: int) -> Facts:
 def candidate_fact(node: NodeId, term: int, log: IndexedLog) -> Fact:
     """Return the fact that ``node`` campaigns in ``term`` with this log."""
     last = max(log, default=0)
-    return Fact("stood", (node, term, last, log[last].term if last else 0))
+    return Fact("campaigned", (node, term, last, log[last].term if last else 0))
 
 
 def leader_facts(node: NodeId, term: int, log: IndexedLog) -> Facts:

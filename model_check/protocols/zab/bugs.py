@@ -200,7 +200,7 @@ class IgnoresHistoryLength(Zab):
 
 @bugs.add(
     "ZB07",
-    violates="joined was promised",
+    violates="joined epoch was promised",
     length=11,
     found_at={"leaders": 2, "epochs": 2, "elections": 3},
     missed_at={"elections": 2},

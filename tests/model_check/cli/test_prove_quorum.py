@@ -95,7 +95,7 @@ def test_a_wrong_theorem_exits_with_1(
 
 def test_an_unknown_answer_exits_with_3(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     put(monkeypatch, THEOREMS["majorities intersect"])
-    monkeypatch.setattr("paxiom.proofs.quorum.solving.answer_of", lambda *_: SatResult.UNKNOWN)
+    monkeypatch.setattr("paxiom.proofs.quorum.solving.satisfiability", lambda *_: SatResult.UNKNOWN)
 
     assert paxiom("prove", "quorum").code == 3
 

@@ -398,7 +398,7 @@ def test_a_property_of_no_kind_or_subject() -> None:
         Property("p", "", "always", Subject.NODE, bool)  # type: ignore[arg-type]
     with pytest.raises(TypeError, match="takes a Subject, not 'node'"):
         Property("p", "", Kind.ALWAYS, "node", bool)  # type: ignore[arg-type]
-    with pytest.raises(ValueError, match="the subject of a step is"):
+    with pytest.raises(ValueError, match="the subject of an action property must be"):
         Property("p", "", Kind.STEP, Subject.PAIR, bool)
 
 

@@ -83,7 +83,7 @@ def test_an_unbound_variable_is_rejected() -> None:
         def all_up(self) -> Formula:
             return self.up(M)
 
-    with pytest.raises(LogicError, match="nothing binds the variable m"):
+    with pytest.raises(LogicError, match="no parameter or quantifier binds the variable m"):
         _ = Loose().system
 
 
@@ -170,8 +170,8 @@ class Starts(Spec):
 @pytest.mark.parametrize(
     ("unneeded", "message"),
     [
-        ({"start": (1,)}, "unneeded names guard 1 of start, which has 1"),
-        ({"stop": (0,)}, "unneeded names guard 0 of stop, which is not an action"),
+        ({"start": (1,)}, "unneeded lists guard 1 of start, which has 1"),
+        ({"stop": (0,)}, "unneeded lists guard 0 of stop, which is not an action"),
     ],
 )
 def test_unneeded_guards_must_exist(unneeded: dict[str, tuple[int, ...]], message: str) -> None:

@@ -114,8 +114,8 @@ def test_a_violation_lists_what_had_returned_before_a_call() -> None:
     assert told is not None
     assert told(calls.invoke("q", Read()).respond("q", None)).description == (
         "The history is not linearizable: p's write 1 returned None; "
-        "q's read, after 1 of p's had returned, returned None; "
-        "r's write 2, after 1 of p's had returned, has not returned."
+        "q's read, after 1 of p's calls had returned, returned None; "
+        "r's write 2, after 1 of p's calls had returned, has not returned."
     )
 
 

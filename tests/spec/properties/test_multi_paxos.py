@@ -39,16 +39,16 @@ OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (spec.leader_leaves_no_gap, (leader(A1, opened=(B2,), ahead=3),)),
     (spec.leader_leaves_no_gap, (leader(ahead=1),)),
     (spec.leader_leaves_no_gap, (node(B2),)),
-    (spec.leader_has_what_is_applied, (leader(A1, ahead=2), PAST)),
-    (spec.leader_has_what_is_applied, (leader(opened=(A1,), ahead=2), PAST)),
-    (spec.leader_has_what_is_applied, (node(), PAST)),
-    (spec.leader_has_what_is_applied, (leader(ahead=1), LogHistory().apply(1, "a", 2))),
+    (spec.leader_has_applied_commands, (leader(A1, ahead=2), PAST)),
+    (spec.leader_has_applied_commands, (leader(opened=(A1,), ahead=2), PAST)),
+    (spec.leader_has_applied_commands, (node(), PAST)),
+    (spec.leader_has_applied_commands, (leader(ahead=1), LogHistory().apply(1, "a", 2))),
     (applied_was_requested, (PAST.apply(2, None, 1),)),
     (spec.monotone_promise, (node(promised=1), node(promised=2))),
     (spec.monotone_promise, (NONE, node(promised=1))),
     (spec.monotone_promise, (node(promised=2), None)),
-    (spec.decided_is_kept, (node(A1), node(A1, B2, applied=2))),
-    (spec.decided_is_kept, (node(A1), None)),
+    (spec.stable_decisions, (node(A1), node(A1, B2, applied=2))),
+    (spec.stable_decisions, (node(A1), None)),
     (state_machine_safety, (PAST.apply(2, "a", 1),)),
 ]
 BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
@@ -60,7 +60,7 @@ BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
     (
         spec.agreement_in_a_slot,
         (node(A1, B2), node(NOOP1)),
-        "n1 knows a in slot 1 to be decided, and n2 a no-op in slot 1.",
+        "n1 has learned a in slot 1, but n2 has learned a no-op in slot 1.",
     ),
     (
         spec.applied_without_gaps,
@@ -70,24 +70,24 @@ BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
     (
         spec.leader_leaves_no_gap,
         (leader(B2, ahead=3),),
-        "n1 leads in round 2 and is to propose for slot 3, but has proposed nothing for slot 1.",
+        "n1 leads in round 2 and its next slot is 3, but it has proposed nothing for slot 1.",
     ),
     (
-        spec.leader_has_what_is_applied,
+        spec.leader_has_applied_commands,
         (leader(opened=(B1,), ahead=2), PAST),
-        "n1 leads in round 2 and neither knows nor proposes a in slot 1, applied in round 1.",
+        "n1 leads in round 2 and has neither learned nor proposed a in slot 1, applied in round 1.",
     ),
     (applied_was_requested, (PAST.apply(2, "c", 1),), "Applied: c at index 2."),
     (
         spec.monotone_promise,
         (node(promised=2), node(promised=1)),
-        "n1 had promised 2, and now 1.",
+        "n1 lowered its promise from 2 to 1.",
     ),
-    (spec.decided_is_kept, (node(A1), node()), "n1 knew a in slot 1 to be decided."),
+    (spec.stable_decisions, (node(A1), node()), "n1 forgot that it had learned a in slot 1."),
     (
-        spec.decided_is_kept,
+        spec.stable_decisions,
         (node(A1, applied=1), node(A1)),
-        "n1 had applied up to slot 1, and now up to 0.",
+        "The applied slot of n1 went from 1 back to 0.",
     ),
     (
         state_machine_safety,

@@ -53,13 +53,16 @@ OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (replication.monotone_term, (follower(1), follower(1))),
     (replication.monotone_term, (follower(2), None)),
     (replication.monotone_commit, (follower(1, A, commit=1), follower(2, A, commit=1))),
-    (replication.committed_is_kept, (follower(1, A, B, commit=1), follower(3, A, C, commit=1))),
+    (
+        replication.stable_committed_prefix,
+        (follower(1, A, B, commit=1), follower(3, A, C, commit=1)),
+    ),
     (spec.monotone_match, (leader(2, A, match=1), leader(3, A))),
     (spec.monotone_match, (leader(2, A), leader(2, A, match=1))),
     (spec.monotone_match, (leader(2, A, match=1), follower(2, A))),
     (replication.commit_within_log, (follower(1, A, commit=1),)),
     (spec.next_above_match, (leader(1, A, match=1),)),
-    (replication.commit_is_committed, (follower(1, A, B, commit=2), PAST)),
+    (replication.sound_commit_index, (follower(1, A, B, commit=2), PAST)),
     (some_leader, (PAST,)),
     (some_commit, (PAST,)),
 ]
@@ -78,13 +81,13 @@ BROKEN: list[tuple[Property, tuple[object, ...]]] = [
     (spec.log_validity, (PAST.apply(2, B, 2),)),
     (replication.monotone_term, (follower(2), follower(1))),
     (replication.monotone_commit, (follower(1, A, commit=1), follower(1, A))),
-    (replication.committed_is_kept, (follower(1, A, commit=1), follower(2, B, commit=1))),
+    (replication.stable_committed_prefix, (follower(1, A, commit=1), follower(2, B, commit=1))),
     (spec.monotone_match, (leader(2, A, match=1), leader(2, A))),
     (replication.commit_within_log, (follower(1, A, commit=2),)),
     (replication.commit_within_log, (follower(1, A, commit=0, applied=1),)),
     (spec.next_above_match, (leader(1, A, match=1, ahead=0),)),
-    (replication.commit_is_committed, (follower(2, B, commit=1), PAST)),
-    (replication.commit_is_committed, (follower(1, A, commit=1), PAST.apply(1, B, 2))),
+    (replication.sound_commit_index, (follower(2, B, commit=1), PAST)),
+    (replication.sound_commit_index, (follower(1, A, commit=1), PAST.apply(1, B, 2))),
     (some_leader, (LogHistory(),)),
     (some_commit, (LogHistory(),)),
 ]
@@ -110,15 +113,15 @@ FOUND = (
     """
 n1 applied index 3 when index 2 was next.
 n1 and n2 both became leader in term 1.
-n1, leader of term 2, had entry b of term 2 at index 2, and now nothing.
-n1, leader of term 2, had entry a of term 1 at index 1, and now entry b of term 2.
+n1, leader of term 2, had entry b of term 2 at index 2, and now has nothing.
+n1, leader of term 2, had entry a of term 1 at index 1, and now has entry b of term 2.
 At index 2 both logs have an entry of term 3, but at index 1
   n1 has entry a of term 1 and n2 has entry b of term 2.
 At index 1 both logs have an entry of term 1, but
   n1 has entry a of term 1 and n2 has entry other of term 1.
-At index 1 entry a of term 1 is committed since term 1,
+At index 1 entry a of term 1 was committed in term 1,
   but n1, leader of term 2, has nothing there.
-At index 1 entry a of term 1 is committed since term 1,
+At index 1 entry a of term 1 was committed in term 1,
   but n1, leader of term 2, has entry b of term 2 there.
 Applied at index 1: entry a of term 1 and entry b of term 2.
 At index 1 entry a of term 1 is committed, but of 3 nodes only n1 has it there.
@@ -126,7 +129,7 @@ At index 1 entry a of term 1 is committed, but of 2 nodes only n1 has it there.
 Applied: entry b of term 2 at index 2. Requested: a.
 The term of n1 went from 2 back to 1.
 The commit index of n1 went from 1 back to 0.
-n1 had committed up to index 1; at index 1 it had entry a of term 1, and now entry b of term 2.
+n1 had committed up to index 1; at index 1 it had entry a of term 1, and now has entry b of term 2.
 n1, leader of term 2, decreased a match index: n2 from 1 to 0.
 n1 has applied up to index 2 and committed up to 2; its log ends at 1.
 n1 has applied up to index 1 and committed up to 0; its log ends at 1.
@@ -176,7 +179,7 @@ def test_a_node_that_is_down_may_have_what_is_committed() -> None:
         ("n1", "n2", "n3", "n4"), (follower(1), None, follower(1, A), follower(2)), PAST
     )
 
-    assert found.description.endswith("but of 4 nodes only n3 has it there, and 1 may.")
+    assert found.description.endswith("but of 4 nodes only n3 has it there, and 1 more may (down).")
 
 
 def test_every_property_is_tested_both_ways() -> None:

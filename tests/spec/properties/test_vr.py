@@ -4,7 +4,7 @@ from paxiom.spec.properties.replicated_log import LogHistory, leader_completenes
 from paxiom.spec.properties.vr import (
     VrReplica,
     a_commit_in_a_later_view,
-    a_log_is_carried,
+    a_primary_inherits_a_commit,
     executed_once,
     one_log_in_a_view,
 )
@@ -53,15 +53,15 @@ def test_a_later_primary_has_what_is_committed() -> None:
     assert not leader_completeness(node(1, primary=True), PAST)
     assert leader_completeness.explain is not None
     assert leader_completeness.explain(("n2",), node(1, primary=True), PAST).description == (
-        "At index 1 a is committed since view 0, but n2, leader of view 1, has nothing there."
+        "At index 1 a was committed in view 0, but n2, leader of view 1, has nothing there."
     )
 
 
 def test_a_log_is_carried_into_a_later_view_by_its_primary() -> None:
-    assert a_log_is_carried(node(1, "a", primary=True), PAST)
-    assert not a_log_is_carried(node(0, "a", primary=True), PAST)
-    assert not a_log_is_carried(node(1, "a"), PAST)
-    assert not a_log_is_carried(node(1, "b", primary=True), PAST)
+    assert a_primary_inherits_a_commit(node(1, "a", primary=True), PAST)
+    assert not a_primary_inherits_a_commit(node(0, "a", primary=True), PAST)
+    assert not a_primary_inherits_a_commit(node(1, "a"), PAST)
+    assert not a_primary_inherits_a_commit(node(1, "b", primary=True), PAST)
 
 
 def test_a_commit_in_the_first_view_is_not_one_in_a_later_view() -> None:

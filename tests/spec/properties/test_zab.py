@@ -33,7 +33,7 @@ OBEYED: list[tuple[Property, tuple[object, ...]]] = [
     (spec.primary_integrity, (node(C, epoch=2), PAST)),
     (spec.one_history_for_a_zxid, (node(A, B), node(A, C))),
     (spec.one_history_for_a_zxid, (node(A, B), node())),
-    (spec.joined_was_promised, (node(epoch=2, promised=2),)),
+    (spec.joined_epoch_was_promised, (node(epoch=2, promised=2),)),
     (spec.monotone_promise, (node(promised=1), node(promised=2))),
     (spec.monotone_promise, (node(promised=2), None)),
     (spec.monotone_promise, (None, node(promised=1))),
@@ -77,7 +77,7 @@ BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
         (primary(B, C), LogHistory()),
         (
             "n1, primary of epoch 2, has broadcast, but delivered only 0 of the 1 "
-            "transactions that it began with."
+            "transactions of its initial history."
         ),
     ),
     (
@@ -89,14 +89,14 @@ BROKEN: list[tuple[Property, tuple[object, ...], str]] = [
         ),
     ),
     (
-        spec.joined_was_promised,
+        spec.joined_epoch_was_promised,
         (node(epoch=2, promised=1),),
-        "n1 has joined epoch 2, and promised 1.",
+        "n1 has joined epoch 2, but promised only epoch 1.",
     ),
     (
         spec.monotone_promise,
         (node(promised=2), node(promised=1)),
-        "n1 had promised epoch 2, and now 1.",
+        "n1 lowered its promised epoch from 2 to 1.",
     ),
 ]
 NAMES = {

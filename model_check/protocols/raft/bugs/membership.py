@@ -12,7 +12,7 @@ from paxiom.model_check.protocols.raft.extensions.membership import raft_members
 ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 REMOVALS = {"nodes": 3, "spare": 0, "add": 0, "remove": 1}
 SWAP = {"nodes": 1, "spare": 1, "add": 1, "remove": 1}
-ENTRIES_STAY = "committed entries stay"
+ENTRIES_STAY = "electable nodes are complete"
 
 bugs = Bugs(
     raft_membership,
@@ -130,7 +130,7 @@ class UsesAppliedConfiguration(Membership):
 
 @bugs.add(
     "J07",
-    violates="a change ends",
+    violates="reconfiguration completes",
     length=16,
     found_at={
         "nodes": 3,
@@ -154,7 +154,7 @@ class NewServerDoesNotVote(Membership):
 
 @bugs.add(
     "J09",
-    violates="a change ends",
+    violates="reconfiguration completes",
     length=14,
     found_at={**SWAP, "terms": 2, "max_log": 4, "liveness": True},
     missed_at={"terms": 1},
@@ -170,7 +170,7 @@ class StaysInInheritedJointConsensus(Membership):
 
 @bugs.add(
     "J12",
-    violates="a change ends",
+    violates="reconfiguration completes",
     length=11,
     found_at={**REMOVALS, "nodes": 2, "terms": 2, "max_log": 2, "liveness": True},
     missed_at={"terms": 1},
@@ -214,7 +214,7 @@ class LeavesJointConsensusEarly(Membership):
 
 @bugs.add(
     "J17",
-    violates="a change ends",
+    violates="reconfiguration completes",
     length=12,
     found_at={**REMOVALS, "nodes": 2, "terms": 1, "max_log": 2, "liveness": True},
     missed_at={"remove": 0},

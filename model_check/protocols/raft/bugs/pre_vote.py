@@ -73,7 +73,7 @@ class IgnoresFormerLeader(PreVoteRaft):
 
 @bugs.add(
     "V06",
-    violates="terms stay together",
+    violates="bounded term gap",
     length=7,
     found_at={**ELECTIONS, "terms": 2},
     missed_at={"terms": 1},
@@ -130,7 +130,7 @@ class LeaderGrantsPreVote(PreVoteRaft):
 
 @bugs.add(
     "V10",
-    violates="one leader stays",
+    violates="stable leadership",
     length=30,
     found_at={**LIVENESS, "reachable_peers": 1},
     missed_at={"reachable_peers": 2},

@@ -99,7 +99,7 @@ class ForgetsNewerEntries(SnapshotRaft):
 
 @bugs.add(
     "S05",
-    violates="commit is committed",
+    violates="sound commit index",
     length=15,
     found_at={"terms": 2, "max_log": 1},
     missed_at={"terms": 1},
@@ -152,7 +152,7 @@ class CompactsUnappliedEntries(SnapshotRaft):
 
 @bugs.add(
     "S08",
-    violates="a leader sees all catch up",
+    violates="all followers catch up",
     length=16,
     found_at={
         "terms": 2,
@@ -196,7 +196,7 @@ class ForgetsTermOfSnapshot(SnapshotRaft):
 
 @bugs.add(
     "S13",
-    violates="machine has applied",
+    violates="state machine matches log",
     length=4,
     found_at={**ONE_NODE, "max_log": 1, "faults": CRASH},
     missed_at={"faults": Faults()},
@@ -271,7 +271,7 @@ class MixesSnapshots(SnapshotRaft):
 
 @bugs.add(
     "S18",
-    violates="machine has applied",
+    violates="state machine matches log",
     length=4,
     found_at={**ONE_NODE, "terms": 2, "max_log": 2, "faults": CRASH},
     missed_at={"faults": Faults()},

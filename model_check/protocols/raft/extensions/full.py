@@ -34,7 +34,7 @@ from paxiom.model_check.protocols.raft.model import with_fields
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft_members as spec
-from paxiom.spec.properties.raft import machine_has_applied
+from paxiom.spec.properties.raft import state_machine_matches_log
 from paxiom.spec.properties.services import Queue
 from paxiom.spec.property import Down
 
@@ -136,7 +136,7 @@ def raft_full(
         name="raft-full",
         protocol=with_rules(EntryRecorder(log=server, service=Queue()), protocol),
         observe=partial(observe_replica, server),
-        properties=(*base_model.properties, machine_has_applied, spec.uses_latest_configuration),
+        properties=(*base_model.properties, state_machine_matches_log, spec.uses_latest_configuration),
         bounds=tuple(map(of_server, base_model.bounds)),
         expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive TimeoutNow"),
     )

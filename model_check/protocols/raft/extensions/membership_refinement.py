@@ -5,7 +5,7 @@ voter sets that each need a majority.
 
 - ``seen``, ``left``, ``vote``, ``end``: the persisted state. A vote or acknowledgement that is sent
   before it is persisted also counts.
-- ``stood``: a candidate persists a new vote for itself. The fact includes the end of its log.
+- ``campaigned``: a candidate persists a new vote for itself. The fact includes the end of its log.
 - ``contains``, ``last_change``, ``members``: a node persists an entry that no log has yet. Only the
   leader of its term can have created the entry, even if that leader crashes before announcing
   itself.
@@ -83,7 +83,7 @@ class MembershipMapping(RaftMappingBase):
         if stable.vote is not None:
             vote = Fact("vote", (node, stable.term, stable.vote))
             if stable.vote == node and vote not in facts:
-                facts |= {Fact("stood", (node, stable.term, end))}
+                facts |= {Fact("campaigned", (node, stable.term, end))}
             facts |= {vote}
         previous = ORIGIN
         for index, entry in enumerate(stable.log, 1):
@@ -120,7 +120,7 @@ class MembershipMapping(RaftMappingBase):
         """Record a new leader with all the votes cast for it so far."""
         if Fact("leader", (node, term)) in facts:
             return facts
-        end = unique(facts, "stood", node, term)
+        end = unique(facts, "campaigned", node, term)
         voters = frozenset(each for each in self.nodes if Fact("vote", (each, term, node)) in facts)
         return facts | {
             Fact("leader", (node, term)),

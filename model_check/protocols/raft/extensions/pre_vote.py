@@ -81,11 +81,11 @@ def raft_pre_vote(
         return with_isolated_server(model)
     if reachable_peers:
         return with_broken_links(model, reachable_peers)
-    model = replace(model, properties=(*model.properties, spec.terms_stay_together))
+    model = replace(model, properties=(*model.properties, spec.bounded_term_gap))
     if not liveness:
         return model
     return replace(
-        model, after_gst=liveness_model(model, spec.no_leader_is_disrupted, spec.one_leader_stays)
+        model, after_gst=liveness_model(model, spec.no_leader_is_disrupted, spec.stable_leadership)
     )
 
 
@@ -98,7 +98,7 @@ def with_isolated_server(model: Model) -> Model:
         network=replace(model.network, partitioned=links),
         bounds=(*model.bounds, restrict_candidates(first, second)),
         symmetry=(),
-        after_gst=liveness_model(model, spec.a_leader_keeps_its_term, spec.one_leader_stays),
+        after_gst=liveness_model(model, spec.a_leader_keeps_its_term, spec.stable_leadership),
     )
 
 
@@ -109,7 +109,7 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
     """
     first, *others = model.nodes
     cut_links = tuple((first, each) for each in others[reachable_peers:])
-    after_gst = liveness_model(model, spec.one_leader_stays)
+    after_gst = liveness_model(model, spec.stable_leadership)
     minority = others[len(model.nodes) // 2 :]
     isolated = tuple((each, other) for each in minority for other in model.nodes if other != each)
     return replace(

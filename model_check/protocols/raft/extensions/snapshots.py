@@ -200,7 +200,7 @@ def raft_snapshots(
         )
     model = replace(
         base_model,
-        properties=(*base_model.properties, spec.machine_has_applied),
+        properties=(*base_model.properties, spec.state_machine_matches_log),
         bounds=tuple(map(of_server, base_model.bounds)),
         expected_actions=(
             f"fire {SNAPSHOT}",

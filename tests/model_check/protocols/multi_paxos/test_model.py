@@ -94,7 +94,7 @@ def test_sizes_that_do_not_intersect_are_unsafe(quorums: dict[str, int]) -> None
     result = explore(multi_paxos(slots=1, value_count=2, **quorums), reduce=False)  # type: ignore[arg-type]
 
     assert result.violation is not None
-    assert result.violation.name in {"leader has what is applied", "state machine safety"}
+    assert result.violation.name in {"leader has applied commands", "state machine safety"}
 
 
 @pytest.mark.slow

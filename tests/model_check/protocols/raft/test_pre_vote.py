@@ -52,7 +52,7 @@ def test_one_broken_link_prevents_a_stable_leader_in_plain_raft() -> None:
     )
 
     assert plain.violation
-    assert plain.violation.name == "one leader stays"
+    assert plain.violation.name == "stable leadership"
     assert no_violation(whole)
 
 

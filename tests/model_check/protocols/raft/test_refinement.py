@@ -59,7 +59,7 @@ def refining(bug: Bug) -> Model:
 BREAKS = {
     "R03": ("grant", ("log(n2, j, x, v) \N{RIGHTWARDS ARROW} x < 1",)),  # a shorter, later log
     "R05": ("grant", ("x < 0", "because log(n")),  # any log is up to date
-    "R07": ("grant", ("stood(n1, 1, 0, 0)",)),  # its candidacy is not persisted
+    "R07": ("grant", ("campaigned(n1, 1, 0, 0)",)),  # its candidacy is not persisted
     "R08": ("campaign", ("\N{NOT SIGN}seen(n1, 0)",)),  # its term is not persisted
     "R10": ("grant", ("\N{FOR ALL} d: Node. vote(n3, 1, d)",)),  # votes twice
     "R11": ("elect", ("\N{NOT SIGN}vote(n2, 2, n1)",)),  # with a vote of an earlier term

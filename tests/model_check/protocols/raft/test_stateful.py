@@ -77,7 +77,7 @@ def test_a_vote_for_any_log_is_found() -> None:
 
     assert caught.value.violation.name in {
         "leader completeness",
-        "committed is kept",
+        "stable committed prefix",
         "state machine safety",
     }
     assert "Vote" in str(caught.value)

@@ -113,7 +113,7 @@ def test_random_traces_hold_and_make_progress(nodes: int) -> None:
     tally = run(with_faults(nodes), runs=25, steps=100, seed=1)
 
     assert tally.share("some commit") > 0.25
-    assert tally.share("a log is carried") > 0.15
+    assert tally.share("a primary inherits a commit") > 0.15
     assert tally.actions["receive StartView"]
     assert tally.actions["receive RecoveryResponse"]
     assert all(tally.moves[move] for move in ("crash", Move.DROP, Move.DUPLICATE))
