@@ -520,7 +520,8 @@ def _variables(body: Callable[..., Formula], sorts: tuple[type[Sort], ...]) -> T
     names = list(signature(body).parameters)
     if len(names) != len(sorts):
         raise LogicError(
-            f"expected one sort for each of the variables {', '.join(names)}, got {len(sorts)}"
+            f"expected one sort for each of the variables {', '.join(names)}, "
+            f"but got {len(sorts)} sorts"
         )
     return tuple(sort(name) for name, sort in zip(names, sorts, strict=True))
 
