@@ -136,7 +136,11 @@ def raft_full(
         name="raft-full",
         protocol=with_rules(EntryRecorder(log=server, service=Queue()), protocol),
         observe=partial(observe_replica, server),
-        properties=(*base_model.properties, state_machine_matches_log, spec.uses_latest_configuration),
+        properties=(
+            *base_model.properties,
+            state_machine_matches_log,
+            spec.uses_latest_configuration,
+        ),
         bounds=tuple(map(of_server, base_model.bounds)),
         expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive TimeoutNow"),
     )

@@ -193,7 +193,7 @@ def raft_snapshots(
         rounds = UnboundedRounds(current=lambda node: node.server.term, max_gap=terms + 1)
         liveness_properties = (
             *base_model.after_gst.properties,
-            spec.a_leader_sees_all_catch_up,
+            spec.all_followers_catch_up,
         )
         shared["after_gst"] = replace(
             base_model.after_gst, rounds=rounds, properties=liveness_properties, **shared
